@@ -84,10 +84,11 @@ describe('checkpoints', () => {
 
   test('start by themselves when the journal is long, in bytes', async () => {
     const storage = await store.open({ checkpointBytes: 10_000 });
-    for (let i = 0; i < 11; i++) await put(storage, { hot: String(i).repeat(1000) });
+    // The header and two entries are three blocks of 4 KiB: the third write begins one, and the fourth is too few for another.
+    for (let i = 1; i <= 4; i++) await put(storage, { hot: String(i).repeat(1000) });
     await storage.close();
-    expect((await store.journaled())[0]).toBeGreaterThan(2); // blocks of 4 KiB
-    expect(read(await store.open(), 'hot')).toBe('10'.repeat(1000));
+    expect(await store.journaled()).toEqual([4]);
+    expect(read(await store.open(), 'hot')).toBe('4'.repeat(1000));
   });
 
   test('start by themselves when many keys have changed', async () => {
