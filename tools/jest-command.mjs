@@ -12,5 +12,10 @@ export function jestArguments(rootDir) {
   return ['--config', config, '--rootDir', rootDir];
 }
 
-/** Nx sets FORCE_COLOR for its tasks; rendered-string tests need it off. */
-export const jestEnvironment = { FORCE_COLOR: '0' };
+export const jestEnvironment = {
+  // Nx sets it for its tasks; rendered-string tests need it off.
+  FORCE_COLOR: '0',
+  // Node reads these at every start, 0.1 s for a whole bundle, and tests start it a thousand times. Only npm needs them.
+  NODE_EXTRA_CA_CERTS: undefined,
+  CA_CERTS_FOR_NPM: process.env.NODE_EXTRA_CA_CERTS,
+};

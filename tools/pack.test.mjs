@@ -150,6 +150,7 @@ function exampleIn(readme) {
 function run(command, args, cwd) {
   const { status, signal, stdout, stderr, error } = spawnSync(command, args, {
     cwd,
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: command === 'npm' ? process.env.CA_CERTS_FOR_NPM : undefined },
     encoding: 'utf8',
     timeout: 60_000,
   });
