@@ -8,20 +8,24 @@ import {
 } from '@synod/ledger';
 import { showBallot } from '@synod/paxos';
 import type { EventLog } from '@synod/server';
-
-/** So many decisions a second are told one by one. Of the others, which nobody could read, the number is. */
-const mostASecond = 100;
+import { FrequentEvents, mostASecond } from './frequent-events.js';
 
 type Decision = OutcomeRecord | PendingRecord;
 
 /** Tells what became durable: committed blocks, decided transfers, and that this server takes part. */
 export class DecisionEvents {
   readonly #events: EventLog;
-  /** In the second that runs; 0: none runs. */
-  #decisions = 0;
+  readonly #decisions: FrequentEvents;
+  readonly #blocks: FrequentEvents;
 
   constructor(events: EventLog) {
     this.#events = events;
+    this.#decisions = new FrequentEvents(events, mostASecond.transfers, (transfers) => {
+      events.add('info', 'transfers-decided', `${transfers} more transfers decided in a second`, { transfers });
+    });
+    this.#blocks = new FrequentEvents(events, mostASecond.rounds, (blocks) => {
+      events.add('info', 'blocks-committed', `${blocks} more blocks committed in a second`, { blocks });
+    });
   }
 
   released({ persist }: Output<LedgerProtocol>): void {
@@ -40,9 +44,11 @@ export class DecisionEvents {
   }
 
   #committed({ height, ballot, hash, entries, change }: LedgerBlock): void {
+    const level = change ? 'info' : this.#blocks.count();
+    if (!level) return;
     const replaced = change ? `, ${change.server} replaced` : '';
     const message = `block ${height} of ballot ${showBallot(ballot)} committed, ${entries.length} transfers${replaced}`;
-    this.#events.add('info', 'block-committed', message, {
+    this.#events.add(level, 'block-committed', message, {
       height: String(height),
       ballot: showBallot(ballot),
       proposer: ballot.server,
@@ -53,24 +59,11 @@ export class DecisionEvents {
 
   #decided(decision: Decision): void {
     const status = decision.kind === 'pending' ? 'pending' : decision.status;
-    const level = status === 'local' || this.#isOneTooMany() ? 'debug' : 'info';
-    if (level === 'debug' && !this.#events.wantsDebug) return;
+    const level = status === 'local' ? this.#events.wantsDebug && 'debug' : this.#decisions.count();
+    if (!level) return;
     const { id, from, to, amount } = decision.transfer;
     const reason = decision.kind === 'outcome' ? decision.reason : '';
     const message = `${showTransfer(decision.transfer)} ${status}${reason && `: ${reason}`}`;
     this.#events.add(level, 'transfer-decided', message, { id, from, to, amount: String(amount), status, reason });
-  }
-
-  #isOneTooMany(): boolean {
-    if (this.#decisions === 0) setTimeout(() => this.#endSecond(), 1000).unref();
-    return ++this.#decisions > mostASecond;
-  }
-
-  #endSecond(): void {
-    const untold = this.#decisions - mostASecond;
-    this.#decisions = 0;
-    if (untold <= 0) return;
-    const transfers = String(untold);
-    this.#events.add('info', 'transfers-decided', `${transfers} more transfers decided in a second`, { transfers });
   }
 }

@@ -213,6 +213,7 @@ describe('decisions', () => {
     expect(told()[0]).toBe('info: S1 → S2: 5 consensus');
     expect(events.last(1000)).toHaveLength(101);
     jest.advanceTimersByTime(1000);
+    jest.advanceTimersByTime(1000); // a second without any ends the flood
     decisions.released(persisting(outcome(104, 'consensus')));
     jest.advanceTimersByTime(1000);
     jest.useRealTimers();

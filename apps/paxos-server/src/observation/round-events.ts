@@ -2,19 +2,26 @@ import type { Input, Output } from '@synod/kernel';
 import type { LedgerProtocol } from '@synod/ledger';
 import { sameBallot, showBallot, type Ballot } from '@synod/paxos';
 import type { EventLog } from '@synod/server';
+import { FrequentEvents, mostASecond } from './frequent-events.js';
 
 interface Round {
   readonly ballot: Ballot;
   readonly height: number;
+  /** At which its start and its end are told; undefined: they are not. */
+  readonly level: 'info' | 'debug' | undefined;
 }
 
 /** Tells when a round that this server leads starts, and how it ends, from what the proposer sends and persists. */
 export class RoundEvents {
   readonly #events: EventLog;
+  readonly #rounds: FrequentEvents;
   #open: Round | undefined;
 
   constructor(events: EventLog) {
     this.#events = events;
+    this.#rounds = new FrequentEvents(events, mostASecond.rounds, (rounds) => {
+      events.add('info', 'rounds-started', `${rounds} more rounds started in a second`, { rounds });
+    });
   }
 
   released(output: Output<LedgerProtocol>, input: Input<LedgerProtocol>): void {
@@ -25,14 +32,7 @@ export class RoundEvents {
     for (const { message } of output.send) {
       if (message.type !== 'prepare' || (this.#open && sameBallot(this.#open.ballot, message.ballot))) continue;
       if (this.#open) this.#end(this.#open, isChosen(this.#open, output) ? 'committed' : 'given up');
-      this.#open = { ballot: message.ballot, height: message.height };
-      const { ballot, height } = message;
-      this.#events.add(
-        'info',
-        'round-started',
-        `round ${showBallot(ballot)} for block ${height} starts`,
-        show(message),
-      );
+      this.#start({ ballot: message.ballot, height: message.height, level: this.#rounds.count() });
     }
   }
 
@@ -49,10 +49,19 @@ export class RoundEvents {
     return true;
   }
 
+  #start(round: Round): void {
+    this.#open = round;
+    if (!round.level) return;
+    const message = `round ${showBallot(round.ballot)} for block ${round.height} starts`;
+    this.#events.add(round.level, 'round-started', message, show(round));
+  }
+
   #end(round: Round, how: string): void {
     this.#open = undefined;
+    const level = how === 'unanswered' ? 'info' : round.level;
+    if (!level) return;
     const message = `round ${showBallot(round.ballot)} for block ${round.height} ends: ${how}`;
-    this.#events.add('info', 'round-ended', message, { ...show(round), how });
+    this.#events.add(level, 'round-ended', message, { ...show(round), how });
   }
 }
 

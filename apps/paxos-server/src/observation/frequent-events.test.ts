@@ -1,0 +1,25 @@
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { FrequentEvents } from './frequent-events.js';
+
+beforeEach(() => void jest.useFakeTimers());
+afterEach(() => void jest.useRealTimers());
+
+/** What is told of seconds with so many events each, where two a second are no flood. */
+function told(counts: readonly number[], wantsDebug = false): string[] {
+  const words: string[] = [];
+  const events = new FrequentEvents({ wantsDebug }, 2, (untold) => words.push(`+${untold}`));
+  return counts.map((count) => {
+    for (let i = 0; i < count; i++) words.push(events.count() ?? '-');
+    jest.advanceTimersByTime(1000);
+    return words.splice(0).join(' ');
+  });
+}
+
+test('of a flood the first events are told, then their number until a second has few again', () => {
+  expect(told([2, 3, 4, 1, 2])).toEqual(['info info', 'info info - +1', '- - - - +4', '- +1', 'info info']);
+  expect(jest.getTimerCount()).toBe(0);
+});
+
+test('who asks for debug level is told each', () => {
+  expect(told([3, 1], true)).toEqual(['info info debug +1', 'debug +1']);
+});
