@@ -75,8 +75,8 @@ export const mutants = [
     name: 'names in alphabetical order',
     rule: 'natural order, S2 before S10',
     file: 'src/natural-order.ts',
-    find: 'if (left.length !== right.length) return left.length - right.length;\n    return left',
-    replace: 'return left',
+    find: 'if (leftEnd - i !== rightEnd - j) return leftEnd - i - (rightEnd - j);',
+    replace: '',
     killedBy: { file: naturalOrder, test: 'S2 stands before S10' },
   },
 ];

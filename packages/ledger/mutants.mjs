@@ -12,6 +12,22 @@ const sharedRounds = 'src/shared-rounds.test.ts';
 
 export const mutants = [
   {
+    name: 'lists of balances that stay when they are folded',
+    rule: 'a start finds the balances of the last block',
+    file: 'src/stored-balances.ts',
+    find: 'effects.put(ledgerKeys.balances(--this.#lists), undefined)',
+    replace: '--this.#lists',
+    killedBy: { file: 'src/stored-balances.test.ts', test: 'finds the balances of the last block' },
+  },
+  {
+    name: 'a fold that forgets whom lists named before a restart',
+    rule: 'a start finds the balances of the last block',
+    file: 'src/stored-balances.ts',
+    find: '      this.#listed.push(account);',
+    replace: '',
+    killedBy: { file: 'src/stored-balances.test.ts', test: 'finds the balances of the last block' },
+  },
+  {
     name: 'a replacement that executes again what the disk before it has executed',
     rule: 'at most once: what a block holds is known to the server that replaces its home',
     file: 'src/books.ts',
@@ -164,7 +180,7 @@ export const mutants = [
     name: 'an outcome that is not kept',
     rule: 'kept for a documented window, across restarts and compaction: for ever',
     file: 'src/books.ts',
-    find: "effects.put(ledgerKeys.outcome(from, id), { kind: 'outcome', ...outcome });",
+    find: 'effects.put(ledgerKeys.outcome(from, id), outcome);',
     replace: '',
     killedBy: { file: atMostOnce, test: 'after it was executed, before and after its block and a restart' },
   },
@@ -212,9 +228,8 @@ export const mutants = [
     name: 'heads left waiting after a received block',
     rule: 'after every block heads that are covered execute, without a round',
     file: 'src/books.ts',
-    find: 'return this.#committed(changed, this.queues.accounts(changed.keys()), effects);',
-    replace:
-      'return this.#committed(changed, block.ballot.server === this.#self ? this.queues.accounts(changed.keys()) : [], effects);',
+    find: 'const waiting = this.queues.isEmpty ?',
+    replace: 'const waiting = block.ballot.server !== this.#self ?',
     killedBy: { file: pending, test: 'a received block executes the covered heads' },
   },
   {

@@ -143,8 +143,8 @@ export const mutants = [
     name: 'a hash without the ballot',
     rule: 'ballot and proposer of its first proposal: part of its hash',
     file: 'src/block.ts',
-    find: '  writeBallot(writer, block.ballot);\n  writer.number(block.entries.length);',
-    replace: '  writer.number(block.entries.length);',
+    find: '  writeBallot(writer, block.ballot);\n  writeEntries(',
+    replace: '  writeEntries(',
     killedBy: { file: 'src/block.test.ts', test: 'first proposer' },
   },
   {

@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/kernel';
+import { SynodError, thisMoment } from '@synod/kernel';
 import { Backoff } from './backoff.js';
 import { choose, type Chooser } from './choose.js';
 import { isSilent } from './hedging.js';
@@ -123,7 +123,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #answered(sent: Try, result: Outcome | SynodError, candidates: number): void {
     const { core } = this.#call;
     const { link } = sent;
-    const now = performance.now();
+    const now = thisMoment();
     this.#tries = end(this.#tries, sent, core.hedging);
     if (isOfServer(result)) link.standing.answered(now, sent.sentAt);
     if (!(result instanceof SynodError)) return this.#settle(result);

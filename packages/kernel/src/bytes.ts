@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { SynodError } from './errors.js';
 import { invariant } from './invariant.js';
+import { texts } from './texts.js';
 
-/** Node is asked to write and copy what is longer: here it would take longer. */
+/** Node is asked to write what is longer: here it would take longer. */
 const short = 64;
 
 /** What a writer has room for at first, bytes. */
@@ -35,7 +36,7 @@ export class ByteWriter {
     this.#reserve(8);
     let rest = value;
     while (rest > 0x7f) {
-      this.#bytes[this.#length++] = (rest % 128) | 0x80;
+      this.#bytes[this.#length++] = (rest & 0x7f) | 0x80;
       rest = Math.floor(rest / 128);
     }
     this.#bytes[this.#length++] = rest;
@@ -44,8 +45,9 @@ export class ByteWriter {
 
   /** A whole number from 0 to 2^64-1. */
   uint64(value: bigint): this {
+    const small = Number(value);
+    if (small <= Number.MAX_SAFE_INTEGER) return this.number(small);
     invariant(value <= UINT64_MAX, 'a number to write is at most 2^64-1');
-    if (value <= 0x1f_ffff_ffff_ffffn) return this.number(Number(value));
     this.#reserve(10);
     let rest = value;
     while (rest > 0x7fn) {
@@ -74,8 +76,10 @@ export class ByteWriter {
   latin1(value: string): this {
     const { length } = value;
     this.number(length).#reserve(length);
-    if (length > short) this.#bytes.write(value, this.#length, 'latin1');
-    else for (let i = 0; i < length; i++) this.#bytes[this.#length + i] = value.charCodeAt(i);
+    const bytes = this.#bytes;
+    const start = this.#length;
+    if (length > short) bytes.write(value, start, 'latin1');
+    else for (let i = 0; i < length; i++) bytes[start + i] = value.charCodeAt(i);
     this.#length += length;
     return this;
   }
@@ -84,8 +88,7 @@ export class ByteWriter {
   raw(written: Uint8Array): this {
     const { length } = written;
     this.#reserve(length);
-    if (length > short) this.#bytes.set(written, this.#length);
-    else for (let i = 0; i < length; i++) this.#bytes[this.#length + i] = written[i]!;
+    this.#bytes.set(written, this.#length);
     this.#length += length;
     return this;
   }
@@ -108,11 +111,12 @@ export class ByteWriter {
   #ascii(value: string): boolean {
     const { length } = value;
     this.#reserve(length + 1);
+    const bytes = this.#bytes;
     const start = this.#length + 1;
     for (let i = 0; i < length; i++) {
       const code = value.charCodeAt(i);
       if (code > 0x7f) return false;
-      this.#bytes[start + i] = code;
+      bytes[start + i] = code;
     }
     this.#bytes[this.#length] = length;
     this.#length = start + length;
@@ -133,10 +137,21 @@ export class ByteReader {
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  }
+
+  /** How many bytes were read. */
+  get at(): number {
+    return this.#at;
+  }
+
+  /** What was read since it stood `at` a place, where it lies. */
+  since(at: number): Uint8Array {
+    return this.#bytes.subarray(at, this.#at);
   }
 
   number(): number {
+    if (this.#bytes[this.#at]! < 0x80) return this.#bytes[this.#at++]!;
     let value = 0;
     let scale = 1;
     for (let length = 1; ; length++) {
@@ -149,6 +164,7 @@ export class ByteReader {
   }
 
   uint64(): bigint {
+    if (this.#endsWithin(7)) return BigInt(this.number());
     let value = 0n;
     for (let length = 1; ; length++) {
       const byte = this.#next();
@@ -166,11 +182,16 @@ export class ByteReader {
 
   text(): string {
     const end = this.#end();
-    if (this.#isAscii(end)) return this.#latin1(end);
-    const bytes = this.#bytes.subarray(this.#at, end);
-    if (!isUtf8(bytes)) throw corrupt('a text is not UTF-8');
+    return this.#isAscii(end) ? this.#latin1(end) : this.#utf8(end);
+  }
+
+  /** A text that comes again and again, as one string however often it is read: a few names stand in a million records. */
+  name(): string {
+    const end = this.#end();
+    if (!this.#isAscii(end)) return this.#utf8(end);
+    const name = texts.read(this.#bytes, this.#at, end);
     this.#at = end;
-    return bytes.toString('utf8');
+    return name;
   }
 
   bytes(): Uint8Array {
@@ -195,6 +216,19 @@ export class ByteReader {
     if (end - this.#at > 64) return false;
     for (let i = this.#at; i < end; i++) if (this.#bytes[i]! > 0x7f) return false;
     return true;
+  }
+
+  /** Whether the number that comes next has so many bytes at most. */
+  #endsWithin(length: number): boolean {
+    for (let i = 0; i < length; i++) if (this.#bytes[this.#at + i]! < 0x80) return true;
+    return false;
+  }
+
+  #utf8(end: number): string {
+    const bytes = this.#bytes.subarray(this.#at, end);
+    if (!isUtf8(bytes)) throw corrupt('a text is not UTF-8');
+    this.#at = end;
+    return bytes.toString('utf8');
   }
 
   #latin1(end: number): string {

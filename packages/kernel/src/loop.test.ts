@@ -22,6 +22,31 @@ test('a loop that begins from nothing refuses a storage that holds an earlier li
   );
 });
 
+describe('an invocation that tells nobody anything yet', () => {
+  async function asked(): Promise<ScriptedNode> {
+    const node = await new ScriptedNode().open();
+    node.loop.invoke(put('a', '1'), () => {});
+    node.settle();
+    expect(node.log).toEqual([]);
+    return node;
+  }
+
+  test('is written with the next step that does, and before that one is heard of', async () => {
+    const node = await asked();
+    node.ask('next', put('b', '2'));
+    node.settle();
+    expect(node.log).toEqual(['write a=1 b=2', 'answer next']);
+  });
+
+  test('is written when the loop stops', async () => {
+    const node = await asked();
+    const stopped = node.loop.stop();
+    node.settle();
+    await stopped;
+    expect(node.log).toEqual(['write a=1']);
+  });
+});
+
 describe('group commit', () => {
   test('all steps of one turn are one durable write, each key once with its last value', async () => {
     const node = await new ScriptedNode().open();

@@ -36,6 +36,7 @@ export interface NodeLoopOptions<P extends Protocol> {
  * at most one write is in flight.
  *
  * An output that persists nothing still waits for those before it: what it says may rest on what is not durable yet.
+ * Invocations that tell nobody anything yet get no write of their own: they join the group of the next other step.
  */
 export class NodeLoop<P extends Protocol> {
   readonly #self: NodeId;
@@ -56,6 +57,8 @@ export class NodeLoop<P extends Protocol> {
 
   #inputs: Input<P>[] = [];
   #group: Stepped<P>[] = [];
+  /** It holds invocations alone, none of which has anything to tell yet. */
+  #groupIsQuiet = true;
   #nextOperation: OperationId = 1;
   #turnScheduled = false;
   /** `wakeAt` has come. */
@@ -145,6 +148,7 @@ export class NodeLoop<P extends Protocol> {
     if (this.#state === 'running') {
       this.#state = 'stopping';
       this.#cancelAlarms();
+      if (this.#group.length > 0 && !this.#underWay) this.#scheduleTurn(); // for a group that is quiet
     }
     return new Promise((resolve) => {
       this.#stopped.push(resolve);
@@ -201,6 +205,7 @@ export class NodeLoop<P extends Protocol> {
     const output = this.#machine.step(input, now);
     for (const put of output.persist) this.#unwritten.set(put.key, put.value);
     this.#group.push({ input, output });
+    this.#groupIsQuiet &&= input.kind === 'invoke' && output.send.length + output.complete.length === 0;
     this.#observer?.stepped?.(input, output, now);
   }
 
@@ -208,6 +213,8 @@ export class NodeLoop<P extends Protocol> {
     if (this.#underWay) return;
     const group = this.#group;
     if (group.length === 0) return this.#endIfIdle();
+    if (this.#groupIsQuiet && this.#unwritten.size > 0 && this.#state === 'running') return;
+    this.#groupIsQuiet = true;
     this.#group = [];
     this.#underWay = true;
     this.#failpoints?.reached('before-write', group);

@@ -51,3 +51,18 @@ test('is transitive', () => {
     { numRuns: 5000 },
   );
 });
+
+test('is the order of runs, digits as numbers and the rest as text: hashes of blocks rest on it', () => {
+  const order = <T>(a: T, b: T): number => Number(a > b) - Number(a < b);
+  const byRuns = (a: string, b: string): number => {
+    const [left, right] = [a.match(/\d+|\D+/g) ?? [], b.match(/\d+|\D+/g) ?? []];
+    const orders = left.slice(0, right.length).map((run, i) => {
+      return /^\d+$/.test(run + right[i]!) ? order(BigInt(run), BigInt(right[i]!)) : order(run, right[i]);
+    });
+    return orders.find(Boolean) ?? (order(left.length, right.length) || order(a, b));
+  };
+  fc.assert(
+    fc.property(name, name, name, (both, a, b) => sign(both + a, both + b) === byRuns(both + a, both + b)),
+    { numRuns: 20_000 },
+  );
+});

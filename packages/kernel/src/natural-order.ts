@@ -5,31 +5,35 @@
  */
 export function compareNatural(a: string, b: string): number {
   if (a === b) return 0;
-  const left = chunks(a);
-  const right = chunks(b);
-  for (let i = 0; i < left.length && i < right.length; i++) {
-    const order = compareChunks(left[i]!, right[i]!);
-    if (order !== 0) return order;
+  let i = 0;
+  let j = 0;
+  while (i < a.length && j < b.length) {
+    const leftEnd = endOfRun(a, i);
+    const rightEnd = endOfRun(b, j);
+    if (isDigit(a, i) && isDigit(b, j)) {
+      while (i < leftEnd && a[i] === '0') i++;
+      while (j < rightEnd && b[j] === '0') j++;
+      if (leftEnd - i !== rightEnd - j) return leftEnd - i - (rightEnd - j);
+    }
+    for (; i < leftEnd && j < rightEnd; i++, j++) {
+      const order = a.charCodeAt(i) - b.charCodeAt(j);
+      if (order !== 0) return order;
+    }
+    if (i < leftEnd) return 1;
+    if (j < rightEnd) return -1;
   }
-  if (left.length !== right.length) return left.length - right.length;
-  return a < b ? -1 : 1;
+  return a.length - i - (b.length - j) || (a < b ? -1 : 1);
 }
 
-function chunks(name: string): string[] {
-  return name.match(/\d+|\D+/g) ?? [];
+/** Of the digits, or of what is none, from `start` on. */
+function endOfRun(name: string, start: number): number {
+  const digits = isDigit(name, start);
+  let end = start + 1;
+  while (end < name.length && isDigit(name, end) === digits) end++;
+  return end;
 }
 
-function compareChunks(a: string, b: string): number {
-  if (isDigit(a) && isDigit(b)) {
-    const left = a.replace(/^0+(?=\d)/, '');
-    const right = b.replace(/^0+(?=\d)/, '');
-    if (left.length !== right.length) return left.length - right.length;
-    return left === right ? 0 : left < right ? -1 : 1;
-  }
-  return a === b ? 0 : a < b ? -1 : 1;
-}
-
-function isDigit(chunk: string): boolean {
-  const code = chunk.charCodeAt(0);
+function isDigit(name: string, at: number): boolean {
+  const code = name.charCodeAt(at);
   return code >= 48 && code <= 57;
 }

@@ -37,6 +37,7 @@ export class PassingMap<K, V> {
   }
 
   clear(): void {
+    if (this.#came === 0 && this.#map.size === 0) return;
     this.#map = new Map();
     this.#came = 0;
   }

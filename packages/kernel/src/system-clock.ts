@@ -22,6 +22,7 @@ export const systemClock: Clock = {
 
 let moment: Time | undefined;
 
+const resolved = Promise.resolve();
 const pass = (): void => {
   moment = undefined;
 };
@@ -33,7 +34,7 @@ const pass = (): void => {
 export function thisMoment(): Time {
   if (moment === undefined) {
     moment = performance.now();
-    queueMicrotask(pass);
+    void resolved.then(pass); // `queueMicrotask` makes an async resource each time
   }
   return moment;
 }

@@ -32,9 +32,9 @@ describe('Accounts', () => {
     const spent = transfer('a', '15 to S1', 'S2');
     own.reserve(spent);
     const changed = own.apply(block({ owner: 'S2', sequence: 1, value: spent }), 'S2');
-    expect([...changed]).toEqual([
-      ['S2', 5n],
-      ['S1', 25n],
+    expect(changed).toEqual([
+      { account: 'S2', balance: 5n },
+      { account: 'S1', balance: 25n },
     ]);
     expect([own.committed('S2'), own.spendable('S2'), own.spendable('S1')]).toEqual([5n, 5n, 25n]);
     expect(own.committed('S1') + own.committed('S2') + own.committed('S10')).toBe(own.total);

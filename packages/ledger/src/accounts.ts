@@ -1,5 +1,6 @@
 import { compareNatural, invariant, SynodError, type NodeId } from '@synod/kernel';
 import type { LedgerBlock } from './protocol.js';
+import type { Balance } from './records.js';
 import type { AccountId, LoggedTransfer, Transfer } from './transfer.js';
 
 /** One account as the configuration names it. */
@@ -16,6 +17,8 @@ interface Holding {
   committed: bigint;
   /** What has left in transfers that no block holds yet. */
   outgoing: bigint;
+  /** The height of the last block that named it; 0: none has since the start. */
+  changedAt: number;
 }
 
 /**
@@ -33,9 +36,13 @@ export class Accounts {
   constructor(accounts: readonly Account[]) {
     const inOrder = [...accounts].sort((a, b) => compareNatural(a.id, b.id));
     this.#holdings = new Map(
-      inOrder.map((account) => [account.id, { account, committed: account.initial, outgoing: 0n }]),
+      inOrder.map((account) => [account.id, { account, committed: account.initial, outgoing: 0n, changedAt: 0 }]),
     );
     this.total = sumOf(inOrder.map(({ initial }) => initial));
+  }
+
+  get size(): number {
+    return this.#holdings.size;
   }
 
   /** What the disk holds of an account: its balance, a transfer in the log, or one that waits. */
@@ -99,7 +106,7 @@ export class Accounts {
    * Takes over the committed balances of another server that is further; `own`: what left the local log with them.
    * Returns the balances that changed.
    */
-  adopt(balances: ReadonlyMap<AccountId, bigint>, own: readonly LoggedTransfer[]): ReadonlyMap<AccountId, bigint> {
+  adopt(balances: ReadonlyMap<AccountId, bigint>, own: readonly LoggedTransfer[]): Balance[] {
     const sum = sumOf([...balances.values()]);
     const isOurs = balances.size === this.#holdings.size && [...balances.keys()].every((id) => this.#holdings.has(id));
     invariant(
@@ -107,11 +114,11 @@ export class Accounts {
       `a snapshot holds ${sum} in ${balances.size} accounts, not our ${this.total}`,
     );
     for (const { value } of own) this.#holding(value.from).outgoing -= value.amount;
-    const changed = new Map<AccountId, bigint>();
+    const changed: Balance[] = [];
     for (const holding of this.#holdings.values()) {
       const { account, committed, outgoing } = holding;
       holding.committed = balances.get(account.id)!;
-      if (holding.committed !== committed) changed.set(account.id, holding.committed);
+      if (holding.committed !== committed) changed.push(balanceOf(holding));
       invariant(outgoing <= holding.committed, `a snapshot leaves ${account.id} less than its log has spent`);
     }
     return changed;
@@ -121,8 +128,8 @@ export class Accounts {
    * Applies a committed block; `self`'s own transfers leave the reserve, where they stood in it. Returns the balances that
    * changed. This runs for every transfer on every server: each of its two accounts is looked up once.
    */
-  apply({ height, entries }: LedgerBlock, self: NodeId | undefined): ReadonlyMap<AccountId, bigint> {
-    const changed = new Map<AccountId, bigint>();
+  apply({ height, entries }: LedgerBlock, self: NodeId | undefined): Balance[] {
+    const changed: Holding[] = [];
     for (const { owner, value } of entries) {
       const { from, to, amount } = value;
       const sender = this.#holdings.get(from);
@@ -133,9 +140,11 @@ export class Accounts {
       invariant(sender.committed >= 0n, () => `block ${height} overdraws ${from} by ${-sender.committed}`);
       receiver.committed += amount;
       if (owner === self) sender.outgoing -= amount;
-      changed.set(sender.account.id, sender.committed).set(receiver.account.id, receiver.committed);
+      if (sender.changedAt !== height) changed.push(sender);
+      if (receiver.changedAt !== height) changed.push(receiver);
+      sender.changedAt = receiver.changedAt = height;
     }
-    return changed;
+    return changed.map(balanceOf);
   }
 
   #holding(account: AccountId): Holding {
@@ -143,6 +152,10 @@ export class Accounts {
     invariant(holding, () => `${account} is an account`);
     return holding;
   }
+}
+
+function balanceOf({ account, committed }: Holding): Balance {
+  return { account: account.id, balance: committed };
 }
 
 function sumOf(balances: readonly bigint[]): bigint {

@@ -3,7 +3,15 @@ import type { Consensus } from '@synod/paxos';
 import { Accounts, type Account } from './accounts.js';
 import type { LedgerBlock, LedgerProtocol } from './protocol.js';
 import { Queues } from './queues.js';
-import { ledgerKeys, type LedgerRecord, type Outcome, type PendingRecord } from './records.js';
+import {
+  ledgerKeys,
+  type Balance,
+  type LedgerRecord,
+  type Outcome,
+  type OutcomeRecord,
+  type PendingRecord,
+} from './records.js';
+import { StoredBalances } from './stored-balances.js';
 import type { AccountId, LoggedTransfer, Transfer } from './transfer.js';
 
 type LedgerEffects = Effects<LedgerProtocol>;
@@ -16,6 +24,7 @@ type LedgerEffects = Effects<LedgerProtocol>;
 export class Books {
   readonly accounts: Accounts;
   readonly queues = new Queues();
+  readonly #stored: StoredBalances;
   readonly #self: NodeId;
   readonly #reader: RecordReader<LedgerRecord>;
   readonly #consensus: Consensus<Transfer>;
@@ -31,6 +40,7 @@ export class Books {
     this.#consensus = options.consensus;
     this.#reader = options.reader;
     this.accounts = new Accounts(options.accounts);
+    this.#stored = new StoredBalances(this.accounts);
   }
 
   /** One record of what a crash left. Records arrive in the order of their keys. */
@@ -38,6 +48,8 @@ export class Books {
     switch (record.kind) {
       case 'account':
         return this.accounts.recover(record.account, { committed: record.balance });
+      case 'balances':
+        return this.#stored.recover(record);
       case 'entry':
         return this.accounts.recover(record.entry.value.from, { outgoing: record.entry.value.amount });
       case 'pending':
@@ -64,12 +76,12 @@ export class Books {
     invariant(this.accounts.covers(transfer), () => `${transfer.from} does not cover transfer ${transfer.id}`);
     this.accounts.reserve(transfer);
     const { sequence } = this.#consensus.append(transfer, effects);
-    return this.#decide({ transfer, status, sequence, reason: '' }, effects);
+    return this.#decide({ kind: 'outcome', transfer, status, sequence, reason: '' }, effects);
   }
 
   reject(asked: Transfer, reason: string, effects: LedgerEffects): Outcome {
     const transfer = this.accounts.named(asked);
-    return this.#decide({ transfer, status: 'rejected', sequence: 0, reason }, effects);
+    return this.#decide({ kind: 'outcome', transfer, status: 'rejected', sequence: 0, reason }, effects);
   }
 
   /** A pending transfer is never executed; undefined: it is not pending. */
@@ -104,7 +116,8 @@ export class Books {
     if (waits) this.#inherit(block, effects);
     const changed = this.accounts.apply(block, waits ? undefined : this.#self);
     // No head was covered before, and only a credit covers one: whom the block does not name waits on.
-    return this.#committed(changed, this.queues.accounts(changed.keys()), effects);
+    const waiting = this.queues.isEmpty ? [] : this.queues.accounts(changed.map(({ account }) => account));
+    return this.#committed(changed, waiting, effects);
   }
 
   /** Blocks were skipped: so much is committed now, `own` of the local log with it. Covered heads are executed. */
@@ -115,14 +128,8 @@ export class Books {
   }
 
   /** `waiting`: the accounts whose heads may be covered now. */
-  #committed(
-    changed: ReadonlyMap<AccountId, bigint>,
-    waiting: readonly AccountId[],
-    effects: LedgerEffects,
-  ): Outcome[] {
-    for (const [account, balance] of changed) {
-      effects.put(ledgerKeys.account(account), { kind: 'account', account, balance });
-    }
+  #committed(changed: readonly Balance[], waiting: readonly AccountId[], effects: LedgerEffects): Outcome[] {
+    this.#stored.store(changed, effects);
     return waiting.flatMap((account) => this.executeHeads(account, effects));
   }
 
@@ -130,13 +137,13 @@ export class Books {
   #inherit({ entries }: LedgerBlock, effects: LedgerEffects): void {
     for (const { owner, sequence, value: transfer } of entries) {
       if (owner !== this.#self) continue;
-      this.#decide({ transfer, status: 'consensus', sequence, reason: '' }, effects);
+      this.#decide({ kind: 'outcome', transfer, status: 'consensus', sequence, reason: '' }, effects);
     }
   }
 
-  #decide(outcome: Outcome, effects: LedgerEffects): Outcome {
+  #decide(outcome: OutcomeRecord, effects: LedgerEffects): Outcome {
     const { from, id } = outcome.transfer;
-    effects.put(ledgerKeys.outcome(from, id), { kind: 'outcome', ...outcome });
+    effects.put(ledgerKeys.outcome(from, id), outcome);
     return outcome;
   }
 }

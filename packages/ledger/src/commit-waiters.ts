@@ -1,4 +1,4 @@
-import type { NodeId, OperationId } from '@synod/kernel';
+import { PassingMap, type NodeId, type OperationId } from '@synod/kernel';
 import type { Outcome } from './records.js';
 import type { LoggedTransfer } from './transfer.js';
 
@@ -10,7 +10,7 @@ export interface CommitWaiter {
 
 /** Those who asked for `durability: committed`, by the sequence of their transfer. */
 export class CommitWaiters {
-  readonly #bySequence = new Map<number, CommitWaiter>();
+  readonly #bySequence = new PassingMap<number, CommitWaiter>();
 
   get isEmpty(): boolean {
     return this.#bySequence.size === 0;
@@ -24,13 +24,14 @@ export class CommitWaiters {
 
   /** Takes out those whose transfers are among these entries, those of `self`. */
   committed(entries: readonly LoggedTransfer[], self: NodeId): CommitWaiter[] {
-    if (this.isEmpty) return [];
-    return entries.flatMap(({ owner, sequence }) => {
+    const committed: CommitWaiter[] = [];
+    for (const { owner, sequence } of this.isEmpty ? [] : entries) {
       const waiter = owner === self ? this.#bySequence.get(sequence) : undefined;
-      if (!waiter) return [];
+      if (!waiter) continue;
       this.#bySequence.delete(sequence);
-      return [waiter];
-    });
+      committed.push(waiter);
+    }
+    return committed;
   }
 
   takeAll(): CommitWaiter[] {

@@ -295,7 +295,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
 /** Narrows the ledger's records to those that Paxos wrote. */
 function isPaxos(record: LedgerRecord): record is PaxosRecord<Transfer> {
   const { kind } = record;
-  return kind !== 'account' && kind !== 'pending' && kind !== 'outcome';
+  return kind !== 'account' && kind !== 'balances' && kind !== 'pending' && kind !== 'outcome';
 }
 
 function asPaxos(record: LedgerRecord | undefined): PaxosRecord<Transfer> | undefined {

@@ -15,6 +15,10 @@ const entry = fc.record({ owner: text, sequence: count, value: anyTransfer });
 
 const anyRecord: fc.Arbitrary<LedgerRecord> = fc.oneof(
   fc.record({ kind: fc.constant('account' as const), account: text, balance: amount }),
+  fc.record({
+    kind: fc.constant('balances' as const),
+    balances: fc.array(fc.record({ account: text, balance: amount })),
+  }),
   fc.record({ kind: fc.constant('pending' as const), number: count, transfer: anyTransfer }),
   fc.record({
     kind: fc.constant('outcome' as const),
@@ -55,6 +59,7 @@ describe('the ledger record codec', () => {
     const bytes = (record: LedgerRecord): number[] => [...encoded(ledgerRecordCodec, record)];
     const written = [1, 97, 2, 83, 49, 2, 83, 50, 0xac, 0x02];
     expect(bytes({ kind: 'account', account: 'S1', balance: 300n })).toEqual([64, 2, 83, 49, 0xac, 0x02]);
+    expect(bytes({ kind: 'balances', balances: [{ account: 'S1', balance: 5n }] })).toEqual([67, 1, 2, 83, 49, 5]);
     expect(bytes({ kind: 'pending', number: 7, transfer })).toEqual([65, 7, ...written]);
     expect(bytes({ kind: 'outcome', transfer, status: 'rejected', sequence: 0, reason: 'no' })).toEqual([
       66,
@@ -68,7 +73,7 @@ describe('the ledger record codec', () => {
   });
 
   test.each([
-    ['an unknown kind of the ledger', new ByteWriter().number(67), 'unknown kind'],
+    ['an unknown kind of the ledger', new ByteWriter().number(68), 'unknown kind'],
     ['an unknown kind of Paxos', new ByteWriter().number(63), 'unknown kind'],
     ['an unknown status', transferOf(new ByteWriter().number(66)).number(9).number(0).text(''), 'unknown status'],
     ['bytes too many', new ByteWriter().number(64).text('S1').uint64(1n).number(0), '1 bytes too many'],

@@ -5,10 +5,23 @@ import { transferCodec, type AccountId, type Transfer } from './transfer.js';
 /** What the ledger keeps on disk, beside what Paxos keeps. */
 export type LedgerRecord =
   | PaxosRecord<Transfer>
-  /** A committed balance that differs from the initial one. */
+  /** A committed balance that differs from the initial one, unless a list has a later one. */
   | { readonly kind: 'account'; readonly account: AccountId; readonly balance: bigint }
+  | BalancesRecord
   | PendingRecord
   | OutcomeRecord;
+
+/** What is committed of one account. */
+export interface Balance {
+  readonly account: AccountId;
+  readonly balance: bigint;
+}
+
+/** The committed balances that one block, or one snapshot, has changed. */
+export interface BalancesRecord {
+  readonly kind: 'balances';
+  readonly balances: readonly Balance[];
+}
 
 /** A transfer that waits for money. `number`: its place in the order of arrival. */
 export interface PendingRecord {
@@ -32,6 +45,7 @@ export interface OutcomeRecord extends Outcome {
 
 export const ledgerKeys = {
   account: (account: AccountId) => `state/account/${encodeURIComponent(account)}`,
+  balances: (number: number) => `state/balances/${hex(number)}`,
   pending: (number: number) => `state/queue/${hex(number)}`,
   /**
    * Not among what a start reads: there may be millions. Clients count, so ids come nearly in this order, the shorter ones first,
@@ -43,7 +57,7 @@ export const ledgerKeys = {
 
 /** Kind numbers from here on are the ledger's; below are those of Paxos. */
 const firstKind = 64;
-const kinds = ['account', 'pending', 'outcome'] as const;
+const kinds = ['account', 'pending', 'outcome', 'balances'] as const;
 const statuses = ['local', 'consensus', 'rejected'] as const;
 
 export const ledgerRecordCodec: RecordCodec<LedgerRecord> = {
@@ -60,6 +74,10 @@ export const ledgerRecordCodec: RecordCodec<LedgerRecord> = {
         writer.number(firstKind + 2);
         transferCodec.write(writer, record.transfer);
         writer.number(statuses.indexOf(record.status)).number(record.sequence).text(record.reason);
+        break;
+      case 'balances':
+        writer.number(firstKind + 3).number(record.balances.length);
+        for (const { account, balance } of record.balances) writer.text(account).uint64(balance);
         break;
       default:
         writePaxosRecord(writer, record, transferCodec);
@@ -89,6 +107,13 @@ function readLedgerRecord(reader: ByteReader): LedgerRecord {
         sequence: reader.number(),
         reason: reader.text(),
       };
+    case 'balances': {
+      const balances: Balance[] = [];
+      for (let left = reader.number(); left > 0; left--) {
+        balances.push({ account: reader.name(), balance: reader.uint64() });
+      }
+      return { kind, balances };
+    }
     default:
       return damaged('unknown kind');
   }

@@ -1,9 +1,9 @@
-import { compareNatural, Fifo, invariant } from '@synod/kernel';
+import { compareNatural, invariant, PassingMap } from '@synod/kernel';
 import type { AccountId, Transfer } from './transfer.js';
 
 /** Transfers that wait: one line per account, first in first out, in which each can be found by its id. */
 export class Waiting<T extends { readonly transfer: Transfer }> {
-  readonly #lines = new Map<AccountId, Line<T>>();
+  readonly #lines = new PassingMap<AccountId, Line<T>>();
   #length = 0;
 
   get length(): number {
@@ -44,9 +44,8 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
   /** Takes one out of its line, wherever it stands there; undefined: it does not wait. */
   take(account: AccountId, id: string): T | undefined {
     const line = this.#lines.get(account);
-    const item = line?.find(id);
+    const item = line?.take(id);
     if (!line || !item) return undefined;
-    line.remove(id);
     if (line.length === 0) this.#lines.delete(account);
     this.#length--;
     return item;
@@ -70,48 +69,58 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
   }
 }
 
-/** Never empty. */
+interface Place<T> {
+  readonly id: string;
+  readonly item: T;
+  before: Place<T> | undefined;
+  after: Place<T> | undefined;
+}
+
+/** A list that is linked both ways, so that any item leaves it at once. */
 class Line<T> {
-  /** For look-ups only: a Map emptied from its front is scanned from its front, which makes a long line quadratic. */
-  readonly #byId = new Map<string, T>();
-  #items = new Fifo<T>();
-  /** Items that were removed behind the first; the first never is. */
-  readonly #removed = new Set<T>();
+  length = 0;
+  #first: Place<T> | undefined;
+  #last: Place<T> | undefined;
+  /** Those that joined behind another: most lines never have one. */
+  #byId: Map<string, Place<T>> | undefined;
 
-  get length(): number {
-    return this.#byId.size;
-  }
-
-  get first(): T {
-    return this.#items.at(0)!;
+  get first(): T | undefined {
+    return this.#first?.item;
   }
 
   find(id: string): T | undefined {
-    return this.#byId.get(id);
+    return this.#placeOf(id)?.item;
   }
 
   push(id: string, item: T): void {
-    invariant(!this.#byId.has(id), () => `transfer ${id} waits once`);
-    this.#byId.set(id, item);
-    this.#items.push(item);
+    invariant(!this.#placeOf(id), () => `transfer ${id} waits once`);
+    const place: Place<T> = { id, item, before: this.#last, after: undefined };
+    if (this.#last) {
+      this.#last.after = place;
+      (this.#byId ??= new Map()).set(id, place);
+    } else this.#first = place;
+    this.#last = place;
+    this.length++;
   }
 
-  remove(id: string): void {
-    this.#removed.add(this.#byId.get(id)!);
-    this.#byId.delete(id);
-    while (this.#removed.size > 0 && this.#removed.delete(this.first)) this.#items.shift();
-    if (this.#removed.size > this.length) this.#forgetRemoved();
+  take(id: string): T | undefined {
+    const place = this.#placeOf(id);
+    if (!place) return undefined;
+    const { item, before, after } = place;
+    if (before) before.after = after;
+    else this.#first = after;
+    if (after) after.before = before;
+    else this.#last = before;
+    this.#byId?.delete(id);
+    this.length--;
+    return item;
   }
 
   *all(): Iterable<T> {
-    for (const item of this.#items) if (!this.#removed.has(item)) yield item;
+    for (let place = this.#first; place; place = place.after) yield place.item;
   }
 
-  /** After as many removals as it then takes steps: each is short. */
-  #forgetRemoved(): void {
-    const left = new Fifo<T>();
-    for (const item of this.all()) left.push(item);
-    this.#items = left;
-    this.#removed.clear();
+  #placeOf(id: string): Place<T> | undefined {
+    return this.#first?.id === id ? this.#first : this.#byId?.get(id);
   }
 }

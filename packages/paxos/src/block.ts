@@ -69,16 +69,13 @@ const contents = new WeakMap<Block<unknown>, Uint8Array>();
 export function makeBlock<T>(content: BlockContent<T>, codec: ValueCodec<T>): Block<T> {
   const sorted = { ...content, entries: [...content.entries].sort(compareEntries) };
   const bytes = bytesOf(sorted, codec);
-  const block = { ...sorted, hash: hashOf(bytes) };
-  contents.set(block, bytes);
-  return block;
+  return blockOf(sorted, bytes, hashOf(bytes));
 }
 
 /** Whether a block that arrived from elsewhere has the hash it claims. */
 export function hasItsHash<T>(block: Block<T>, codec: ValueCodec<T>): boolean {
-  const bytes = bytesOf(block, codec);
-  contents.set(block, bytes);
-  return hashOf(bytes) === block.hash;
+  if (!contents.has(block)) contents.set(block, bytesOf(block, codec));
+  return hashOf(contents.get(block)!) === block.hash;
 }
 
 export function compareEntries(a: Entry<unknown>, b: Entry<unknown>): number {
@@ -92,16 +89,16 @@ export function writeBlock<T>(writer: ByteWriter, block: Block<T>, codec: ValueC
   writer.text(block.hash);
 }
 
+/** The block keeps the bytes that it was read from: they must not change. */
 export function readBlock<T>(reader: ByteReader, codec: ValueCodec<T>): Block<T> {
+  const start = reader.at;
   const first = reader.number();
   const change = first === changeFollows ? readChange(reader) : undefined;
   const height = change ? reader.number() : first;
   const previous = reader.text();
   const ballot = readBallot(reader);
-  const count = reader.number();
-  const entries: Entry<T>[] = [];
-  for (let i = 0; i < count; i++) entries.push(readEntry(reader, codec));
-  return { height, previous, ballot, entries, ...(change && { change }), hash: reader.text() };
+  const entries = readEntries(reader, codec);
+  return blockOf({ height, previous, ballot, entries, change }, reader.since(start), reader.text());
 }
 
 export function writeBallot(writer: ByteWriter, ballot: Ballot): void {
@@ -109,7 +106,7 @@ export function writeBallot(writer: ByteWriter, ballot: Ballot): void {
 }
 
 export function readBallot(reader: ByteReader): Ballot {
-  return { round: reader.number(), server: reader.text() };
+  return { round: reader.number(), server: reader.name() };
 }
 
 export function writeEntry<T>(writer: ByteWriter, entry: Entry<T>, codec: ValueCodec<T>): void {
@@ -118,7 +115,28 @@ export function writeEntry<T>(writer: ByteWriter, entry: Entry<T>, codec: ValueC
 }
 
 export function readEntry<T>(reader: ByteReader, codec: ValueCodec<T>): Entry<T> {
-  return { owner: reader.text(), sequence: reader.number(), value: codec.read(reader) };
+  return { owner: reader.name(), sequence: reader.number(), value: codec.read(reader) };
+}
+
+/** How many there are, then each. */
+export function writeEntries<T>(writer: ByteWriter, entries: readonly Entry<T>[], codec: ValueCodec<T>): void {
+  writer.number(entries.length);
+  for (const entry of entries) writeEntry(writer, entry, codec);
+}
+
+export function readEntries<T>(reader: ByteReader, codec: ValueCodec<T>): Entry<T>[] {
+  const entries: Entry<T>[] = [];
+  for (let left = reader.number(); left > 0; left--) entries.push(readEntry(reader, codec));
+  return entries;
+}
+
+/** Field by field: to V8 a copy with one field more is of a new kind each time, and whoever reads it is slow. */
+function blockOf<T>(content: BlockContent<T>, bytes: Uint8Array, hash: string): Block<T> {
+  const { height, previous, ballot, entries, change } = content;
+  const plain = { height, previous, ballot, entries, hash };
+  const block = change ? { ...plain, change } : plain;
+  contents.set(block, bytes);
+  return block;
 }
 
 function bytesOf<T>(content: BlockContent<T>, codec: ValueCodec<T>): Uint8Array {
@@ -143,6 +161,5 @@ function writeContent<T>(writer: ByteWriter, block: BlockContent<T>, codec: Valu
   if (change) writer.number(changeFollows).text(change.server).text(change.disk).text(change.address);
   writer.number(block.height).text(block.previous);
   writeBallot(writer, block.ballot);
-  writer.number(block.entries.length);
-  for (const entry of block.entries) writeEntry(writer, entry, codec);
+  writeEntries(writer, block.entries, codec);
 }

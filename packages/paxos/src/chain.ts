@@ -82,10 +82,11 @@ export class Chain<T> {
   }
 
   append(block: Block<T>, effects: PaxosEffects<T>): void {
-    invariant(block.height === this.#height + 1, `block ${block.height} does not follow height ${this.#height}`);
+    invariant(block.height === this.#height + 1, () => `block ${block.height} does not follow height ${this.#height}`);
     invariant(
       block.previous === this.#hash,
-      `block ${block.height} does not continue this chain: its predecessor is ${block.previous}, ours ${this.#hash}`,
+      () =>
+        `block ${block.height} does not continue this chain: its predecessor is ${block.previous}, ours ${this.#hash}`,
     );
     effects.put(paxosKeys.block(block.height), { kind: 'block', block });
     this.#moveTo(block, this.#advance(block), effects);

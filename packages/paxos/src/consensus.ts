@@ -281,13 +281,9 @@ export class Consensus<T> {
 
   get wakeAt(): Time {
     if (this.disk.replaced) return Number.POSITIVE_INFINITY;
-    const times = [
-      this.#statusAt,
-      this.#voter.wakeAt,
-      this.#proposer.wakeAt,
-      this.ready ? this.#backfill.wakeAt : undefined,
-    ];
-    return Math.min(...times.map((time) => time ?? Number.POSITIVE_INFINITY));
+    const backfillAt = this.ready ? this.#backfill.wakeAt : undefined;
+    const at = this.#statusAt;
+    return Math.min(at, this.#voter.wakeAt ?? at, this.#proposer.wakeAt ?? at, backfillAt ?? at);
   }
 
   /**

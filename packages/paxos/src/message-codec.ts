@@ -2,10 +2,10 @@ import { ByteReader, ByteWriter, invariant, SynodError } from '@synod/kernel';
 import {
   readBallot,
   readBlock,
-  readEntry,
+  readEntries,
   writeBallot,
   writeBlock,
-  writeEntry,
+  writeEntries,
   type Block,
   type ValueCodec,
 } from './block.js';
@@ -77,7 +77,7 @@ function writeContent<T>(writer: ByteWriter, message: PaxosMessage<T>, values: V
         writeBallot(writer, accepted.ballot);
         writeBlock(writer, accepted.block, values);
       }
-      writeAll(writer, log, (entry) => writeEntry(writer, entry, values));
+      writeEntries(writer, log, values);
       return void writer.boolean(more).boolean(wants).number(asked);
     }
     case 'nack':
@@ -127,7 +127,7 @@ function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage
         type,
         ...named,
         accepted: reader.boolean() ? { ballot: readBallot(reader), block: readBlock(reader, values) } : undefined,
-        log: readAll(reader, () => readEntry(reader, values)),
+        log: readEntries(reader, values),
         more: reader.boolean(),
         wants: reader.boolean(),
         asked: reader.number(),

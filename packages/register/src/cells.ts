@@ -22,6 +22,8 @@ export class Cells {
   readonly #cells = new Map<string, PackedCell>();
   readonly #lives: Life[] = [];
   readonly #numbers = new Map<string, Map<string, number>>();
+  /** Cells that come one after the other are nearly always of one life. */
+  #lastLife = 0;
   #scratch = Buffer.allocUnsafe(256);
   /** What was looked at last: one step of a node looks at one cell several times. */
   #lastKey: string | undefined;
@@ -92,7 +94,7 @@ export class Cells {
     let rest = value;
     let next = at;
     while (rest > 0x7f) {
-      this.#scratch[next++] = (rest % 128) | 0x80;
+      this.#scratch[next++] = (rest & 0x7f) | 0x80;
       rest = Math.floor(rest / 128);
     }
     this.#scratch[next++] = rest;
@@ -100,17 +102,15 @@ export class Cells {
   }
 
   #copy(value: Uint8Array | PackedValue, at: number): void {
-    const { length } = value;
-    if (typeof value === 'string') {
-      if (length > short) this.#scratch.write(value, at, 'latin1');
-      else for (let i = 0; i < length; i++) this.#scratch[at + i] = value.charCodeAt(i);
-    } else {
-      if (length > short) this.#scratch.set(value, at);
-      else for (let i = 0; i < length; i++) this.#scratch[at + i] = value[i]!;
-    }
+    const scratch = this.#scratch;
+    if (typeof value !== 'string') scratch.set(value, at);
+    else if (value.length > short) scratch.write(value, at, 'latin1');
+    else for (let i = 0; i < value.length; i++) scratch[at + i] = value.charCodeAt(i);
   }
 
   #numberOf(writer: string, incarnation: string): number {
+    const last = this.#lives[this.#lastLife];
+    if (last?.incarnation === incarnation && last.writer === writer) return this.#lastLife;
     let numbers = this.#numbers.get(writer);
     if (!numbers) this.#numbers.set(writer, (numbers = new Map<string, number>()));
     let number = numbers.get(incarnation);
@@ -118,7 +118,7 @@ export class Cells {
       numbers.set(incarnation, (number = this.#lives.length));
       this.#lives.push({ writer, incarnation });
     }
-    return number;
+    return (this.#lastLife = number);
   }
 }
 

@@ -1,4 +1,4 @@
-import { ByteReader, oneCopy, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
+import { ByteReader, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import type { PackedValue } from './cell.js';
 import type { Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
@@ -133,8 +133,8 @@ function readRecord(reader: ByteReader): RegisterRecord {
         kind,
         set: reader.number(),
         counter: reader.number(),
-        writer: oneCopy(reader.text()),
-        incarnation: oneCopy(reader.text()),
+        writer: reader.name(),
+        incarnation: reader.name(),
         packed: reader.boolean() ? reader.latin1() : undefined,
       };
     case 'replacement':

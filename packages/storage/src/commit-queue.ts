@@ -70,7 +70,7 @@ export class CommitQueue {
     this.#jobs.push(job);
     if (this.#running) return;
     this.#running = true;
-    queueMicrotask(() => void this.#workOff());
+    void Promise.resolve().then(() => this.#workOff());
   }
 
   async #workOff(): Promise<void> {

@@ -29,6 +29,8 @@ function describeRecord(record: LedgerRecord): string | undefined {
       return `waits ${record.number}: ${record.transfer.id} ${showTransfer(record.transfer)}`;
     case 'account':
       return `${record.account} ${record.balance}`;
+    case 'balances':
+      return `then ${record.balances.map(({ account, balance }) => `${account} ${balance}`).join(', ')}`;
     default:
       return undefined;
   }

@@ -210,6 +210,8 @@ function showPut(value: LedgerRecord | undefined, before: LedgerRecord | undefin
       return [`${sign}outcome ${record.transfer.id} ${record.status}`];
     case 'account':
       return [`${record.account}=${record.balance}`];
+    case 'balances':
+      return value ? record.balances.map(({ account, balance }) => `${account}=${balance}`) : [];
     case 'block':
       return [`block ${record.block.height}`];
     default:

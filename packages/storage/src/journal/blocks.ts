@@ -75,8 +75,10 @@ export interface Frame {
   readonly checksum: number;
 }
 
-export function encodeFrame({ salt }: Use, content: Uint8Array): Frame {
-  const bytes = Buffer.allocUnsafe(wholeBlocks(FRAME_HEAD + content.length));
+/** `memory`: where the frame is made if it fits there. */
+export function encodeFrame({ salt }: Use, content: Uint8Array, memory?: Buffer): Frame {
+  const length = wholeBlocks(FRAME_HEAD + content.length);
+  const bytes = memory && length <= memory.length ? memory.subarray(0, length) : Buffer.allocUnsafe(length);
   bytes.writeUInt32BE(content.length, 0);
   const checksum = crc32(content, checksumBefore(salt, bytes));
   bytes.writeUInt32BE(checksum, 4);

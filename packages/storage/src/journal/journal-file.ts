@@ -23,6 +23,8 @@ export interface FileContent {
 /** One of the files of a journal. Each use of it begins at its beginning, over what the one before has left. */
 export class JournalFile {
   readonly #file: SyncedFile;
+  /** For one frame after the other: one write is in flight at a time. */
+  readonly #memory = Buffer.allocUnsafe(16 * BLOCK);
   #use: Use | undefined;
   /** Where the next write begins. */
   #end = 0;
@@ -64,13 +66,13 @@ export class JournalFile {
   /** Writes the header of a use that has no frame. */
   async clear(after: JournalPosition): Promise<void> {
     this.begin(after);
-    await this.#write([encodeHeader(this.#use!)]);
+    await this.#write(encodeHeader(this.#use!));
   }
 
   /** Makes it durable, behind what stands here. Returns its checksum. */
   async append(content: Uint8Array): Promise<number> {
-    const { bytes, checksum } = encodeFrame(this.#use!, content);
-    await this.#write(this.#end === 0 ? [encodeHeader(this.#use!), bytes] : [bytes]);
+    const { bytes, checksum } = encodeFrame(this.#use!, content, this.#memory);
+    await this.#write(this.#end === 0 ? Buffer.concat([encodeHeader(this.#use!), bytes]) : bytes);
     return checksum;
   }
 
@@ -78,11 +80,10 @@ export class JournalFile {
     this.#file.close();
   }
 
-  async #write(blocks: readonly Buffer[]): Promise<void> {
-    const end = blocks.reduce((sum, { length }) => sum + length, this.#end);
-    const room = end <= this.#file.size ? [] : [Buffer.alloc(Math.ceil(end / growth) * growth - end)];
-    const all = [...blocks, ...room];
-    await this.#file.write(all.length === 1 ? all[0]! : Buffer.concat(all), this.#end);
+  async #write(blocks: Buffer): Promise<void> {
+    const end = this.#end + blocks.length;
+    const room = end <= this.#file.size ? undefined : Buffer.alloc(Math.ceil(end / growth) * growth - end);
+    await this.#file.write(room ? Buffer.concat([blocks, room]) : blocks, this.#end);
     this.#end = end;
   }
 }

@@ -10,6 +10,7 @@ import { hex, nonEmpty, positive, reject, required, unhex } from './wire-checks.
 
 /** Bytes of a SHA-256. */
 export const hashLength = 32;
+const sha256 = /^[\da-f]{64}$/;
 
 /** A ballot that some server made. */
 export function readBallot(from: wire.Ballot | undefined, field: string): Ballot {
@@ -23,26 +24,31 @@ export function readBallotOrNone(from: wire.Ballot | undefined, field: string): 
 }
 
 export function readTransfer(wireTransfer: wire.Transfer | undefined, field: string): Transfer {
-  const { id, from, to, amount } = required(wireTransfer, field);
-  if (amount === 0n) reject(`${field}.amount`, 'must be at least 1');
-  return {
-    id: nonEmpty(id, `${field}.id`),
-    from: nonEmpty(from, `${field}.from`),
-    to: nonEmpty(to, `${field}.to`),
-    amount,
-  };
+  const transfer = required(wireTransfer, field);
+  if (transfer.amount === 0n) reject(`${field}.amount`, 'must be at least 1');
+  if (transfer.id === '') reject(`${field}.id`, 'is empty');
+  if (transfer.from === '') reject(`${field}.from`, 'is empty');
+  if (transfer.to === '') reject(`${field}.to`, 'is empty');
+  return transfer;
 }
 
 export function writeEntry({ owner, sequence, value }: LoggedTransfer): wire.Entry {
   return { owner, sequence, transfer: value };
 }
 
-export function readEntry({ owner, sequence, transfer }: wire.Entry): LoggedTransfer {
-  return {
-    owner: nonEmpty(owner, 'entry.owner'),
-    sequence: positive(sequence, 'entry.sequence'),
-    value: readTransfer(transfer, 'entry.transfer'),
-  };
+export function readEntry(entry: wire.Entry): LoggedTransfer {
+  return checkEntry(uncheckedEntry(entry));
+}
+
+export function checkEntry(entry: LoggedTransfer): LoggedTransfer {
+  nonEmpty(entry.owner, 'entry.owner');
+  positive(entry.sequence, 'entry.sequence');
+  readTransfer(entry.value, 'entry.transfer');
+  return entry;
+}
+
+function uncheckedEntry({ owner, sequence, transfer }: wire.Entry): LoggedTransfer {
+  return { owner, sequence, value: required(transfer, 'entry.transfer') };
 }
 
 export function writeBlock(block: LedgerBlock): wire.Block {
@@ -66,14 +72,24 @@ export function readChange(from: wire.Change | undefined): { change?: Change } {
 
 /** Whether the block has the hash it claims is for the protocol to check. */
 export function readBlock(from: wire.Block | undefined): LedgerBlock {
-  const block = required(from, 'block');
+  const { height, previous, ballot, entries, change, hash } = required(from, 'block');
+  return checkBlock({
+    height,
+    previous: hex(previous, hashLength, 'block.previous'),
+    ballot: required(ballot, 'block.ballot'),
+    entries: entries.map(uncheckedEntry),
+    ...(change && { change }),
+    hash: hex(hash, hashLength, 'block.hash'),
+  });
+}
+
+export function checkBlock(block: LedgerBlock): LedgerBlock {
   if (block.entries.length === 0 && !block.change) reject('block.entries', 'is empty');
-  return {
-    height: positive(block.height, 'block.height'),
-    previous: hex(block.previous, hashLength, 'block.previous'),
-    ballot: readBallot(block.ballot, 'block.ballot'),
-    entries: block.entries.map(readEntry),
-    ...readChange(block.change),
-    hash: hex(block.hash, hashLength, 'block.hash'),
-  };
+  if (!sha256.test(block.previous)) reject('block.previous', 'is no SHA-256');
+  if (!sha256.test(block.hash)) reject('block.hash', 'is no SHA-256');
+  positive(block.height, 'block.height');
+  readBallot(block.ballot, 'block.ballot');
+  readChange(block.change);
+  block.entries.forEach(checkEntry);
+  return block;
 }

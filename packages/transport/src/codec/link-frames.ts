@@ -42,7 +42,7 @@ function decodeFrame(reader: FieldReader, end: number): LinkRequest {
   reader.last(end);
   const messages: Buffer[] = [];
   while (reader.has(field.sized1, end)) messages.push(reader.view());
-  const number = reader.has(field.number2, end) ? reader.number() : 0;
+  const number = reader.numberField(field.number2, end);
   reader.endsAt(end);
   return { content: { $case: 'frame', value: { messages, number } } };
 }

@@ -1,11 +1,8 @@
-import { invariant } from '@synod/kernel';
-import { Texts } from './texts.js';
+import { invariant, texts } from '@synod/kernel';
 import { reject } from './wire-checks.js';
 
 /** Node is asked to write, read and copy what is longer: here it would take longer. */
 const short = 64;
-
-const texts = new Texts();
 
 /** Writes one packed message after the other into the same memory. Protobuf has numbers and texts of the same form. */
 export class PackedWriter {
@@ -29,7 +26,7 @@ export class PackedWriter {
     this.#reserve(8);
     let rest = value;
     while (rest > 0x7f) {
-      this.#bytes[this.#length++] = (rest % 128) | 0x80;
+      this.#bytes[this.#length++] = (rest & 0x7f) | 0x80;
       rest = Math.floor(rest / 128);
     }
     this.#bytes[this.#length++] = rest;
@@ -48,8 +45,7 @@ export class PackedWriter {
   raw(value: Uint8Array): void {
     const { length } = value;
     this.#reserve(length);
-    if (length > short) this.#bytes.set(value, this.#length);
-    else for (let i = 0; i < length; i++) this.#bytes[this.#length + i] = value[i]!;
+    this.#bytes.set(value, this.#length);
     this.#length += length;
   }
 
@@ -62,13 +58,12 @@ export class PackedWriter {
   /** Ends the part that was opened last. */
   close(start: number): void {
     const length = this.#length - start;
+    // One byte was kept for its length: nearly all parts are short.
+    if (length < 0x80) return void (this.#bytes[start - 1] = length);
     let size = 1;
     for (let limit = 0x80; length >= limit; limit *= 0x80) size++;
-    // One byte was kept for its length: nearly all parts are short.
-    if (size > 1) {
-      this.#reserve(size - 1);
-      this.#bytes.copyWithin(start + size - 1, start, this.#length);
-    }
+    this.#reserve(size + 8);
+    this.#bytes.copyWithin(start + size - 1, start, this.#length);
     this.#length = start - 1;
     this.number(length);
     this.#length += length;
@@ -76,16 +71,19 @@ export class PackedWriter {
 
   /** The message, in memory of its own. */
   finish(): Buffer {
-    return Buffer.from(this.#bytes.subarray(0, this.#length));
+    const message = Buffer.allocUnsafe(this.#length);
+    this.#bytes.copy(message, 0, 0, this.#length);
+    return message;
   }
 
   /** Whether all of it is, and so is written. */
   #ascii(value: string): boolean {
+    const bytes = this.#bytes;
     const start = this.#length + 1;
     for (let i = 0; i < value.length; i++) {
       const code = value.charCodeAt(i);
       if (code > 0x7f) return false;
-      this.#bytes[start + i] = code;
+      bytes[start + i] = code;
     }
     this.#bytes[this.#length] = value.length;
     this.#length = start + value.length;
@@ -148,6 +146,11 @@ export class PackedReader {
     const start = this.#at;
     this.#at = end;
     return texts.read(this.#bytes, start, end);
+  }
+
+  /** A text that will hardly come again, and so shall not take the place of one that does. */
+  rareText(): string {
+    return this.#bytes.toString('utf8', this.skip(this.number()), this.#at);
   }
 
   /** Where so many bytes begin, which are passed over. */

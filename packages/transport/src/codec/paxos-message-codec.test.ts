@@ -1,9 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import type { Transfer } from '@synod/ledger';
-import { noBallot, type Ballot, type Block, type Entry, type PaxosMessage } from '@synod/paxos';
+import { transferCodec, type Transfer } from '@synod/ledger';
+import { hasItsHash, makeBlock, noBallot, type Ballot, type Block, type Entry, type PaxosMessage } from '@synod/paxos';
 import fc from 'fast-check';
 import { Message } from '../gen/synod/paxos/v1/messages.js';
+import { packBlock, packLog, unpackBlock } from './packed-blocks.js';
 import { paxosMessageCodec } from './paxos-message-codec.js';
 
 const name = fc.oneof(fc.constantFrom('S1', 'S2', 'S10'), fc.string({ minLength: 1, maxLength: 20, unit: 'grapheme' }));
@@ -125,10 +126,18 @@ describe('nonsense is refused by the name of its field', () => {
   const anEntry = { owner: 'S1', sequence: 1, transfer: aTransfer };
   const aHash = Buffer.alloc(32, 7);
   const aBlock = { height: 1, previous: aHash, ballot: aBallot, entries: [anEntry], hash: aHash, change: undefined };
-  const accept = (change: object): Message => ({
-    content: { $case: 'accept', value: { ballot: aBallot, height: 1, block: { ...aBlock, ...change } } },
+  const fetched = (change: object): Message => ({
+    content: { $case: 'blocks', value: { ballot: aBallot, height: 1, blocks: [{ ...aBlock, ...change }] } },
   });
-  const inTransfer = (change: object) => accept({ entries: [{ ...anEntry, transfer: { ...aTransfer, ...change } }] });
+  const inTransfer = (change: object) => fetched({ entries: [{ ...anEntry, transfer: { ...aTransfer, ...change } }] });
+  const logged = { owner: 'S1', sequence: 1, value: aTransfer };
+  const packed = (change: object): Buffer =>
+    packBlock({ ...aBlock, previous: '07'.repeat(32), hash: '07'.repeat(32), entries: [logged], ...change });
+  const accept = (block: Buffer): Message => ({
+    content: { $case: 'accept', value: { ballot: aBallot, height: 1, block } },
+  });
+  const promise = (log: Buffer): Message =>
+    Message.create({ content: { $case: 'promise', value: { ballot: aBallot, height: 1, log } } });
 
   test.each<[string, Message]>([
     ['message is missing', { content: undefined }],
@@ -164,12 +173,21 @@ describe('nonsense is refused by the name of its field', () => {
         },
       },
     ],
-    ['block is missing', { content: { $case: 'accept', value: { ballot: aBallot, height: 1, block: undefined } } }],
-    ['block.entries is empty', accept({ entries: [] })],
-    ['block.previous has 31 bytes instead of 32', accept({ previous: Buffer.alloc(31) })],
-    ['entry.owner is empty', accept({ entries: [{ ...anEntry, owner: '' }] })],
-    ['entry.sequence must be at least 1', accept({ entries: [{ ...anEntry, sequence: 0 }] })],
-    ['entry.transfer is missing', accept({ entries: [{ ...anEntry, transfer: undefined }] })],
+    ['block is missing', accept(Buffer.alloc(0))],
+    ['block is damaged', accept(packed({}).subarray(0, -1))],
+    ['block.entries is empty', accept(packed({ entries: [] }))],
+    ['block.previous is no SHA-256', accept(packed({ previous: '07' }))],
+    [
+      'entry.transfer.amount must be at least 1',
+      accept(packed({ entries: [{ ...logged, value: { ...aTransfer, amount: 0n } }] })),
+    ],
+    ['log is damaged', promise(Buffer.concat([packLog([logged]), Buffer.alloc(1)]))],
+    ['entry.owner is empty', promise(packLog([{ ...logged, owner: '' }]))],
+    ['block.entries is empty', fetched({ entries: [] })],
+    ['block.previous has 31 bytes instead of 32', fetched({ previous: Buffer.alloc(31) })],
+    ['entry.owner is empty', fetched({ entries: [{ ...anEntry, owner: '' }] })],
+    ['entry.sequence must be at least 1', fetched({ entries: [{ ...anEntry, sequence: 0 }] })],
+    ['entry.transfer is missing', fetched({ entries: [{ ...anEntry, transfer: undefined }] })],
     ['entry.transfer.id is empty', inTransfer({ id: '' })],
     ['entry.transfer.to is empty', inTransfer({ to: '' })],
     ['entry.transfer.amount must be at least 1', inTransfer({ amount: 0n })],
@@ -215,4 +233,13 @@ test('a block that replaces a server comes back as it was, also without entries'
   const block = { height: 2, previous, ballot, entries: [], hash, change };
   const accept = { type: 'accept', ballot, height: 2, block } as const;
   expect(paxosMessageCodec.decode(paxosMessageCodec.encode(accept))).toEqual(accept);
+});
+
+test('a block that was changed on its way does not have its hash', () => {
+  const entries = [{ owner: 'S1', sequence: 1, value: { id: 't', from: 'S1', to: 'S2', amount: 5n } }];
+  const content = { height: 1, previous: '00'.repeat(32), ballot: { round: 7, server: 'S1' }, entries };
+  const bytes = packBlock(makeBlock(content, transferCodec));
+  expect(hasItsHash(unpackBlock(bytes), transferCodec)).toBe(true);
+  bytes.write('S3', bytes.indexOf('S2'));
+  expect(hasItsHash(unpackBlock(bytes), transferCodec)).toBe(false);
 });

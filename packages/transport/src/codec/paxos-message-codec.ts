@@ -4,22 +4,16 @@ import type { Member, PaxosMessage, Survey } from '@synod/paxos';
 import type * as ledger from '../gen/synod/ledger/v1/types.js';
 import * as wire from '../gen/synod/paxos/v1/messages.js';
 import { asBuffer } from './as-buffer.js';
-import {
-  hashLength,
-  readBallot,
-  readBallotOrNone,
-  readBlock,
-  readEntry,
-  writeBlock,
-  writeEntry,
-} from './ledger-types.js';
+import { hashLength, readBallot, readBallotOrNone, readBlock, writeBlock } from './ledger-types.js';
 import type { MessageCodec } from './message-codec.js';
+import { packBlock, packLog, unpackBlock, unpackLog } from './packed-blocks.js';
 import { parseMessage } from './parse-message.js';
 import { hex, nonEmpty, positive, required, unhex } from './wire-checks.js';
 
 type Content = NonNullable<wire.Message['content']>;
 
 const identityLength = 8;
+const ofProposals = new Set(['prepare', 'promise', 'nack', 'accept', 'accepted', 'commit', 'withdraw']);
 
 /** The ledger's messages between servers, as synod/paxos/v1/messages.proto. */
 export const paxosMessageCodec: MessageCodec<PaxosMessage<Transfer>> = {
@@ -44,7 +38,7 @@ function toContent(message: PaxosMessage<Transfer>): Content {
       const acceptedBlock = accepted && { ballot: accepted.ballot, block: writeBlock(accepted.block) };
       return {
         $case: type,
-        value: { ballot, height, accepted: acceptedBlock, log: log.map(writeEntry), more, wants, asked },
+        value: { ballot, height, accepted: acceptedBlock, log: packLog(log), more, wants, asked },
       };
     }
     case 'nack': {
@@ -55,7 +49,7 @@ function toContent(message: PaxosMessage<Transfer>): Content {
       };
     }
     case 'accept':
-      return { $case: type, value: { ballot, height, block: writeBlock(message.block) } };
+      return { $case: type, value: { ballot, height, block: packBlock(message.block) } };
     case 'commit': {
       const { hash, next = '' } = message;
       const survey = writeSurvey(message.survey);
@@ -85,23 +79,25 @@ function toContent(message: PaxosMessage<Transfer>): Content {
 }
 
 function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
+  const { ballot, height } = ofProposals.has(type) ? readProposal(value) : readStanding(value);
   switch (type) {
     case 'prepare':
-      return { type, ...readProposal(value) };
+      return { type, ballot, height };
     case 'accepted':
-      return { type, ...readProposal(value), asked: value.asked, more: value.more };
+      return { type, ballot, height, asked: value.asked, more: value.more };
     case 'withdraw':
-      return { type, ...readProposal(value), survey: readSurvey(value.survey) };
+      return { type, ballot, height, survey: readSurvey(value.survey) };
     case 'promise': {
       const { accepted, log, more, wants, asked } = value;
       return {
         type,
-        ...readProposal(value),
+        ballot,
+        height,
         accepted: accepted && {
           ballot: readBallot(accepted.ballot, 'accepted.ballot'),
           block: readBlock(accepted.block),
         },
-        log: log.map(readEntry),
+        log: unpackLog(log),
         more,
         wants,
         asked,
@@ -111,7 +107,8 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
       const { promised, promisedFor, committed, blocks } = value;
       return {
         type,
-        ...readProposal(value),
+        ballot,
+        height,
         promised: readBallotOrNone(promised, 'promised'),
         promisedFor,
         committed,
@@ -119,34 +116,35 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
       };
     }
     case 'accept':
-      return { type, ...readProposal(value), block: readBlock(value.block) };
+      return { type, ballot, height, block: unpackBlock(value.block) };
     case 'commit': {
       const { hash, next } = value;
       return {
         type,
-        ...readProposal(value),
+        ballot,
+        height,
         hash: hex(hash, hashLength, 'hash'),
         next: next || undefined,
         survey: readSurvey(value.survey),
       };
     }
     case 'status':
-      return { type, ...readStanding(value), hash: hex(value.hash, hashLength, 'hash') };
+      return { type, ballot, height, hash: hex(value.hash, hashLength, 'hash') };
     case 'fetch':
       return {
         type,
-        ...readStanding(value),
-        height: positive(value.height, 'height'),
+        ballot,
+        height: positive(height, 'height'),
         entries: value.entries,
         whole: value.whole,
       };
     case 'blocks':
-      return { type, ...readStanding(value), blocks: value.blocks.map(readBlock) };
+      return { type, ballot, height, blocks: value.blocks.map(readBlock) };
     case 'snapshot': {
-      const { height, hash, sequences, members, state } = value;
+      const { hash, sequences, members, state } = value;
       return {
         type,
-        ...readStanding(value),
+        ballot,
         height: positive(height, 'height'),
         hash: hex(hash, hashLength, 'hash'),
         sequences: sequences.map(readSequence),
@@ -155,20 +153,20 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
       };
     }
     case 'backfill':
-      return { type, ...readStanding(value), height: positive(value.height, 'height') };
+      return { type, ballot, height: positive(height, 'height') };
     case 'history':
       return {
         type,
-        ...readStanding(value),
-        height: positive(value.height, 'height'),
+        ballot,
+        height: positive(height, 'height'),
         blocks: value.blocks.map(readBlock),
       };
     case 'introduce': {
       const { established } = value;
-      return { type, ...readStanding(value), identity: hex(value.identity, identityLength, 'identity'), established };
+      return { type, ballot, height, identity: hex(value.identity, identityLength, 'identity'), established };
     }
     case 'acquainted':
-      return { type, ...readStanding(value), identity: hex(value.identity, identityLength, 'identity') };
+      return { type, ballot, height, identity: hex(value.identity, identityLength, 'identity') };
   }
 }
 

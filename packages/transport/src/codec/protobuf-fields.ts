@@ -6,7 +6,10 @@ export const field = {
   /** A number. */
   number1: 0x08,
   number2: 0x10,
+  number3: 0x18,
   number4: 0x20,
+  number5: 0x28,
+  number6: 0x30,
   /** A length, and so many bytes: text, bytes or a message. */
   sized1: 0x0a,
   sized2: 0x12,
@@ -67,6 +70,11 @@ export class FieldReader extends PackedReader {
   /** Whether this field comes next, before the end of its message. */
   has(tag: number, end: number): boolean {
     return this.at < end && this.take(tag);
+  }
+
+  /** The number in this field if it comes next, else 0. */
+  numberField(tag: number, end: number): number {
+    return this.has(tag, end) ? this.number() : 0;
   }
 
   /** The length of a part that is the last of one that ends there. */

@@ -7,7 +7,8 @@ import type { OperationAnswer, OperationOutcome, RegisterOperation } from '../re
 import { readOperation, readResult } from '../register/register-wire.js';
 import type { SessionRequest, SessionResponse } from '../session/session-wire.js';
 import { Incarnations } from './incarnations.js';
-import { field, FieldReader, FieldWriter } from './protobuf-fields.js';
+import { field, FieldWriter, type FieldReader } from './protobuf-fields.js';
+import { decodeItems, decodeResults, encodeItems, encodeResults } from './session-frames.js';
 import { nonEmpty, positive, reject } from './wire-checks.js';
 
 /*
@@ -22,9 +23,9 @@ type Response = SessionResponse<OperationAnswer>;
 
 export const registerSession = {
   ...wire.RegisterServiceService.session,
-  requestSerialize: encodeRequest,
+  requestSerialize: ({ items }: Request) => encodeItems(writer, items, encodeOperation),
   requestDeserialize: decodeRequest,
-  responseSerialize: encodeResponse,
+  responseSerialize: (response: Response) => encodeResults(writer, response.results, encodeResult),
   responseDeserialize: decodeResponse,
 };
 
@@ -47,40 +48,10 @@ const incarnations = new Incarnations();
 const incarnationBytes = 8;
 const maxUint32 = 0xffff_ffff;
 
-function encodeRequest({ items }: Request): Buffer {
-  writer.begin();
-  for (const { number, request } of items) {
-    const item = writer.openField(field.sized1);
-    writer.numberField(field.number1, number);
-    if (request) encodeOperation(request);
-    writer.close(item);
-  }
-  return writer.finish();
-}
-
-function encodeResponse(response: Response): Buffer {
-  writer.begin();
-  for (const { number, result } of response.results) {
-    const item = writer.openField(field.sized1);
-    writer.numberField(field.number1, number);
-    if (result) encodeResult(result);
-    writer.close(item);
-  }
-  return writer.finish();
-}
-
 /** Throws only on bytes that are no Protobuf; operations are unchecked, so that one that makes no sense fails alone. */
 function decodeRequest(bytes: Buffer): Request {
   try {
-    const reader = new FieldReader(bytes);
-    const items: Request['items'] = [];
-    while (reader.hasMore) {
-      reader.expect(field.sized1);
-      const end = reader.end();
-      reader.expect(field.number1);
-      items.push({ number: reader.number(), request: decodeOperation(reader, end) });
-    }
-    return { items };
+    return { items: decodeItems(bytes, decodeOperation) };
   } catch {
     const { items } = wire.SessionRequest.decode(bytes);
     return {
@@ -95,15 +66,7 @@ function decodeRequest(bytes: Buffer): Request {
 /** Throws only on bytes that are no Protobuf; a result that makes no sense is an `internal` error of its own. */
 function decodeResponse(bytes: Buffer): Response {
   try {
-    const reader = new FieldReader(bytes);
-    const all: Response['results'] = [];
-    while (reader.hasMore) {
-      reader.expect(field.sized1);
-      const end = reader.end();
-      reader.expect(field.number1);
-      all.push({ number: reader.number(), result: decodeResult(reader, bytes, end) });
-    }
-    return { results: all };
+    return { results: decodeResults(bytes, (reader, end) => decodeResult(reader, bytes, end)) };
   } catch {
     const response = wire.SessionResponse.decode(bytes);
     return { results: response.results.map(({ number, result }) => ({ number, result: readResult(result) })) };
@@ -111,7 +74,6 @@ function decodeResponse(bytes: Buffer): Response {
 }
 
 function encodeOperation(operation: RegisterOperation): void {
-  const request = writer.openField(field.sized2);
   const asked = writer.openField(operations[operation.type]);
   if (operation.type === 'consult') {
     for (const key of operation.keys) writer.listedText(field.sized1, key);
@@ -121,13 +83,10 @@ function encodeOperation(operation: RegisterOperation): void {
     if (operation.type === 'write' && operation.value.length > 0) writer.bytesField(field.sized2, operation.value);
   }
   writer.close(asked);
-  writer.close(request);
 }
 
 /** `end`: of the item, and so of all that is in it. */
 function decodeOperation(reader: FieldReader, end: number): RegisterOperation {
-  reader.expect(field.sized2);
-  reader.last(end);
   const asked = reader.byte();
   reader.last(end);
   if (asked === operations.consult) return decodeConsult(reader, end);
@@ -147,7 +106,6 @@ function decodeOperation(reader: FieldReader, end: number): RegisterOperation {
     default:
       return reject('operation', 'is unknown');
   }
-  reader.endsAt(end);
   return operation;
 }
 
@@ -155,7 +113,6 @@ function decodeConsult(reader: FieldReader, end: number): RegisterOperation {
   const keys: string[] = [];
   while (reader.has(field.sized1, end)) keys.push(reader.text());
   const timestampOnly = reader.has(field.number2, end) && isTrue(reader);
-  reader.endsAt(end);
   return { type: 'consult', keys, timestampOnly };
 }
 
@@ -166,7 +123,6 @@ function isTrue(reader: FieldReader): boolean {
 }
 
 function encodeResult(outcome: OperationAnswer): void {
-  const result = writer.openField(field.sized2);
   if (outcome instanceof SynodError) {
     writer.bytesField(results.failure, Failure.encode(writeFailure(outcome)).finish());
   } else if (outcome.type === 'value') {
@@ -183,13 +139,10 @@ function encodeResult(outcome: OperationAnswer): void {
     encodeTag(field.sized1, ...outcome.tag);
     writer.close(written);
   }
-  writer.close(result);
 }
 
 /** `end`: of the item, and so of all that is in it. */
 function decodeResult(reader: FieldReader, bytes: Buffer, end: number): OperationOutcome {
-  reader.expect(field.sized2);
-  reader.last(end);
   const ended = reader.byte();
   reader.last(end);
   let outcome: OperationOutcome;
@@ -210,7 +163,6 @@ function decodeResult(reader: FieldReader, bytes: Buffer, end: number): Operatio
     default:
       return reject('result', 'is a failure, or unknown');
   }
-  reader.endsAt(end);
   return outcome;
 }
 

@@ -1,5 +1,6 @@
 import { SynodError, type CallObserver } from '@synod/kernel';
 import type { ServerReport } from '@synod/ledger';
+import { ledgerSession } from '../codec/ledger-session-frames.js';
 import {
   LedgerServiceService,
   protobufPackage,
@@ -101,7 +102,7 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
 
   return {
     name: `${protobufPackage}.LedgerService`,
-    definition: LedgerServiceService,
+    definition: { ...LedgerServiceService, session: ledgerSession },
     implementation,
     countsItself: ['Session'],
     close() {

@@ -1,20 +1,17 @@
 import type { TransferCommand, TransferOutcome } from '@synod/ledger';
-import {
-  LedgerServiceService,
-  type TransferRequest,
-  type TransferResult,
-} from '../gen/synod/ledger/v1/ledger_service.js';
+import { ledgerSession } from '../codec/ledger-session-frames.js';
+import type { TransferRequest, TransferResult } from '../gen/synod/ledger/v1/ledger_service.js';
 import type { SessionWire } from '../session/session-wire.js';
 import { readResult, writeTransferRequest } from './transfer-wire.js';
 
 /** Transfers as they travel on a session. */
 export const ledgerSessionWire: SessionWire<TransferCommand, TransferOutcome, TransferRequest, TransferResult> = {
-  method: LedgerServiceService.session,
+  method: ledgerSession,
   stops: false,
   write: writeTransferRequest,
   sizeOf({ transfer, gatherFrom }) {
-    const names = [transfer!.id, transfer!.from, transfer!.to, ...gatherFrom];
-    return names.reduce((size, name) => size + name.length, 48);
+    const { id, from, to } = transfer!;
+    return gatherFrom.reduce((size, name) => size + name.length, 48 + id.length + from.length + to.length);
   },
   read: readResult,
 };

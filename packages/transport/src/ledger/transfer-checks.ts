@@ -22,13 +22,13 @@ export function checkName(name: string, field: string): string {
 }
 
 /** Throws `SynodError` `invalid_argument`, naming the field. */
-export function checkTransfer(transfer: Transfer, field: string): Transfer {
-  checkName(transfer.id, `${field}.id`);
-  checkName(transfer.from, `${field}.from`);
-  checkName(transfer.to, `${field}.to`);
+export function checkTransfer(transfer: Transfer): Transfer {
+  checkName(transfer.id, 'transfer.id');
+  checkName(transfer.from, 'transfer.from');
+  checkName(transfer.to, 'transfer.to');
   const { amount } = transfer;
-  if (typeof amount !== 'bigint') throw invalid(`${field}.amount`, 'is not a bigint');
-  if (amount < 1n || amount > maxAmount) throw invalid(`${field}.amount`, 'is not in 1 to 2^64-1');
+  if (typeof amount !== 'bigint') throw invalid('transfer.amount', 'is not a bigint');
+  if (amount < 1n || amount > maxAmount) throw invalid('transfer.amount', 'is not in 1 to 2^64-1');
   return transfer;
 }
 

@@ -12,7 +12,7 @@ export type TransferResult = TransferOutcome | SynodError;
 /** Throws `SynodError` `invalid_argument`, so that nonsense fails alone and not with the stream it would travel on. */
 export function writeTransferRequest(command: TransferCommand): wire.TransferRequest {
   return {
-    transfer: checkTransfer(command.transfer, 'transfer'),
+    transfer: checkTransfer(command.transfer),
     shortPolicy: command.short === 'queue' ? wire.ShortPolicy.QUEUE : wire.ShortPolicy.REJECT,
     durability: command.durability === 'local' ? wire.Durability.LOCAL : wire.Durability.COMMITTED,
     gatherFrom: writeGather(command.gather),
@@ -23,7 +23,7 @@ export function writeTransferRequest(command: TransferCommand): wire.TransferReq
 export function readTransferRequest(request: wire.TransferRequest): TransferCommand {
   return {
     type: 'transfer',
-    transfer: checkTransfer(required(request.transfer, 'transfer'), 'transfer'),
+    transfer: checkTransfer(required(request.transfer, 'transfer')),
     short: readShortPolicy(request.shortPolicy),
     durability: readDurability(request.durability),
     gather: readGather(request.gatherFrom),

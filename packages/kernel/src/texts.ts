@@ -30,6 +30,9 @@ export class Texts {
   }
 }
 
+/** One for all who read: a name is the same string whether it came from a client, a peer or the disk. */
+export const texts = new Texts();
+
 function standsAt(text: string, bytes: Buffer, start: number, end: number): boolean {
   if (text.length !== end - start) return false;
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;
