@@ -9,6 +9,7 @@ import { measure, whyMissing } from './versus/contenders.mjs';
 import { documentWith, pictureOf, published, readReport } from './versus/publish.mjs';
 import { rows } from './versus/rows.mjs';
 import { floorTable, markdownTable, median, summarise } from './versus/summary.mjs';
+import { inTurns } from './versus/turns.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
@@ -114,6 +115,19 @@ describe('whoever is installed is measured, and leaves nothing', () => {
   });
   afterAll(() => rmSync(parent, { recursive: true, force: true }));
 
+  test('two that stand at the same time take load again and again', async () => {
+    const row = {
+      ours: { system: 'synod', bench: ['ledger'], servers: 1, inFlight: 4 },
+      theirs: { system: 'constant', perSecond: 7 },
+    };
+    const pairs = await inTurns(row, { parent, warmUp: 0, seconds: 1, pairs: 2, quietMs: 0 }, () => {});
+    expect(pairs.map(({ ours, theirs }) => [ours.perSecond > 0, theirs.perSecond])).toEqual([
+      [true, 7],
+      [true, 7],
+    ]);
+    expect(readdirSync(parent)).toEqual([]);
+  });
+
   const contenders = [
     ['Synod', { system: 'synod', bench: ['register'], servers: 3, inFlight: 16 }],
     ['Synod by h2load', { system: 'synod-unary', work: 'put', servers: 3, inFlight: 8 }],
@@ -123,6 +137,7 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['the floor, puts', { system: 'floor', work: 'put', servers: 3, inFlight: 16 }],
     ['the floor, reads', { system: 'floor', work: 'read', servers: 3, inFlight: 16 }],
     ['the floor, unary calls', { system: 'unary-floor', servers: 3, inFlight: 16 }],
+    ['the floor, committed transfers', { system: 'ledger-floor', servers: 3, inFlight: 16 }],
     ['PostgreSQL', { system: 'postgres', connections: 4 }],
   ];
   test.each(contenders)('%s', async (_, contender) => {

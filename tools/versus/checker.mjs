@@ -4,15 +4,19 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { run } from './processes.mjs';
 
-const synod = fileURLToPath(new URL('../../apps/cli/bin/synod.js', import.meta.url));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const operations = 100_000;
 const clients = 16;
 const keys = 100;
 
-/** What `synod check` says it took. */
-export async function measureChecker(_, { directory }) {
+export function withChecker({ checkout = root }, directory, use) {
   const file = join(directory, 'history.jsonl');
   writeFileSync(file, history());
+  return use(() => check(join(checkout, 'apps/cli/bin/synod.js'), file));
+}
+
+/** What `synod check` says it took. */
+async function check(synod, file) {
   const { milliseconds, verdict } = JSON.parse(await run(process.execPath, [synod, 'check', '--json', file]));
   if (verdict !== 'linearizable') throw new Error(`synod check: ${verdict}`);
   return { perSecond: (operations * 1000) / milliseconds, p50: NaN, p99: NaN };

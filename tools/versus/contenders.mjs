@@ -1,25 +1,27 @@
 // Who takes part, what each needs, and how it is measured.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { measureChecker } from './checker.mjs';
-import { measureEtcd } from './etcd.mjs';
-import { measureFloor } from './floor.mjs';
-import { measurePostgres } from './postgres.mjs';
+import { withChecker } from './checker.mjs';
+import { withEtcd } from './etcd.mjs';
+import { withLedgerFloor } from './floor/ledger.mjs';
+import { withFloor } from './floor/registers.mjs';
+import { withUnaryFloor } from './floor/unary.mjs';
+import { withPostgres } from './postgres.mjs';
 import { findProgram, postgresFolders } from './processes.mjs';
-import { measureRedis } from './redis.mjs';
-import { measureSynod, measureSynodUnary } from './synod.mjs';
-import { measureUnaryFloor } from './unary-floor.mjs';
+import { withRedis } from './redis.mjs';
+import { withSynod, withSynodUnary } from './synod.mjs';
 
 const contenders = {
-  synod: { measure: measureSynod, needs: ['taskset'] },
-  'synod-unary': { measure: measureSynodUnary, needs: ['h2load', 'setpriv', 'taskset'] },
-  etcd: { measure: measureEtcd, needs: ['etcd', 'setpriv', 'taskset'] },
-  redis: { measure: measureRedis, needs: ['redis-server', 'setpriv'] },
-  postgres: { measure: measurePostgres, needs: ['initdb', 'pg_basebackup', 'postgres', 'setpriv'] },
-  floor: { measure: measureFloor, needs: ['taskset'] },
-  'unary-floor': { measure: measureUnaryFloor, needs: ['h2load', 'taskset'] },
-  checker: { measure: measureChecker, needs: [] },
-  constant: { measure: async ({ perSecond }) => ({ perSecond, p50: NaN, p99: NaN }), needs: [] },
+  synod: { start: withSynod, needs: ['taskset'] },
+  'synod-unary': { start: withSynodUnary, needs: ['h2load', 'setpriv', 'taskset'] },
+  etcd: { start: withEtcd, needs: ['etcd', 'setpriv', 'taskset'] },
+  redis: { start: withRedis, needs: ['redis-server', 'setpriv'] },
+  postgres: { start: withPostgres, needs: ['initdb', 'pg_basebackup', 'postgres', 'setpriv'] },
+  floor: { start: withFloor, needs: ['taskset'] },
+  'ledger-floor': { start: withLedgerFloor, needs: ['taskset'] },
+  'unary-floor': { start: withUnaryFloor, needs: ['h2load', 'taskset'] },
+  checker: { start: withChecker, needs: [] },
+  constant: { start: ({ perSecond }, _, use) => use(async () => ({ perSecond, p50: NaN, p99: NaN })), needs: [] },
 };
 
 /** In which package of Debian a program is. */
@@ -44,19 +46,22 @@ export function whyMissing({ system, via }) {
 }
 
 /**
- * One run, on new data that is gone when it ends: operations a second, p50 and p99 in milliseconds, notes. `parent`: the
+ * Starts a contender on new data, and ends and removes all of it when `use` has ended. That gets a function which puts load on it
+ * for `{ warmUp, seconds }`, and resolves with operations a second, p50 and p99 in milliseconds, and notes. `parent`: the
  * folder on the disk that all share.
  */
-export async function measure(contender, { parent, warmUp, seconds }) {
+export async function withContender(contender, parent, use) {
   const directory = mkdtempSync(join(parent, `${contender.system}-`));
   try {
-    const { notes = [], ...figures } = await contenders[contender.system].measure(contender, {
-      directory,
-      warmUp,
-      seconds,
+    return await contenders[contender.system].start(contender, directory, (run) => {
+      return use(async (times) => ({ notes: [], ...(await run(times)) }));
     });
-    return { ...figures, notes };
   } finally {
     rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   }
+}
+
+/** One run, by itself. */
+export function measure(contender, { parent, warmUp, seconds }) {
+  return withContender(contender, parent, (run) => run({ warmUp, seconds }));
 }

@@ -15,15 +15,17 @@ const { etcdserverpb } = grpc.loadPackageDefinition(loadSync(proto, { longs: Num
 /** As many as etcd takes in one transaction. */
 const batch = 128;
 
-export async function measureEtcd({ work, via, servers, inFlight }, { directory, warmUp, seconds }) {
+export async function withEtcd({ work, via, servers, inFlight }, directory, use) {
   const cluster = await startEtcd(servers, directory);
   try {
     await fill(cluster.kv);
-    const load = { inFlight, warmUp, seconds };
-    if (via === 'h2load') return await driveByH2load(cluster.leader, work, load);
-    if (via === 'txn')
-      return await closedLoop(() => transaction(cluster.kv), { ...load, inFlight: Math.ceil(inFlight / batch) });
-    return await closedLoop(work === 'put' ? () => put(cluster.kv) : () => range(cluster.kv), load);
+    return await use((times) => {
+      const load = { inFlight, ...times };
+      if (via === 'h2load') return driveByH2load(cluster.leader, work, load);
+      if (via === 'txn')
+        return closedLoop(() => transaction(cluster.kv), { ...load, inFlight: Math.ceil(inFlight / batch) });
+      return closedLoop(work === 'put' ? () => put(cluster.kv) : () => range(cluster.kv), load);
+    });
   } finally {
     await cluster.stop();
   }

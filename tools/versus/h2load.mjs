@@ -25,7 +25,16 @@ export async function h2load({ targets, path, bodyOf }, { inFlight, warmUp, seco
       writeFileSync(body, bodyOf(i));
       const streams = Math.floor(inFlight / count) + (i < inFlight % count ? 1 : 0);
       const printed = await run('h2load', [
-        ...['-c', '1', '-m', String(streams), '-D', String(seconds), '--warm-up-time', String(warmUp)],
+        ...[
+          '-c',
+          '1',
+          '-m',
+          String(streams),
+          '-D',
+          String(seconds),
+          '--warm-up-time',
+          `${Math.round(warmUp * 1000)}ms`,
+        ],
         ...['-d', body, '--log-file', log, '-H', 'content-type: application/grpc', '-H', 'te: trailers'],
         `http://${targets[i % targets.length]}${path}`,
       ]);

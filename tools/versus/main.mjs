@@ -1,17 +1,19 @@
 // `npm run versus`: Synod beside what people would use instead, on the same disk, in turns. Prints medians and ratios.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, tmpdir, totalmem } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { measure, whyMissing } from './contenders.mjs';
+import { whyMissing } from './contenders.mjs';
 import { curveTable, drawCurves } from './curves.mjs';
 import { pictureOf, publish } from './publish.mjs';
 import { rows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
+import { benchModule } from './synod.mjs';
+import { inTurns } from './turns.mjs';
 
 const help = `node tools/versus/main.mjs [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 8] [--servers N]
-                           [--data DIR] [--json OUT] [--svg OUT] [--curves] [--publish]
+                           [--against CHECKOUT] [--data DIR] [--json OUT] [--svg OUT] [--curves] [--publish]
 rows: ${rows.map(({ name }) => name).join(' ')}`;
 
 const { values } = readFlags();
@@ -19,9 +21,9 @@ if (values.help) {
   console.log(help);
   process.exit(0);
 }
-if (values.publish && (values.rows ?? values.servers) !== undefined)
+if (values.publish && (values.rows ?? values.servers ?? values.against) !== undefined)
   refuse('--publish: of all rows only, as they stand');
-const chosen = rowsNamed(values.rows, values.servers);
+const chosen = beside(values.against, rowsNamed(values.rows, values.servers));
 const count = (name) => {
   const n = Number(values[name]);
   if (!Number.isInteger(n) || n < (name === 'warm-up' ? 0 : 1)) refuse(`--${name}: a whole number is needed`);
@@ -53,7 +55,7 @@ if (values.publish) await publish(report);
 
 /** What to type for the same again. */
 function command() {
-  const named = ['rows', 'servers'].filter((name) => values[name] !== undefined);
+  const named = ['rows', 'servers', 'against'].filter((name) => values[name] !== undefined);
   const flags = [...named, 'pairs', 'seconds', 'warm-up'].map((name) => `--${name} ${values[name]}`);
   return ['npm run versus --', ...flags, ...(values.curves ? ['--curves'] : [])].join(' ');
 }
@@ -64,7 +66,6 @@ function keep(report) {
   if (values.svg) writeFileSync(values.svg, pictureOf(report));
 }
 
-/** A B A B …: what else the machine does falls on both. */
 async function compare(row) {
   const missing = whyMissing(row.ours) ?? whyMissing(row.theirs);
   if (missing) {
@@ -72,14 +73,10 @@ async function compare(row) {
     return { row, missing };
   }
   const warmed = { ...options, warmUp: warmUpsOf(row) * warmUp };
-  const measured = [];
-  for (let i = 1; i <= pairs; i++) {
-    const ours = await measure(row.ours, warmed);
-    const theirs = await measure(row.theirs, warmed);
-    measured.push({ ours, theirs });
+  const measured = await inTurns(row, { ...warmed, pairs }, ({ ours, theirs }, i) => {
     const [a, b] = [ours, theirs].map((run) => run[row.measure].toPrecision(4));
     tell(`${row.name} ${i}/${pairs}: ${a} beside ${b} (${row.measure})`);
-  }
+  });
   return { row, pairs: measured, summary: summarise(row, measured) };
 }
 
@@ -89,7 +86,7 @@ function readFlags() {
   const switches = Object.fromEntries(['curves', 'publish', 'help'].map((name) => [name, { type: 'boolean' }]));
   const outputs = { data: text(), json: text(), svg: text(), ...switches };
   try {
-    return parseArgs({ options: { ...flags, ...outputs } });
+    return parseArgs({ options: { ...flags, against: text(), ...outputs } });
   } catch (error) {
     return refuse(error.message);
   }
@@ -103,6 +100,16 @@ function rowsNamed(names, servers) {
   if (!Number.isInteger(n) || n < 1) refuse('--servers: a whole number is needed');
   const sized = (side) => (side.servers === undefined ? side : { ...side, servers: n });
   return wanted.map((row) => ({ ...row, ours: sized(row.ours), theirs: sized(row.theirs) }));
+}
+
+/** `checkout`: another build of Synod takes the place of the others, to see what a change brings. */
+function beside(checkout, wanted) {
+  if (checkout === undefined) return wanted;
+  if (!existsSync(join(checkout, benchModule)))
+    refuse(`--against: ${checkout} has no ${benchModule}: npm run build there`);
+  return wanted.map(({ name, work, ours, measure }) => {
+    return { name, work, against: checkout, ours, theirs: { ...ours, checkout: resolve(checkout) }, measure };
+  });
 }
 
 function rowNamed(name) {

@@ -12,7 +12,7 @@ WITH taken AS (UPDATE accounts SET balance = balance - $4 WHERE id = $2 AND bala
      given AS (UPDATE accounts SET balance = balance + $4 WHERE id = $3 AND EXISTS (SELECT 1 FROM taken))
 INSERT INTO transfers SELECT $1, $2, $3, $4 FROM taken`;
 
-export async function measurePostgres({ connections }, { directory, warmUp, seconds }) {
+export async function withPostgres({ connections }, directory, use) {
   const cluster = await startPostgres(directory);
   const pool = new pg.Pool({ ...cluster.address, max: connections });
   pool.on('error', () => {}); // one that is idle, when the server ends
@@ -38,7 +38,7 @@ export async function measurePostgres({ connections }, { directory, warmUp, seco
         throw error;
       }
     };
-    const result = await closedLoop(operate, { inFlight: connections, warmUp, seconds });
+    const result = await use((times) => closedLoop(operate, { inFlight: connections, ...times }));
     const { rows } = await pool.query(
       'SELECT (SELECT count(*) FROM transfers)::int AS kept, (SELECT sum(balance) FROM accounts) AS money',
     );

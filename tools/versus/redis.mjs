@@ -9,7 +9,7 @@ import { freePorts, Service, until } from './processes.mjs';
 /** Writes that one connection has under way. */
 const pipelined = 16;
 
-export async function measureRedis({ servers, inFlight }, { directory, warmUp, seconds }) {
+export async function withRedis({ servers, inFlight }, directory, use) {
   const ports = await freePorts(servers);
   const services = ports.map((port, i) => {
     const data = join(directory, `r${i + 1}`);
@@ -45,7 +45,7 @@ export async function measureRedis({ servers, inFlight }, { directory, warmUp, s
       free.push(redis);
       return size;
     };
-    return await closedLoop(operate, { inFlight: free.length, warmUp, seconds });
+    return await use((times) => closedLoop(operate, { inFlight: free.length, ...times }));
   } finally {
     for (const redis of connections) redis.disconnect();
     await Promise.all(services.map((service) => service.stop()));

@@ -25,6 +25,9 @@ const ledger = (load, inFlight, more = {}) => ({
   inFlight,
   ...more,
 });
+const shortage = (inFlight) => ledger('shortage', inFlight, { kind: 'committed' });
+const shortageWork = (inFlight) =>
+  `transfers in committed blocks, 5 servers, shortage-heavy (a third is refused), ${inFlight.toLocaleString('en-US')} in flight`;
 const viaH2load = { via: 'h2load' };
 const five = { servers: 5 };
 
@@ -181,12 +184,14 @@ export const rows = [
     'etcd put, h2load',
     [ledger('round', 256, { kind: 'consensus' }), etcd('put', 256, { ...five, ...viaH2load })],
   ),
-  row(
-    'ledger-shortage',
-    'transfers in committed blocks, 5 servers, shortage-heavy (a third is refused), 256 in flight',
-    'etcd put, h2load',
-    [ledger('shortage', 256, { kind: 'committed' }), etcd('put', 256, { ...five, ...viaH2load })],
-    [1, 3],
+  ...[256, 4096].map((inFlight) =>
+    row(
+      `ledger-shortage-${inFlight}`,
+      shortageWork(inFlight),
+      'etcd put, h2load',
+      [shortage(inFlight), etcd('put', inFlight, { ...five, ...viaH2load })],
+      [1, 3],
+    ),
   ),
   row(
     'round',
@@ -213,4 +218,11 @@ export const rows = [
   ...[1, 16, 64, 256].map((inFlight) => besideFloor('put', inFlight)),
   ...[64, 256].map((inFlight) => besideFloor('read', inFlight, 'read by a server', ' through a server')),
   ...['put', 'read'].map(besideUnaryFloor),
+  {
+    ...row('floor-ledger-shortage-256', shortageWork(256), 'the floor: frames and synced writes alone', [
+      shortage(256),
+      { system: 'ledger-floor', servers: 5, inFlight: 256 },
+    ]),
+    inDetail: true,
+  },
 ];

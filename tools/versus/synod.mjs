@@ -1,45 +1,45 @@
 // Synod: through `synod bench`, or its unary methods driven by h2load.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { keyCount, randomValue } from './closed-loop.mjs';
 import { grpcBody, h2load } from './h2load.mjs';
-import { freePorts, keepToCores, run, Service, until } from './processes.mjs';
+import { freePorts, keepToCores, Service, until } from './processes.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const synod = join(root, 'apps/cli/bin/synod.js');
-const server = join(root, 'apps/register-server/bin/synod-register-server.js');
+export const benchModule = 'apps/cli/dist/bench.js';
+const never = new Promise(() => {});
+
+/** `checkout`: whose build is measured. Rejects if something is lost that was acknowledged. */
+export async function withSynod({ bench, servers, inFlight, rate, kind, checkout = root }, directory, use) {
+  const { figuresOf, measure, onStage, planOfArguments } = await import(
+    pathToFileURL(join(checkout, benchModule)).href
+  );
+  const args = [...bench, '--servers', servers, '--in-flight', inFlight, '--keys', keyCount];
+  if (rate !== undefined) args.push('--rate', Math.round(rate));
+  const plan = planOfArguments(args.map(String));
+  return onStage(plan, directory, never, async (stage) => {
+    const result = await use(async ({ warmUp, seconds }) => {
+      return inBrief(figuresOf(await measure(stage, { ...plan, warmUpSeconds: warmUp, seconds })), kind);
+    });
+    const { lost } = await stage.verify();
+    if (lost.length > 0) throw new Error(`Synod lost something: ${lost.join('; ')}`);
+    return result;
+  });
+}
 
 /** `kind`: of which operations the times are; by default of those that were done most. */
-export async function measureSynod({ bench, servers, inFlight, rate, kind }, { directory, warmUp, seconds }) {
-  const [system, ...flags] = bench;
-  const args = [
-    'bench',
-    system,
-    ...flags,
-    '--json',
-    '--data',
-    directory,
-    '--in-flight',
-    inFlight,
-    '--seconds',
-    seconds,
-  ];
-  args.push('--warm-up', warmUp, '--keys', keyCount);
-  if (servers !== undefined) args.push('--servers', servers);
-  if (rate !== undefined) args.push('--rate', Math.round(rate));
-  const printed = await run(process.execPath, [synod, ...args.map(String)]);
-  const { perSecond, latencies, failed, notes } = JSON.parse(printed);
+function inBrief({ perSecond, latencies, failed, notes }, kind) {
   const most = Object.entries(latencies).sort(([, a], [, b]) => b.count - a.count)[0]?.[0];
   const { p50 = NaN, p99 = NaN } = latencies[kind ?? most] ?? {};
   const problems = Object.entries(failed).map(([code, count]) => `${count} ${code}`);
   return { perSecond, p50, p99, notes: [...notes, ...problems] };
 }
 
-export async function measureSynodUnary({ work, servers, inFlight }, { directory, warmUp, seconds }) {
-  const cluster = await startRegisters(servers, directory);
+export async function withSynodUnary({ work, servers, inFlight, checkout = root }, directory, use) {
+  const cluster = await startRegisters(servers, directory, checkout);
   try {
     const method = grpcService.service[work === 'put' ? 'Write' : 'Read'];
     const bodyOf = (i) => {
@@ -47,7 +47,7 @@ export async function measureSynodUnary({ work, servers, inFlight }, { directory
       return grpcBody(method.requestSerialize(work === 'put' ? { key, value: randomValue() } : { key }));
     };
     const { addresses: targets } = cluster;
-    return await h2load({ targets, path: method.path, bodyOf }, { inFlight, warmUp, seconds });
+    return await use((times) => h2load({ targets, path: method.path, bodyOf }, { inFlight, ...times }));
   } finally {
     await cluster.stop();
   }
@@ -58,7 +58,8 @@ const { RegisterService: grpcService } = grpc.loadPackageDefinition(
   loadSync(file, { includeDirs: [join(root, 'proto')] }),
 ).synod.register.v1;
 
-async function startRegisters(count, directory) {
+async function startRegisters(count, directory, checkout) {
+  const server = join(checkout, 'apps/register-server/bin/synod-register-server.js');
   const addresses = (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
   const ids = addresses.map((_, i) => `S${i + 1}`);
   const config = join(directory, 'cluster.yaml');

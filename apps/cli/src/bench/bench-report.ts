@@ -60,12 +60,16 @@ export interface MeasuredProcess extends BenchProcess {
   readonly after: ProcessUsage | undefined;
 }
 
-export interface Measured {
-  readonly plan: BenchPlan;
+/** What was counted in one stretch of load. */
+export interface Stretch {
   readonly results: readonly LoadResult[];
   readonly processes: readonly MeasuredProcess[];
   /** By how much what the servers count has grown. */
   readonly counters: Readonly<Record<string, number>>;
+}
+
+export interface Measured extends Stretch {
+  readonly plan: BenchPlan;
   readonly disk: BenchReport['disk'];
   readonly verification: Verification;
   readonly machine: MachineFacts;
@@ -74,18 +78,31 @@ export interface Measured {
 }
 
 export function benchReport(measured: Measured): BenchReport {
-  const { plan, results, disk, verification, machine, command, date } = measured;
-  const seconds = results.reduce((sum, result) => sum + result.seconds, 0) / results.length;
-  const times = mergeTimes(results);
-  const operations = [...times].reduce((sum, [kind, { count }]) => sum + (refusals.has(kind) ? 0 : count), 0);
-  const processes = measured.processes.flatMap((one) => processReport(one, seconds, operations));
-  const waiting = results.reduce((sum, result) => sum + result.waiting, 0);
+  const { plan, disk, verification, machine, command, date } = measured;
+  const { notes, ...figures } = figuresOf(measured);
   return {
     plan,
     command,
     date: date.toISOString(),
     machine,
     disk,
+    ...figures,
+    verified: { checked: verification.checked, lost: verification.lost },
+    notes: [...notes, ...(disk?.inMemory ? ['the data is in memory (tmpfs): nothing is durable'] : [])],
+  };
+}
+
+/** What a report says of one stretch of load. */
+export function figuresOf(
+  measured: Stretch,
+): Omit<BenchReport, 'plan' | 'command' | 'date' | 'machine' | 'disk' | 'verified'> {
+  const { results } = measured;
+  const seconds = results.reduce((sum, result) => sum + result.seconds, 0) / results.length;
+  const times = mergeTimes(results);
+  const operations = [...times].reduce((sum, [kind, { count }]) => sum + (refusals.has(kind) ? 0 : count), 0);
+  const processes = measured.processes.flatMap((one) => processReport(one, seconds, operations));
+  const waiting = results.reduce((sum, result) => sum + result.waiting, 0);
+  return {
     seconds,
     operations,
     perSecond: operations / seconds,
@@ -99,8 +116,7 @@ export function benchReport(measured: Measured): BenchReport {
       ]),
     ),
     processes,
-    verified: { checked: verification.checked, lost: verification.lost },
-    notes: [...notesOn(processes), ...(disk?.inMemory ? ['the data is in memory (tmpfs): nothing is durable'] : [])],
+    notes: notesOn(processes),
   };
 }
 

@@ -106,16 +106,16 @@ export class Load {
       if (error) this.#failed.set(error.code, (this.#failed.get(error.code) ?? 0) + 1);
       else this.#timesOf(kind).record(now - since);
     }
-    if (error && this.#state !== 'stopped') setTimeout(() => this.#next(), afterFailureMs);
-    else this.#next();
+    if (error && this.#state !== 'stopped') setTimeout(() => this.#next(performance.now()), afterFailureMs);
+    else this.#next(now);
   }
 
-  #next(): void {
+  #next(now: number): void {
     this.#underWay--;
     if (this.#state === 'stopped') {
       if (this.#underWay === 0) this.#idle?.();
     } else if (this.#options.rate === undefined) {
-      this.#begin(performance.now());
+      this.#begin(now);
     } else if (this.#begun < this.#arrived) {
       this.#beginDue(this.#options.rate);
     }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ensureWritable } from '@synod/server/writable';
-import { benchReport, type BenchReport } from './bench-report.js';
+import { benchReport, type BenchReport, type Stretch } from './bench-report.js';
 import type { LoadResult } from './load.js';
 import { isInMemory, machineFacts } from './machine-facts.js';
 import { keepToCores } from './keep-to-cores.js';
@@ -43,6 +43,27 @@ async function runIn(directory: string, run: BenchRun): Promise<BenchReport> {
   const hasDisk = plan.connect === undefined && plan.system !== 'transport';
   const syncsBefore = hasDisk ? await syncRate(directory, diskSeconds) : 0;
   tell('starting …');
+  return onStage(plan, directory, interrupted, async (stage) => {
+    const stretch = await measure(stage, plan, tell);
+    tell('looking at what was acknowledged …');
+    const verification = await stage.verify();
+    const disk = hasDisk
+      ? {
+          inMemory: await isInMemory(directory),
+          syncsPerSecond: (syncsBefore + (await syncRate(directory, diskSeconds))) / 2,
+        }
+      : undefined;
+    return benchReport({ ...stretch, verification, plan, disk, machine: machineFacts(), command, date: new Date() });
+  });
+}
+
+/** Starts the processes of a plan, and ends them when `use` has ended, one of them has, or `interrupted` rejects. */
+export async function onStage<T>(
+  plan: BenchPlan,
+  directory: string,
+  interrupted: Promise<never>,
+  use: (stage: Stage) => Promise<T>,
+): Promise<T> {
   const opening = openStage(plan, directory);
   const stage = await Promise.race([interrupted, opening]).catch(async (error: unknown) => {
     await opening.then((opened) => opened.close()).catch(() => {});
@@ -50,21 +71,18 @@ async function runIn(directory: string, run: BenchRun): Promise<BenchReport> {
   });
   try {
     if (plan.pin) await keepToCores(stage.processes);
-    const work = measure(stage, plan, tell);
-    const measured = await Promise.race([interrupted, stage.failed, work]);
-    const disk = hasDisk
-      ? {
-          inMemory: await isInMemory(directory),
-          syncsPerSecond: (syncsBefore + (await syncRate(directory, diskSeconds))) / 2,
-        }
-      : undefined;
-    return benchReport({ ...measured, plan, disk, machine: machineFacts(), command, date: new Date() });
+    return await Promise.race([interrupted, stage.failed, use(stage)]);
   } finally {
     await stage.close();
   }
 }
 
-async function measure(stage: Stage, plan: BenchPlan, tell: (line: string) => void) {
+/** One stretch of load: the warm-up, then the measured time. A stage is idle after it, and takes the next. */
+export async function measure(
+  stage: Stage,
+  plan: BenchPlan,
+  tell: (line: string) => void = () => {},
+): Promise<Stretch> {
   const { drivers } = stage;
   const usages = () => new Map(stage.processes.map(({ name, pid }) => [name, usageOf(pid)]));
   tell(`warming up for ${plan.warmUpSeconds} s …`);
@@ -83,8 +101,6 @@ async function measure(stage: Stage, plan: BenchPlan, tell: (line: string) => vo
   const after = usages();
   const countersAfter = await stage.counters();
   const results: LoadResult[] = (await Promise.all(stopping)).map(({ result }) => result);
-  tell('looking at what was acknowledged …');
-  const verification = await stage.verify();
   const processes = stage.processes.map((one) => ({
     ...one,
     before: before.get(one.name),
@@ -93,5 +109,5 @@ async function measure(stage: Stage, plan: BenchPlan, tell: (line: string) => vo
   const counters = Object.fromEntries(
     Object.entries(countersAfter).map(([name, count]) => [name, count - (countersBefore[name] ?? 0)]),
   );
-  return { results, processes, counters, verification };
+  return { results, processes, counters };
 }

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
-import { Argument, Option, type Command } from 'commander';
+import { Argument, Command, Option } from 'commander';
 import { readSources, type ReadSource } from '@synod/client';
 import { SynodError } from '@synod/kernel';
 import {
@@ -123,6 +123,12 @@ export function planOf(system: BenchSystem, choices: BenchChoices): BenchPlan {
     seed: seed ?? randomInt(2 ** 32),
     data: data === undefined ? undefined : resolve(data),
   };
+}
+
+/** What `synod bench` would do with these arguments. Throws if it would refuse them. */
+export function planOfArguments(args: readonly string[]): BenchPlan {
+  const command = withBenchOptions(new Command().exitOverride()).parse(args, { from: 'user' });
+  return planOf(command.args[0] as BenchSystem, command.opts<BenchChoices>());
 }
 
 function option(flags: string, description: string, least: number, most: number): Option {

@@ -43,10 +43,9 @@ export class LedgerSubject implements Subject {
   readonly #options: TransferOptions;
   readonly #draw: () => Drawn;
   readonly #name: string;
-  /** By home: `acked S1`, and the highest sequence among them: `highest S1`. */
-  readonly #facts: Record<string, number> = {};
+  /** By home: how many, and the highest sequence among them. */
+  readonly #acked = new Map<NodeId, { count: number; highest: number }>();
   #next = 0;
-  #acked = 0;
 
   constructor({ servers, accounts, load, seed, name, circle }: LedgerTask) {
     this.#client = connect({ servers });
@@ -82,7 +81,14 @@ export class LedgerSubject implements Subject {
 
   /** What was acknowledged; whether the servers hold it can be said only when the other clients have told theirs. */
   async verify(): Promise<Verification> {
-    return { checked: this.#acked, lost: [], facts: this.#facts };
+    const facts: Record<string, number> = {};
+    let checked = 0;
+    for (const [home, { count, highest }] of this.#acked) {
+      facts[`acked ${home}`] = count;
+      facts[`highest ${home}`] = highest;
+      checked += count;
+    }
+    return { checked, lost: [], facts };
   }
 
   async close(): Promise<void> {
@@ -91,9 +97,10 @@ export class LedgerSubject implements Subject {
 
   #note(home: NodeId, { status, sequence }: TransferOutcome): void {
     if (status !== 'local' && status !== 'consensus') return;
-    this.#acked++;
-    this.#facts[`acked ${home}`] = (this.#facts[`acked ${home}`] ?? 0) + 1;
-    this.#facts[`highest ${home}`] = Math.max(this.#facts[`highest ${home}`] ?? 0, sequence);
+    let acked = this.#acked.get(home);
+    if (!acked) this.#acked.set(home, (acked = { count: 0, highest: 0 }));
+    acked.count++;
+    acked.highest = Math.max(acked.highest, sequence);
   }
 }
 

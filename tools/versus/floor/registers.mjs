@@ -1,25 +1,22 @@
 // The floor: what the design costs when nothing is left of it but its frames and its synced writes. Servers of their own
-// (floor-server.mjs), a client that sends what one turn has in one frame, a promise for each operation. It has no timestamps,
+// (register-server.mjs), a client that sends what one turn has in one frame, a promise for each operation. It has no timestamps,
 // no membership, no recovery and no checks: what lies between it and Synod is what all of that costs.
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import grpc from '@grpc/grpc-js';
-import { closedLoop, keyCount } from './closed-loop.mjs';
-import { channelOptions, frames, itemBytes, kinds, phases } from './floor-frames.mjs';
-import { told, withServers } from './floor-processes.mjs';
+import { closedLoop, keyCount } from '../closed-loop.mjs';
+import { dial, itemBytes, kinds, phases } from './frames.mjs';
+import { link, withServers } from './servers.mjs';
 
-const program = fileURLToPath(new URL('floor-server.mjs', import.meta.url));
+const program = fileURLToPath(new URL('register-server.mjs', import.meta.url));
 const value = '0123456789abcdef';
 const keys = Array.from({ length: keyCount }, (_, i) => String(i).padStart(8, '0'));
 const randomKey = () => keys[Math.floor(Math.random() * keys.length)];
 
-export async function measureFloor({ work, servers, inFlight }, { directory, warmUp, seconds }) {
+export async function withFloor({ work, servers, inFlight }, directory, use) {
   const quorum = Math.floor(servers / 2) + 1;
   const args = Array.from({ length: servers }, (_, i) => [join(directory, `f${i + 1}`), String(quorum - 1)]);
   return withServers(program, args, async (children, ports) => {
-    const linked = children.map(told);
-    children.forEach((child, i) => child.send(ports.filter((_, j) => j !== i)));
-    await Promise.all(linked);
+    await link(children, ports);
     const client = new FloorClient(ports[0]);
     try {
       await Promise.all(keys.map((key) => client.ask(phases.write, key)));
@@ -28,7 +25,7 @@ export async function measureFloor({ work, servers, inFlight }, { directory, war
         await client.ask(phase, randomKey());
         return 1;
       };
-      return await closedLoop(operate, { inFlight, warmUp, seconds });
+      return await use((times) => closedLoop(operate, { inFlight, ...times }));
     } finally {
       client.close();
     }
@@ -37,7 +34,6 @@ export async function measureFloor({ work, servers, inFlight }, { directory, war
 
 /** Operations of one turn, all of one phase, in one frame. */
 class FloorClient {
-  #channel;
   #call;
   #number = 0;
   #unsent = [];
@@ -45,11 +41,7 @@ class FloorClient {
   #waiting = new Map();
 
   constructor(port) {
-    this.#channel = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure(), channelOptions);
-    this.#call = this.#channel.makeBidiStreamRequest(frames.path, frames.requestSerialize, frames.responseDeserialize);
-    this.#call.on('error', () => {}); // its end
-    this.#call.on('data', (frame) => this.#read(frame));
-    this.#call.write(Buffer.from([kinds.client]));
+    this.#call = dial(port, kinds.client, (frame) => this.#read(frame));
   }
 
   ask(phase, key) {
@@ -63,8 +55,7 @@ class FloorClient {
   }
 
   close() {
-    this.#call.cancel();
-    this.#channel.close();
+    this.#call.close();
   }
 
   #flush() {

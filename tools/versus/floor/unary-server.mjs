@@ -1,6 +1,6 @@
 // A server of the floor of unary calls: answers each with what it was asked, and does nothing else.
 import grpc from '@grpc/grpc-js';
-import { channelOptions, echo } from './floor-frames.mjs';
+import { channelOptions, echo } from './frames.mjs';
 
 const server = new grpc.Server(channelOptions);
 server.addService({ echo }, { echo: ({ request }, answer) => answer(null, request) });

@@ -1,22 +1,12 @@
 // A server of the floor: writes a client's frame into its file with one sync, sends it to its peers, who do the same, and
 // answers once as many as were asked for have. What arrives meanwhile is the next write. A read asks peers, and no disk.
 // Arguments: folder, how many peers must answer.
-import { fdatasyncSync, mkdirSync, openSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
-import grpc from '@grpc/grpc-js';
-import { channelOptions, frames, itemBytes, kinds, phases } from './floor-frames.mjs';
+import { dial, itemBytes, kinds, phases, serve } from './frames.mjs';
+import { openJournal } from './journal.mjs';
 
 const [folder, answersNeeded] = [process.argv[2], Number(process.argv[3])];
 
-/** In blocks, over and over, as a journal that has its size. */
-const block = 4096;
-const fileBytes = 8 << 20;
-mkdirSync(folder, { recursive: true });
-const file = openSync(join(folder, 'journal'), 'w');
-writeSync(file, Buffer.alloc(fileBytes));
-fdatasyncSync(file);
-let end = 0;
-
+const sync = openJournal(folder);
 const values = new Map();
 const peers = [];
 
@@ -33,11 +23,7 @@ function put(bytes, done) {
 function write() {
   const group = unwritten;
   unwritten = [];
-  const entry = Buffer.concat(group.map(({ bytes }) => bytes));
-  if (end + entry.length > fileBytes) end = 0;
-  writeSync(file, entry, 0, entry.length, end);
-  fdatasyncSync(file);
-  end += Math.ceil(entry.length / block) * block;
+  sync(Buffer.concat(group.map(({ bytes }) => bytes)));
   for (const { done } of group) done();
 }
 
@@ -84,31 +70,8 @@ function servePeer(call, frame) {
   call.write(Buffer.concat(found));
 }
 
-const server = new grpc.Server();
-server.addService(
-  { frames },
-  {
-    frames(call) {
-      let serve;
-      call.on('data', (frame) => {
-        if (serve) serve(call, frame);
-        else serve = frame[0] === kinds.client ? serveClient : servePeer;
-      });
-      call.on('error', () => {}); // its end
-    },
-  },
-);
-server.bindAsync('127.0.0.1:0', grpc.ServerCredentials.createInsecure(), (_, port) => process.send(port));
-
-process.on('message', (ports) => {
-  for (const port of ports) {
-    const channel = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure(), channelOptions);
-    const call = channel.makeBidiStreamRequest(frames.path, frames.requestSerialize, frames.responseDeserialize);
-    call.on('error', () => {}); // its end
-    call.on('data', answered);
-    call.write(Buffer.from([kinds.peer]));
-    peers.push(call);
-  }
-  process.send('linked');
+serve({
+  client: serveClient,
+  peer: servePeer,
+  link: (ports) => peers.push(...ports.map((port) => dial(port, kinds.peer, answered))),
 });
-process.on('disconnect', () => process.exit()); // whoever started it is gone

@@ -1,0 +1,43 @@
+// Two contenders stand at the same time and get load in turns, A B A B …: what a shared machine does changes within seconds, so
+// the runs of a pair follow one another at once. Whoever has no load takes a few hundredths of a core.
+import { cpus } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { withContender } from './contenders.mjs';
+
+/** Not measured of each turn, seconds: connections and queues fill, which takes longer with thousands under way. */
+const leadInOf = ({ inFlight }) => (inFlight > 1024 ? 1 : 0.25);
+
+/** Resolves with `pairs` times `{ ours, theirs }`; `told` gets each, and its number. `quietMs`: the longest wait before a turn. */
+export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 }, told) {
+  const turn = async (run) => {
+    await untilQuiet(quietMs);
+    return run({ warmUp: leadInOf(row.ours), seconds });
+  };
+  return withContender(row.ours, parent, (ours) =>
+    withContender(row.theirs, parent, async (theirs) => {
+      // Where h2load asks etcd nothing has to be compiled, and each revision makes it slower.
+      await warm(theirs, row.theirs.via === 'h2load' ? Math.min(warmUp, 3) : warmUp);
+      await warm(ours, warmUp);
+      const measured = [];
+      while (measured.length < pairs) {
+        measured.push({ ours: await turn(ours), theirs: await turn(theirs) });
+        told(measured.at(-1), measured.length);
+      }
+      return measured;
+    }),
+  );
+}
+
+async function warm(run, seconds) {
+  if (seconds > 0) await run({ warmUp: seconds - 1, seconds: 1 });
+}
+
+/** What the other side still compacts or compiles is not this one's to pay for. */
+async function untilQuiet(mostMs) {
+  const busyMs = () => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0);
+  for (let waited = 0; waited < mostMs; waited += 100) {
+    const before = busyMs();
+    await sleep(100);
+    if (busyMs() - before <= 30) return;
+  }
+}
