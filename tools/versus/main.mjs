@@ -12,7 +12,7 @@ import { markdownTable, summarise } from './summary.mjs';
 import { benchModule } from './synod.mjs';
 import { inTurns } from './turns.mjs';
 
-const help = `node tools/versus/main.mjs [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 8] [--servers N]
+const help = `node tools/versus/main.mjs [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--servers N]
                            [--against CHECKOUT] [--data DIR] [--json OUT] [--svg OUT] [--curves] [--publish]
 rows: ${rows.map(({ name }) => name).join(' ')}`;
 
@@ -82,7 +82,7 @@ async function compare(row) {
 
 function readFlags() {
   const text = (value) => ({ type: 'string', ...(value === undefined ? {} : { default: value }) });
-  const flags = { rows: text(), pairs: text('5'), seconds: text('5'), 'warm-up': text('8'), servers: text() };
+  const flags = { rows: text(), pairs: text('5'), seconds: text('5'), 'warm-up': text('15'), servers: text() };
   const switches = Object.fromEntries(['curves', 'publish', 'help'].map((name) => [name, { type: 'boolean' }]));
   const outputs = { data: text(), json: text(), svg: text(), ...switches };
   try {

@@ -74,15 +74,16 @@ function provenance({ date, command, machine, pairs: usual, seconds, warmUp, res
 
 /** For those who want to know how much. */
 function brief(results) {
-  const header = ['work', 'against', 'times as much', 'of the pairs', 'aim'];
+  const header = ['work', 'against', 'times as much', 'of the pairs', 'aim', 'reached'];
   const lines = results
     .filter(({ row, summary }) => summary && !row.inDetail)
-    .map(({ row, summary: { ratio, lowest, highest } }) => [
+    .map(({ row, summary: { ratio, lowest, highest, reached } }) => [
       row.measure === 'perSecond' ? row.work : `${row.work} (less is better)`,
       row.against,
       `**${ratio.toPrecision(2)}×**`,
       `${lowest.toPrecision(2)} … ${highest.toPrecision(2)}`,
       shownTarget(row, row.solid),
+      reached && (reached === 'no' ? 'no' : 'yes'),
     ]);
   return table(header, lines);
 }

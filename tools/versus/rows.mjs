@@ -76,8 +76,7 @@ const besideFloor = (work, inFlight, ours = work, through = '') => ({
  * each is a unary call, and where five servers share the cores.
  */
 export function warmUpsOf({ ours }) {
-  if (ours.inFlight === 1) return 3;
-  return ours.system === 'synod-unary' || ours.servers === 5 ? 2 : 1;
+  return ours.inFlight === 1 || ours.system === 'synod-unary' || ours.servers === 5 ? 2 : 1;
 }
 
 export const rows = [
@@ -215,9 +214,9 @@ export const rows = [
     [{ system: 'checker' }, { system: 'constant', perSecond: 1_000_000 }],
     [0.3, 1],
   ),
-  ...[1, 16, 64, 256].map((inFlight) => besideFloor('put', inFlight)),
-  ...[64, 256].map((inFlight) => besideFloor('read', inFlight, 'read by a server', ' through a server')),
-  ...['put', 'read'].map(besideUnaryFloor),
+  ...[1, 256].map((inFlight) => besideFloor('put', inFlight)),
+  besideFloor('read', 256, 'read by a server', ' through a server'),
+  besideUnaryFloor('put'),
   {
     ...row('floor-ledger-shortage-256', shortageWork(256), 'the floor: frames and synced writes alone', [
       shortage(256),

@@ -15,8 +15,7 @@ export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 },
   };
   return withContender(row.ours, parent, (ours) =>
     withContender(row.theirs, parent, async (theirs) => {
-      // Where h2load asks etcd nothing has to be compiled, and each revision makes it slower.
-      await warm(theirs, row.theirs.via === 'h2load' ? Math.min(warmUp, 3) : warmUp);
+      await warm(theirs, Math.min(warmUp, mostWarmUpOf(row.theirs)));
       await warm(ours, warmUp);
       const measured = [];
       while (measured.length < pairs) {
@@ -26,6 +25,15 @@ export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 },
       return measured;
     }),
   );
+}
+
+/**
+ * Seconds. etcd has nothing to compile, and each revision makes it slower. Its client has, unless that is h2load, and with one
+ * call at a time takes as long as Synod.
+ */
+function mostWarmUpOf({ system, via, inFlight }) {
+  if (system !== 'etcd' || inFlight === 1) return Infinity;
+  return via === 'h2load' ? 3 : 8;
 }
 
 async function warm(run, seconds) {

@@ -16,7 +16,7 @@ export class PassingMap<K, V> {
   }
 
   get(key: K): V | undefined {
-    return this.#map.get(key);
+    return this.#map.size === 0 ? undefined : this.#map.get(key);
   }
 
   /** A key that is here already keeps its place in the order. */
@@ -33,7 +33,7 @@ export class PassingMap<K, V> {
   }
 
   delete(key: K): boolean {
-    return this.#map.delete(key);
+    return this.#map.size > 0 && this.#map.delete(key);
   }
 
   clear(): void {
