@@ -61,6 +61,8 @@ function vote(request) {
 const peers = [];
 let logs = [];
 let accepted = 0;
+/** Blocks in a row that held nothing. After many there is no load, and rounds must not take the machine from whoever has its turn. */
+let empty = 0;
 
 /** Its own vote comes when the others' requests have left, which is at the end of this turn or the next. */
 function ask(request) {
@@ -73,7 +75,10 @@ function count(answer) {
   if (answer[0] === accept[0]) {
     if (++accepted === Math.floor(servers / 2) + 1) ask(prepare);
   } else if (logs.push(answer.subarray(1)) === servers) {
-    ask(Buffer.concat([accept, ...logs]));
+    const request = Buffer.concat([accept, ...logs]);
+    empty = request.length === accept.length ? empty + 1 : 0;
+    if (empty < 50) ask(request);
+    else setTimeout(ask, 100, request);
     logs = [];
     accepted = 0;
   }
