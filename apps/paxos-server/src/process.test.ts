@@ -138,7 +138,8 @@ test('the log file has every line up to a SIGKILL, and the console the same ones
   const lines = await logFile('S1');
   expect(lines.at(-1)).toMatchObject({ kind: 'transfer-decided', id: 'S1-S2-3', status: 'local', level: 'debug' });
   expect(first!.log).toEqual(lines);
-  expect((await logFile('S3')).length).toBeGreaterThanOrEqual(third!.log.length);
+  const printed = [...third!.log]; // before its file is read: it still runs, and is about to say that S1 has gone
+  expect((await logFile('S3')).slice(0, printed.length)).toEqual(printed);
 });
 
 test('--quiet keeps the log out of standard output, --log-level silent out of the file too', async () => {
