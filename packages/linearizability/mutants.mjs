@@ -27,8 +27,8 @@ export const mutants = [
     name: 'a zone that hides its rival behind itself',
     rule: 'the least one of another value, since no zone rivals itself',
     file: 'src/zones.ts',
-    find: 'if (zone.value !== first.value) return [zone, first];',
-    replace: 'if (zone.value !== first.value) return [zone];',
+    find: 'first.value ? second : first',
+    replace: 'first.value ? second : undefined',
     killedBy: { file: 'src/zones.test.ts', test: 'forward zones that overlap' },
   },
   {

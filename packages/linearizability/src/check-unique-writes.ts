@@ -5,8 +5,8 @@ import type { ValueGroup } from './value-groups.js';
 import { findConflict, makeZone, type Zone } from './zones.js';
 
 /** Whether every value was written once at most, counting the initial value as a write. */
-export function hasUniqueWrites(groups: Iterable<ValueGroup>, initial: Value): boolean {
-  return [...groups].every(({ value, writes }) => writes.length <= (value === initial ? 0 : 1));
+export function hasUniqueWrites(groups: readonly ValueGroup[], initial: Value): boolean {
+  return groups.every(({ value, writes }) => writes.length <= (value === initial ? 0 : 1));
 }
 
 /**
@@ -18,13 +18,14 @@ export function hasUniqueWrites(groups: Iterable<ValueGroup>, initial: Value): b
 export function checkUniqueWrites(groups: readonly ValueGroup[], initial: Value): Counterexample | undefined {
   const early = groups.map(readBeforeItsWrite).find((found) => found !== undefined);
   if (early) return early;
-  const whole = groups.map((group) =>
-    makeZone(group.value, [...group.writes, ...group.reads], group.value === initial),
+  const whole = groups.map(({ value, writes, reads }) =>
+    makeZone(value, reads.length === 0 ? writes : [...writes, ...reads], value === initial),
   );
   return findConflict(whole, whole) && smallestConflict(groups, initial);
 }
 
-function readBeforeItsWrite({ writes: [write], reads }: ValueGroup): Counterexample | undefined {
+function readBeforeItsWrite({ writes, reads }: ValueGroup): Counterexample | undefined {
+  const write = writes[0];
   const read = write && reads.find((it) => precedes(it, write));
   return read && { operations: [read, write], reasons: [`${nameOf(read)} ended before its write began`] };
 }

@@ -5,23 +5,39 @@ import { RecentWords } from './recent-words.js';
 /** So many digits are always an exact number. */
 const exactDigits = 15;
 
+const lineFeed = 0x0a;
 const space = 0x20;
 const quote = 0x22;
+const comma = 0x2c;
 const zero = 0x30;
 const backslash = 0x5c;
+const closingBracket = 0x5d;
+const closingBrace = 0x7d;
 const tilde = 0x7e;
 
-const beforeProcess = Buffer.from('{"process":');
-const beforeType = Buffer.from(',"type":"');
-const beforeF = Buffer.from('","f":"');
-const beforeKey = Buffer.from('","key":"');
-const beforeValue = Buffer.from('","value":');
-const noValue = Buffer.from('null');
-const beforeTime = Buffer.from(',"time":');
-const beforeTag = Buffer.from(',"tag":[');
-const beforeWriter = Buffer.from(',"');
-const afterWriter = Buffer.from('"]');
-const lineEnd = Buffer.from('}\n');
+/** Bytes that are expected: four at least, for they are compared four at a time. The last four may overlap the others. */
+interface Literal {
+  readonly length: number;
+  readonly words: Int32Array;
+  readonly last: number;
+}
+
+function literal(text: string): Literal {
+  const bytes = Buffer.from(text);
+  const { length } = bytes;
+  const words = Int32Array.from({ length: (length - 1) >> 2 }, (_, i) => bytes.readInt32LE(4 * i));
+  return { length, words, last: bytes.readInt32LE(length - 4) };
+}
+
+const beforeProcess = literal('{"process":');
+const beforeValue = literal('","value":');
+const noValue = literal('null');
+const beforeTime = literal(',"time":');
+const beforeTag = literal(',"tag":[');
+/** What may stand between the process and the key. */
+const kinds = (['invoke', 'ok', 'fail', 'info'] as const).flatMap((type) =>
+  (['read', 'write'] as const).map((f) => ({ type, f, text: literal(`,"type":"${type}","f":"${f}","key":"`) })),
+);
 
 /**
  * Reads lines of a history as `JSON.stringify` writes them: their fields in the order of docs/formats.md, texts of
@@ -31,6 +47,7 @@ const lineEnd = Buffer.from('}\n');
 export class EventScanner {
   readonly #words = new RecentWords();
   #bytes: Buffer = Buffer.alloc(0);
+  #view: DataView = new DataView(new ArrayBuffer(0));
   #at = 0;
 
   /** Where the line begins that comes behind the last one that was read. */
@@ -40,17 +57,14 @@ export class EventScanner {
 
   /** The event in the line that begins there; undefined if it is of another form. `bytes` end with a line break. */
   scan(bytes: Buffer, from: number): Event | undefined {
+    if (bytes !== this.#bytes) this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#bytes = bytes;
     this.#at = from;
     if (!this.#take(beforeProcess)) return undefined;
     const process = this.#whole();
-    if (process === undefined || !this.#take(beforeType)) return undefined;
-    const type = this.#text();
-    if ((type !== 'ok' && type !== 'invoke' && type !== 'fail' && type !== 'info') || !this.#take(beforeF)) {
-      return undefined;
-    }
-    const f = this.#text();
-    if ((f !== 'read' && f !== 'write') || !this.#take(beforeKey)) return undefined;
+    const kind = this.#kind();
+    if (process === undefined || kind === undefined) return undefined;
+    const { type, f } = kind;
     const key = this.#text();
     if (key === undefined || !this.#take(beforeValue)) return undefined;
     const value = this.#value();
@@ -59,19 +73,29 @@ export class EventScanner {
     if (time === undefined) return undefined;
     const hasTag = type === 'ok' && this.#take(beforeTag);
     const tag = hasTag ? this.#tag() : undefined;
-    if ((hasTag && tag === undefined) || !this.#take(lineEnd)) return undefined;
+    if ((hasTag && tag === undefined) || !this.#takeTwo(closingBrace, lineFeed)) return undefined;
     return { process, type, f, key, value, time, tag };
   }
 
   /** Whether these bytes come next; then it goes on behind them. */
-  #take(expected: Uint8Array): boolean {
-    const bytes = this.#bytes;
+  #take({ length, words, last }: Literal): boolean {
+    const view = this.#view;
     const at = this.#at;
-    for (let i = 0; i < expected.length; i++) {
-      if (bytes[at + i] !== expected[i]) return false;
-    }
-    this.#at = at + expected.length;
+    if (at + length > this.#bytes.length || view.getInt32(at + length - 4, true) !== last) return false;
+    for (let i = 0; i < words.length; i++) if (view.getInt32(at + 4 * i, true) !== words[i]) return false;
+    this.#at = at + length;
     return true;
+  }
+
+  #takeTwo(first: number, second: number): boolean {
+    if (this.#bytes[this.#at] !== first || this.#bytes[this.#at + 1] !== second) return false;
+    this.#at += 2;
+    return true;
+  }
+
+  #kind(): Pick<Event, 'type' | 'f'> | undefined {
+    for (let i = 0; i < kinds.length; i++) if (this.#take(kinds[i]!.text)) return kinds[i];
+    return undefined;
   }
 
   #whole(): number | undefined {
@@ -112,8 +136,8 @@ export class EventScanner {
 
   #tag(): Tag | undefined {
     const counter = this.#whole();
-    if (counter === undefined || !this.#take(beforeWriter)) return undefined;
+    if (counter === undefined || !this.#takeTwo(comma, quote)) return undefined;
     const writer = this.#text();
-    return writer !== undefined && this.#take(afterWriter) ? [counter, writer] : undefined;
+    return writer !== undefined && this.#takeTwo(quote, closingBracket) ? [counter, writer] : undefined;
   }
 }

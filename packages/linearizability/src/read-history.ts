@@ -28,16 +28,16 @@ export class HistoryReader {
   readonly #processes = new Map<number | bigint, Process>();
   readonly #scanner = new EventScanner();
   /** Bytes behind the last line break. */
-  #rest: Uint8Array[] = [];
+  readonly #rest: Uint8Array[] = [];
   #line = 0;
 
   /** Takes the next bytes, UTF-8, wherever they are cut. */
   addBytes(bytes: Uint8Array): void {
     const end = bytes.lastIndexOf(lineFeed) + 1;
     if (end > 0) {
-      const lines = Buffer.concat([...this.#rest, bytes.subarray(0, end)]);
-      this.#rest = [];
-      this.#addLines(lines);
+      const second = bytes.indexOf(lineFeed) + 1;
+      this.#addLines(Buffer.concat([...this.#rest.splice(0), bytes.subarray(0, second)]));
+      this.#addLines(Buffer.from(bytes.buffer, bytes.byteOffset + second, end - second));
     }
     if (end < bytes.length) this.#rest.push(Buffer.from(bytes.subarray(end)));
   }
@@ -53,7 +53,7 @@ export class HistoryReader {
   end(): History {
     if (this.#rest.length > 0) this.add(Buffer.concat(this.#rest.splice(0)).toString());
     for (const process of this.#processes.values()) {
-      if (process.open) this.#operations.push(unknownOutcome(process.open.event));
+      if (process.open) this.#operations.push(unknownOutcome(process.open));
       process.open = undefined;
     }
     return vouchFor(this.#operations);
@@ -82,21 +82,27 @@ export class HistoryReader {
 
   #invoke(event: Event): void {
     const { process: name, time } = event;
-    const process = this.#processes.get(name) ?? { open: undefined, last: time, retiredAt: undefined };
+    const process = this.#processes.get(name) ?? this.#newProcess(name, time);
     if (process.retiredAt !== undefined) {
       throw this.#error(`process ${name} was used up by the unknown outcome in line ${process.retiredAt}`);
     }
-    if (process.open) throw this.#error(`process ${name} still runs what it invoked in line ${process.open.line}`);
+    if (process.open) throw this.#error(`process ${name} still runs what it invoked in line ${process.line}`);
     this.#advance(process, event);
-    process.open = { event, line: this.#line };
+    process.open = event;
+    process.line = this.#line;
+  }
+
+  #newProcess(name: Event['process'], last: Instant): Process {
+    const process = { open: undefined, line: 0, last, retiredAt: undefined };
     this.#processes.set(name, process);
+    return process;
   }
 
   #end(event: Event): void {
     const { process: name, type, time } = event;
     const process = this.#processes.get(name);
     if (!process?.open) throw this.#error(`process ${name} runs nothing that could end`);
-    const { event: invoked, line } = process.open;
+    const { open: invoked, line } = process;
     if (invoked.f !== event.f) throw this.#error(`ends a ${event.f}, but line ${line} invoked a ${invoked.f}`);
     if (invoked.key !== event.key) throw this.#error(`names another key than its invocation in line ${line}`);
     if (event.f === 'write' && event.value !== null && event.value !== invoked.value) {
@@ -124,7 +130,9 @@ export class HistoryReader {
 }
 
 interface Process {
-  open: { readonly event: Event; readonly line: number } | undefined;
+  open: Event | undefined;
+  /** Of its last invocation. */
+  line: number;
   last: Event['time'];
   /** The line of its unknown outcome. */
   retiredAt: number | undefined;

@@ -48,11 +48,16 @@ function withOne(list: Operation[], operation: Operation): Operation[] {
  */
 export function decisive(groups: Iterable<ValueGroup>): ValueGroup[] {
   const decisive: ValueGroup[] = [];
-  for (const { value, writes, reads } of groups) {
-    const needed = reads.length > 0 ? writes : writes.filter(({ outcome }) => outcome === 'ok');
-    if (needed.length > 0 || reads.length > 0) decisive.push({ value, writes: needed, reads, failed: none });
+  for (const group of groups) {
+    const { writes, reads } = group;
+    if (reads.length > 0 || (writes.length > 0 && writes.every(happened))) decisive.push(group);
+    else if (writes.some(happened)) decisive.push({ ...group, writes: writes.filter(happened) });
   }
   return decisive;
+}
+
+function happened({ outcome }: Operation): boolean {
+  return outcome === 'ok';
 }
 
 /** Writes before reads, value by value. */

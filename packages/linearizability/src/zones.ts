@@ -43,43 +43,41 @@ export function findConflict(left: readonly Zone[], right: readonly Zone[]): [Zo
   const earliest = earliestOfSuffixes(sorted);
   for (const zone of left) {
     // Of all zones that this one must precede, the one that ended first is the likeliest to precede this one.
-    const candidate = earliest[firstIndex(sorted, ({ lastStart }) => lastStart > zone.firstEnd)]?.find(
-      ({ value }) => value !== zone.value,
-    );
+    const best = earliest[firstStartedAfter(sorted, zone.firstEnd)];
+    const candidate = best?.first.value === zone.value ? best.second : best?.first;
     if (candidate && candidate.firstEnd < zone.lastStart) return [zone, candidate];
   }
   return undefined;
 }
 
-/** For each suffix its zone of least `firstEnd`, and the least one of another value, since no zone rivals itself. */
-function earliestOfSuffixes(zones: readonly Zone[]): (readonly Zone[])[] {
-  const suffixes = new Array<readonly Zone[]>(zones.length);
-  let best: readonly Zone[] = [];
-  for (let i = zones.length - 1; i >= 0; i--) {
-    best = withZone(best, zones[i]!);
-    suffixes[i] = best;
-  }
+/** Of some zones that of least `firstEnd`, and the least one of another value, since no zone rivals itself. */
+interface Earliest {
+  readonly first: Zone;
+  readonly second: Zone | undefined;
+}
+
+/** The last suffix is empty. */
+function earliestOfSuffixes(zones: readonly Zone[]): (Earliest | undefined)[] {
+  const suffixes = new Array<Earliest | undefined>(zones.length + 1).fill(undefined);
+  for (let i = zones.length - 1; i >= 0; i--) suffixes[i] = withZone(suffixes[i + 1], zones[i]!);
   return suffixes;
 }
 
-function withZone(best: readonly Zone[], zone: Zone): readonly Zone[] {
-  const [first, second] = best;
-  if (!first) return [zone];
-  if (zone.firstEnd < first.firstEnd) {
-    if (zone.value !== first.value) return [zone, first];
-    return second ? [zone, second] : [zone];
-  }
+function withZone(best: Earliest | undefined, zone: Zone): Earliest {
+  if (!best) return { first: zone, second: undefined };
+  const { first, second } = best;
+  if (zone.firstEnd < first.firstEnd) return { first: zone, second: zone.value === first.value ? second : first };
   if (zone.value === first.value || (second && zone.firstEnd >= second.firstEnd)) return best;
-  return [first, zone];
+  return { first, second: zone };
 }
 
-/** The first index from which on `holds` is true; `holds` is false up to there. */
-function firstIndex(zones: readonly Zone[], holds: (zone: Zone) => boolean): number {
+/** The first index from which on `lastStart`, by which they are sorted, is after `time`. */
+function firstStartedAfter(zones: readonly Zone[], time: Instant): number {
   let low = 0;
   let high = zones.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (holds(zones[middle]!)) high = middle;
+    if (zones[middle]!.lastStart > time) high = middle;
     else low = middle + 1;
   }
   return low;
