@@ -17,7 +17,13 @@ function told(counts: readonly number[], wantsDebug = false): string[] {
 
 test('of a flood the first events are told, then their number until a second has few again', () => {
   expect(told([2, 3, 4, 1, 2])).toEqual(['info info', 'info info - +1', '- - - - +4', '- +1', 'info info']);
+  jest.advanceTimersByTime(1000);
   expect(jest.getTimerCount()).toBe(0);
+});
+
+test('fewer are a flood when they have gone on for ten seconds, until a second is quiet', () => {
+  const seconds = told([...Array<number>(12).fill(1), 0, 1]);
+  expect(seconds).toEqual([...Array<string>(10).fill('info'), '- +1', '- +1', '', 'info']);
 });
 
 test('who asks for debug level is told each', () => {

@@ -3,6 +3,9 @@ import type { EventLog } from '@synod/server';
 /** Of blocks as many as of rounds. */
 export const mostASecond = { transfers: 100, rounds: 50 };
 
+/** A fifth of these is a flood, too, when it has lasted for so many seconds: gigabytes of lines a day. */
+const steady = { share: 1 / 5, seconds: 10 };
+
 /**
  * Events of a kind that may come faster than anybody reads. So many a second are told one by one; of the others, and of all for
  * as long as that flood lasts, the number is. To whoever asks for debug level each is told all the same.
@@ -13,6 +16,8 @@ export class FrequentEvents {
   readonly #tellNumber: (untold: string) => void;
   /** How many the second that runs has seen, and how many it tells; undefined: none runs. */
   #second: { seen: number; readonly most: number } | undefined;
+  /** Seconds in a row that were busy. */
+  #busySeconds = 0;
 
   constructor(events: Pick<EventLog, 'wantsDebug'>, mostASecond: number, tellNumber: (untold: string) => void) {
     this.#events = events;
@@ -31,7 +36,9 @@ export class FrequentEvents {
     const second = { seen: 0, most };
     setTimeout(() => {
       if (second.seen > most) this.#tellNumber(String(second.seen - most));
-      this.#second = second.seen > this.#mostASecond ? this.#begin(0) : undefined;
+      this.#busySeconds = second.seen > steady.share * this.#mostASecond ? this.#busySeconds + 1 : 0;
+      const isFlood = second.seen > this.#mostASecond || this.#busySeconds >= steady.seconds;
+      this.#second = this.#busySeconds === 0 ? undefined : this.#begin(isFlood ? 0 : this.#mostASecond);
     }, 1000).unref();
     return second;
   }
