@@ -99,8 +99,8 @@ export const mutants = [
     name: 'a log whose money is free again after a restart',
     rule: 'spendable = committed balance − own uncommitted outgoing',
     file: 'src/books.ts',
-    find: 'return this.accounts.recover(record.entry.value.from, { outgoing: record.entry.value.amount });',
-    replace: 'return;',
+    find: '{ outgoing: value.amount }',
+    replace: '{}',
     killedBy: { file: deciding, test: 'what a log held before a restart is still spent after it' },
   },
   {
@@ -212,8 +212,8 @@ export const mutants = [
     name: 'an id that all accounts share',
     rule: 'an id belongs to the sending account',
     file: 'src/records.ts',
-    find: '${encodeURIComponent(id)}/${encodeURIComponent(account)}',
-    replace: '${encodeURIComponent(id)}',
+    find: '${keyPart(id)}/${keyPart(account)}',
+    replace: '${keyPart(id)}',
     killedBy: { file: atMostOnce, test: 'another account may use it' },
   },
   {

@@ -14,6 +14,14 @@ const slowLinks = 'src/slow-links.test.ts';
 
 export const mutants = [
   {
+    name: 'a run of the log that goes with its first entry',
+    rule: 'a block removes exactly its entries from the log',
+    file: 'src/stored-log.ts',
+    find: 'paxosKeys.entry(cut), record',
+    replace: 'paxosKeys.entry(cut), undefined',
+    killedBy: { file: 'src/stored-log.test.ts', test: 'the disk holds exactly the log' },
+  },
+  {
     name: 'a quorum of half the servers',
     rule: 'known mistake: quorum N/2',
     file: '../kernel/src/quorum.ts',

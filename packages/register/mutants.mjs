@@ -509,7 +509,7 @@ export const mutants = [
     name: 'questions that are asked again in every turn',
     rule: 'what one turn asks is one message',
     file: 'src/questions.ts',
-    find: '      reads.clear();',
+    find: '    reads.clear();',
     replace: '',
     killedBy: { file: scenarios, test: '18-one-turn' },
   },

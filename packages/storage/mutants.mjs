@@ -9,19 +9,27 @@ const formats = 'src/files/formats.test.ts';
 
 export const mutants = [
   {
+    name: 'a gap that outlives a checkpoint',
+    rule: 'what was written is found',
+    file: 'src/level-storage.ts',
+    find: 'this.#gaps.forget();',
+    replace: '',
+    killedBy: { file: 'src/gaps.test.ts', test: 'a store stops asking LevelDB within a gap' },
+  },
+  {
     name: 'answering before the write has ended',
     rule: 'acknowledged is durable',
-    file: 'src/journal/journal-file.ts',
-    find: 'await this.#file.write(',
-    replace: 'void this.#file.write(',
+    file: 'src/journal/journal.ts',
+    find: 'await durable;',
+    replace: 'durable.catch(() => {});',
     killedBy: { file: failingDisk, test: 'of synced write 1, which leaves nothing' },
   },
   {
     name: 'writing on after a failed write',
     rule: 'the first failed write poisons the store for good',
     file: 'src/commit-queue.ts',
-    find: 'if (puts.length > 0 && !this.#failure) {',
-    replace: 'if (puts.length > 0) {',
+    find: 'if (puts.length > 0 && !this.#failure)',
+    replace: 'if (puts.length > 0)',
     killedBy: { file: failingDisk, test: 'of synced write 2, which leaves nothing' },
   },
   {
@@ -36,8 +44,8 @@ export const mutants = [
     name: 'a position that moves on before the write',
     rule: 'a failed write leaves the journal where it was',
     file: 'src/journal/journal.ts',
-    find: 'const checksum = await',
-    replace: 'this.#last = { number, checksum: 0 }; const checksum = await',
+    find: 'await durable;',
+    replace: 'this.#last = { number, checksum: 0 }; await durable;',
     killedBy: { file: commitQueue, test: 'the first failed write poisons the store' },
   },
   {

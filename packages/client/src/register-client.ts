@@ -137,7 +137,8 @@ function writtenOf(outcome: OperationOutcome): RegisterWritten | SynodError {
 }
 
 function toCommand({ key, value }: RegisterWrite): KeyOperation | SynodError {
-  if (types.isUint8Array(value)) return { type: 'write', key, value };
+  // To ask Node takes longer, but finds those of other realms too.
+  if (value instanceof Uint8Array || types.isUint8Array(value)) return { type: 'write', key, value };
   // Other things would be written as what a buffer makes of them: nothing, mostly.
   if (typeof value !== 'string') {
     return new SynodError('invalid_argument', `value: text or a Uint8Array, not ${inspect(value, { depth: 0 })}`);

@@ -1,15 +1,16 @@
-import { isUtf8 } from 'node:buffer';
+import { Buffer, isUtf8 } from 'node:buffer';
 import { SynodError } from './errors.js';
 import { invariant } from './invariant.js';
 import { texts } from './texts.js';
+import { writeVarint } from './varint.js';
 
 /** Node is asked to write what is longer: here it would take longer. */
 const short = 64;
 
 /** What a writer has room for at first, bytes. */
 const usual = 256;
-/** A writer that is used again keeps at most so much: one group in a million is large. */
-const mostKept = 1 << 20;
+/** What a writer that is used again takes at a time, bytes: each piece of memory is dear, however small. */
+const slab = 1 << 16;
 
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
 
@@ -34,12 +35,7 @@ export class ByteWriter {
   number(value: number): this {
     invariant(Number.isSafeInteger(value) && value >= 0, 'a number to write is whole and from 0 to 2^53-1');
     this.#reserve(8);
-    let rest = value;
-    while (rest > 0x7f) {
-      this.#bytes[this.#length++] = (rest & 0x7f) | 0x80;
-      rest = Math.floor(rest / 128);
-    }
-    this.#bytes[this.#length++] = rest;
+    this.#length = writeVarint(this.#bytes, this.#length, value);
     return this;
   }
 
@@ -98,12 +94,12 @@ export class ByteWriter {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** What was written, in memory of its own; the writer is empty then, and may be used again. */
+  /** What was written, which stays as it is; the writer is empty then, and goes on in the memory behind it. */
   take(): Uint8Array {
-    const taken = new Uint8Array(this.#length);
-    taken.set(this.#bytes.subarray(0, this.#length));
+    const taken = this.finish();
+    const isWorthKeeping = this.#bytes.length - this.#length > this.#length;
+    this.#bytes = isWorthKeeping ? this.#bytes.subarray(this.#length) : Buffer.allocUnsafe(slab);
     this.#length = 0;
-    if (this.#bytes.length > mostKept) this.#bytes = Buffer.allocUnsafe(usual);
     return taken;
   }
 
@@ -143,6 +139,10 @@ export class ByteReader {
   /** How many bytes were read. */
   get at(): number {
     return this.#at;
+  }
+
+  get hasMore(): boolean {
+    return this.#at < this.#bytes.length;
   }
 
   /** What was read since it stood `at` a place, where it lies. */

@@ -34,5 +34,13 @@ test('what one group holds stays as it is when the next one is written', () => {
   const [first] = encoder.encode([['a', '1']]);
   encoder.encode([['b', '2']]);
   expect(codec.decode('a', first!.value!)).toBe('a1');
-  expect(first!.value!.buffer.byteLength).toBe(2);
+});
+
+test('small groups share a piece of memory, and none keeps that of a large one alive', () => {
+  const encoder = new GroupEncoder(codec);
+  const memoryOf = (record: string) => encoder.encode([['a', record]])[0]!.value!.buffer;
+  memoryOf('x'.repeat(1 << 20));
+  const memory = memoryOf('1');
+  expect(memory.byteLength).toBe(1 << 16);
+  expect(memoryOf('2')).toBe(memory);
 });

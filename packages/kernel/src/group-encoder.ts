@@ -21,12 +21,12 @@ export class GroupEncoder<R> {
       keys.push(key);
       ends.push(record === undefined ? removed : this.#writer.length);
     }
-    const { buffer } = this.#writer.take();
+    const { buffer, byteOffset } = this.#writer.take();
     let start = 0;
     return keys.map((key, i) => {
       const end = ends[i]!;
       if (end === removed) return { key, value: undefined };
-      const value = new Uint8Array(buffer, start, end - start);
+      const value = new Uint8Array(buffer, byteOffset + start, end - start);
       start = end;
       return { key, value };
     });

@@ -4,7 +4,8 @@ import { GroupEncoder } from './group-encoder.js';
 import { invariant } from './invariant.js';
 import type { Machine, NodeId, OperationId, Outgoing, Protocol, Time, Input } from './machine.js';
 import type { Clock, Failpoints, MachineDefinition, Observer, Stepped, Storage, Transport } from './ports.js';
-import { PassingMap } from './passing-map.js';
+import { NumberedMap } from './numbered-map.js';
+import type { PassingMap } from './passing-map.js';
 import { fromNothing, Recovery } from './recovery.js';
 import { Witness, witnessKey } from './witness.js';
 
@@ -50,7 +51,7 @@ export class NodeLoop<P extends Protocol> {
   readonly #onFatal: (error: Error) => void;
   readonly #witness: Witness;
   readonly #unwritten: PassingMap<string, P['record'] | undefined>;
-  readonly #waiting = new PassingMap<OperationId, (result: P['result']) => void>();
+  readonly #waiting = new NumberedMap<(result: P['result']) => void>();
   readonly #wake: Alarm;
   /** What a peer has not heard of it can not miss. One alarm tells all that changes before it rings. */
   readonly #announcement: Alarm;
@@ -135,7 +136,7 @@ export class NodeLoop<P extends Protocol> {
   invoke(command: P['command'], done: (result: P['result']) => void): void {
     if (this.#state !== 'running') throw new SynodError('unavailable', `${this.#self} is stopping`);
     const id = this.#nextOperation++;
-    this.#waiting.set(id, done);
+    this.#waiting.add(id, done);
     this.#take({ kind: 'invoke', id, command });
   }
 
@@ -159,7 +160,7 @@ export class NodeLoop<P extends Protocol> {
   /** Once it has ended: tells everybody who still waits that no answer will come, with a result that says so. */
   abandon(result: P['result']): void {
     invariant(this.#state === 'stopped', 'a loop that runs answers by itself');
-    const waiting = [...this.#waiting.values()];
+    const waiting = this.#waiting.values();
     this.#waiting.clear();
     for (const done of waiting) done(result);
   }
@@ -251,9 +252,8 @@ export class NodeLoop<P extends Protocol> {
     if (outgoing.length > 0) this.#transport.send(outgoing, this.#storage.lastNumber);
     for (const { input, output } of group) {
       for (const { id, result } of output.complete) {
-        const done = this.#waiting.get(id);
+        const done = this.#waiting.take(id);
         invariant(done, () => `${this.#self} answers operation ${id}, which waits for an answer`);
-        this.#waiting.delete(id);
         done(result);
       }
       this.#observer?.released?.(output, input);

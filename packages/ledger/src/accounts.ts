@@ -1,4 +1,4 @@
-import { compareNatural, invariant, SynodError, type NodeId } from '@synod/kernel';
+import { compareNatural, invariant, SynodError, texts, type NodeId } from '@synod/kernel';
 import type { LedgerBlock } from './protocol.js';
 import type { Balance } from './records.js';
 import type { AccountId, LoggedTransfer, Transfer } from './transfer.js';
@@ -11,9 +11,8 @@ export interface Account {
   readonly initial: bigint;
 }
 
-/** What moves with the transfers of one account. */
-interface Holding {
-  readonly account: Account;
+/** An account, and what moves with its transfers. */
+interface Holding extends Account {
   committed: bigint;
   /** What has left in transfers that no block holds yet. */
   outgoing: bigint;
@@ -34,10 +33,8 @@ export class Accounts {
   #strange: AccountId | undefined;
 
   constructor(accounts: readonly Account[]) {
-    const inOrder = [...accounts].sort((a, b) => compareNatural(a.id, b.id));
-    this.#holdings = new Map(
-      inOrder.map((account) => [account.id, { account, committed: account.initial, outgoing: 0n, changedAt: 0 }]),
-    );
+    const inOrder = accounts.map(newHolding).sort((a, b) => compareNatural(a.id, b.id));
+    this.#holdings = new Map(inOrder.map((holding) => [holding.id, holding]));
     this.total = sumOf(inOrder.map(({ initial }) => initial));
   }
 
@@ -71,17 +68,17 @@ export class Accounts {
   }
 
   /** In natural order. */
-  *all(): Iterable<Account> {
-    for (const { account } of this.#holdings.values()) yield account;
+  all(): Iterable<Account> {
+    return this.#holdings.values();
   }
 
   get(account: AccountId): Account | undefined {
-    return this.#holdings.get(account)?.account;
+    return this.#holdings.get(account);
   }
 
   /** The same transfer between the accounts as they are known here: to rest in memory it needs no names of its own. */
   named({ id, from, to, amount }: Transfer): Transfer {
-    return { id, from: this.#holding(from).account.id, to: this.#holding(to).account.id, amount };
+    return { id, from: this.#holding(from).id, to: this.#holding(to).id, amount };
   }
 
   committed(account: AccountId): bigint {
@@ -116,10 +113,10 @@ export class Accounts {
     for (const { value } of own) this.#holding(value.from).outgoing -= value.amount;
     const changed: Balance[] = [];
     for (const holding of this.#holdings.values()) {
-      const { account, committed, outgoing } = holding;
-      holding.committed = balances.get(account.id)!;
+      const { id, committed, outgoing } = holding;
+      holding.committed = balances.get(id)!;
       if (holding.committed !== committed) changed.push(balanceOf(holding));
-      invariant(outgoing <= holding.committed, `a snapshot leaves ${account.id} less than its log has spent`);
+      invariant(outgoing <= holding.committed, `a snapshot leaves ${id} less than its log has spent`);
     }
     return changed;
   }
@@ -134,7 +131,7 @@ export class Accounts {
       const { from, to, amount } = value;
       const sender = this.#holdings.get(from);
       const receiver = this.#holdings.get(to);
-      invariant(sender?.account.home === owner, () => `block ${height} lets ${owner} spend ${from}'s money`);
+      invariant(sender?.home === owner, () => `block ${height} lets ${owner} spend ${from}'s money`);
       invariant(receiver, () => `block ${height} pays an unknown account`);
       sender.committed -= amount;
       invariant(sender.committed >= 0n, () => `block ${height} overdraws ${from} by ${-sender.committed}`);
@@ -154,8 +151,13 @@ export class Accounts {
   }
 }
 
-function balanceOf({ account, committed }: Holding): Balance {
-  return { account: account.id, balance: committed };
+/** Its names are the very strings that are read from the wire: these are compared without a look into them. */
+function newHolding({ id, home, initial }: Account): Holding {
+  return { id: texts.of(id), home: texts.of(home), initial, committed: initial, outgoing: 0n, changedAt: 0 };
+}
+
+function balanceOf({ id, committed }: Holding): Balance {
+  return { account: id, balance: committed };
 }
 
 function sumOf(balances: readonly bigint[]): bigint {

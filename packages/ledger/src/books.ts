@@ -1,5 +1,5 @@
 import { invariant, type Effects, type NodeId, type RecordReader } from '@synod/kernel';
-import type { Consensus } from '@synod/paxos';
+import { entriesOf, type Consensus } from '@synod/paxos';
 import { Accounts, type Account } from './accounts.js';
 import type { LedgerBlock, LedgerProtocol } from './protocol.js';
 import { Queues } from './queues.js';
@@ -51,7 +51,8 @@ export class Books {
       case 'balances':
         return this.#stored.recover(record);
       case 'entry':
-        return this.accounts.recover(record.entry.value.from, { outgoing: record.entry.value.amount });
+        for (const { value } of entriesOf(record)) this.accounts.recover(value.from, { outgoing: value.amount });
+        return;
       case 'pending':
         this.accounts.recover(record.transfer.from, {});
         return this.queues.recover(record);

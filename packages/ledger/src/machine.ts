@@ -116,7 +116,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
 
   step(input: Input<LedgerProtocol>, now: Time): Output<LedgerProtocol> {
     const effects = (this.#effects = new Effects<LedgerProtocol>());
-    this.#consensus.begin(effects);
+    this.#consensus.begin(effects, now);
     switch (input.kind) {
       case 'invoke':
         this.#invoke(input.id, input.command, now);

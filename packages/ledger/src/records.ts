@@ -1,4 +1,4 @@
-import { ByteReader, SynodError, type RecordCodec } from '@synod/kernel';
+import { ByteReader, keyPart, SynodError, type RecordCodec } from '@synod/kernel';
 import { readPaxosRecord, writePaxosRecord, type PaxosRecord } from '@synod/paxos';
 import { transferCodec, type AccountId, type Transfer } from './transfer.js';
 
@@ -44,16 +44,25 @@ export interface OutcomeRecord extends Outcome {
 }
 
 export const ledgerKeys = {
-  account: (account: AccountId) => `state/account/${encodeURIComponent(account)}`,
+  account: (account: AccountId) => `state/account/${keyPart(account)}`,
   balances: (number: number) => `state/balances/${hex(number)}`,
   pending: (number: number) => `state/queue/${hex(number)}`,
   /**
    * Not among what a start reads: there may be millions. Clients count, so ids come nearly in this order, the shorter ones first,
    * and LevelDB has little to sort.
    */
-  outcome: (account: AccountId, id: string) =>
-    `outcome/${id.length}/${encodeURIComponent(id)}/${encodeURIComponent(account)}`,
+  outcome: outcomeKey,
 };
+
+let last = { account: '', id: '', key: 'outcome/0//' };
+
+/** A transfer is looked for and then decided: under one string, which is hashed once. */
+function outcomeKey(account: AccountId, id: string): string {
+  if (last.id !== id || last.account !== account) {
+    last = { account, id, key: `outcome/${id.length}/${keyPart(id)}/${keyPart(account)}` };
+  }
+  return last.key;
+}
 
 /** Kind numbers from here on are the ledger's; below are those of Paxos. */
 const firstKind = 64;

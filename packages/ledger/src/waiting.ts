@@ -52,8 +52,8 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
   }
 
   /** Accounts for which something waits, in natural order; `among`: only those of these. */
-  accounts(among: Iterable<AccountId> = this.#lines.keys()): AccountId[] {
-    return [...among].filter((account) => this.#lines.has(account)).sort(compareNatural);
+  accounts(among?: readonly AccountId[]): AccountId[] {
+    return (among?.filter((account) => this.#lines.has(account)) ?? [...this.#lines.keys()]).sort(compareNatural);
   }
 
   takeAll(): T[] {

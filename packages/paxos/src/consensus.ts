@@ -51,6 +51,8 @@ export class Consensus<T> {
   readonly #answers: Answers;
   readonly #lasting: Lasting<T>;
   #statusAt: Time;
+  /** Of the step that runs. */
+  #now: Time;
 
   /** `reader`: for blocks. What a crash left is told by `recover` before anything else, record by record. */
   constructor(options: ConsensusOptions<T>, reader: RecordReader<PaxosRecord<T>>, now: Time) {
@@ -58,7 +60,7 @@ export class Consensus<T> {
     this.#timing = { ...defaultTiming, ...options.timing };
     this.limits = { ...defaultLimits, ...options.limits };
     this.#chain = new Chain(options.genesis, options.codec, reader);
-    this.#log = new LocalLog(options.self);
+    this.#log = new LocalLog(options.self, options.codec);
     this.#catchUp = new CatchUp(this.#chain, () => this.disk.waits);
     this.#backfill = new Backfill(this.#chain, this.#timing, this.limits);
     this.#membership = new Membership(options.self, options.members);
@@ -90,7 +92,7 @@ export class Consensus<T> {
       linked: this.#linked,
       status: () => this.#informant.status(),
     });
-    this.#statusAt = now;
+    this.#statusAt = this.#now = now;
   }
 
   /** One record of what a crash left. They come in key order. */
@@ -175,7 +177,7 @@ export class Consensus<T> {
   /** Adds an entry to the local log; a later round gathers it. */
   append(value: T, effects: PaxosEffects<T>): Entry<T> {
     invariant(this.ready, 'a server that does not take part appends nothing');
-    return this.#log.append(value, effects);
+    return this.#log.append(value, effects, this.#now);
   }
 
   /**
@@ -198,7 +200,8 @@ export class Consensus<T> {
   }
 
   /** The first thing an application's machine does in every step. */
-  begin(effects: PaxosEffects<T>): void {
+  begin(effects: PaxosEffects<T>, now: Time): void {
+    this.#now = now;
     this.#acquaintance.begin(effects);
   }
 

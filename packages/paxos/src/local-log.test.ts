@@ -8,9 +8,9 @@ const entry = (sequence: number, owner = 'S1') => ({ owner, sequence, value: `v$
 const sequences = (log: LocalLog<string>) => [...log.entries()].map(({ sequence }) => sequence);
 
 function filled(count: number) {
-  const log = new LocalLog<string>('S1');
+  const log = new LocalLog('S1', textCodec);
   const effects = new Effects<LogProtocol<string>>();
-  for (let i = 1; i <= count; i++) log.append(`v${i}`, effects);
+  for (let i = 1; i <= count; i++) log.append(`v${i}`, effects, i);
   return { log, effects };
 }
 
@@ -45,25 +45,25 @@ test('removes exactly what the chain holds up to a sequence, and gives it back',
 test('never uses a number twice, neither after a commit nor after a restart', () => {
   const { log, effects } = filled(2);
   log.remove([entry(1), entry(2)], effects);
-  expect(log.append('next', effects).sequence).toBe(3);
+  expect(log.append('next', effects, 9).sequence).toBe(3);
 
-  const restarted = new LocalLog<string>('S1');
+  const restarted = new LocalLog('S1', textCodec);
   restarted.recoverCommitted(2);
-  expect(restarted.append('next', effects).sequence).toBe(3);
+  expect(restarted.append('next', effects, 9).sequence).toBe(3);
 
-  const withEntries = new LocalLog<string>('S1');
-  withEntries.recover(entry(3));
+  const withEntries = new LocalLog('S1', textCodec);
+  withEntries.recover(3, [entry(3)]);
   withEntries.recoverCommitted(2);
-  expect(withEntries.append('next', effects).sequence).toBe(4);
+  expect(withEntries.append('next', effects, 9).sequence).toBe(4);
   expect(sequences(withEntries)).toEqual([3, 4]);
 });
 
 test('a log with a gap is a damaged disk', () => {
-  const log = new LocalLog<string>('S1');
-  log.recover(entry(3));
-  log.recover(entry(4));
+  const log = new LocalLog('S1', textCodec);
+  log.recover(3, [entry(3)]);
+  log.recover(4, [entry(4)]);
   expect([log.value(2), log.value(3), log.value(4), log.value(5)]).toEqual([undefined, 'v3', 'v4', undefined]);
-  expect(() => log.recover(entry(6))).toThrow('entry 6 follows 4 in the log');
+  expect(() => log.recover(6, [entry(6)])).toThrow('entry 6 follows 4 in the log');
 });
 
 test('a disk whose log has lost an entry that a block holds is known to be cut', () => {
@@ -77,7 +77,7 @@ test.each([
   [3, [1, 2, 3], false],
   [9, [1, 2, 3], false],
 ])('a page of at most %i holds the oldest entries, and says whether there are more', (limit, expected, more) => {
-  const page = filled(3).log.page({ gatherEntries: limit, messageBytes: 100 }, textCodec);
+  const page = filled(3).log.page({ gatherEntries: limit, messageBytes: 100 });
   expect([page.log.map(({ sequence }) => sequence), page.more]).toEqual([expected, more]);
 });
 
@@ -86,7 +86,7 @@ test.each([
   [6, [1, 2], true],
   [9, [1, 2, 3], false],
 ])('a page holds no more than %i bytes of values, but at least one entry', (messageBytes, expected, more) => {
-  const page = filled(3).log.page({ gatherEntries: 100, messageBytes }, textCodec);
+  const page = filled(3).log.page({ gatherEntries: 100, messageBytes });
   expect([page.log.map(({ sequence }) => sequence), page.more]).toEqual([expected, more]);
 });
 

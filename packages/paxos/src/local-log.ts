@@ -1,7 +1,7 @@
-import { Fifo, invariant, SynodError, type NodeId } from '@synod/kernel';
+import { Fifo, invariant, SynodError, type NodeId, type Time } from '@synod/kernel';
 import { sizeOf, type Entry, type ValueCodec } from './block.js';
 import type { Limits, PaxosEffects } from './options.js';
-import { paxosKeys } from './records.js';
+import { StoredLog } from './stored-log.js';
 
 /**
  * What this server has executed and no block holds yet, in order of sequence: blocks hold the entries of an owner without
@@ -10,20 +10,24 @@ import { paxosKeys } from './records.js';
 export class LocalLog<T> {
   readonly owner: NodeId;
   readonly #values = new Fifo<T>();
+  readonly #stored = new StoredLog<T>();
+  readonly #codec: ValueCodec<T>;
   #last = 0;
 
-  constructor(self: NodeId) {
+  constructor(self: NodeId, codec: ValueCodec<T>) {
     this.owner = self;
+    this.#codec = codec;
   }
 
-  /** Entries arrive in order of sequence. */
-  recover({ sequence, value }: Entry<T>): void {
-    invariant(
-      this.length === 0 || sequence === this.#last + 1,
-      () => `entry ${sequence} follows ${this.#last} in the log`,
-    );
-    this.#last = sequence;
-    this.#values.push(value);
+  /** What is left of the run that began with the sequence `first`. Runs arrive in order. */
+  recover(first: number, entries: readonly Entry<T>[]): void {
+    this.#stored.recover(first);
+    for (const { sequence, value } of entries) {
+      const follows = this.length === 0 || sequence === this.#last + 1;
+      invariant(follows, () => `entry ${sequence} follows ${this.#last} in the log`);
+      this.#last = sequence;
+      this.#values.push(value);
+    }
   }
 
   /** Sequences are never used twice: what is committed counts even when the log is empty. */
@@ -53,23 +57,23 @@ export class LocalLog<T> {
     return this.#values.at(sequence - this.#first);
   }
 
-  append(value: T, effects: PaxosEffects<T>): Entry<T> {
+  append(value: T, effects: PaxosEffects<T>, now: Time): Entry<T> {
     const entry = { owner: this.owner, sequence: ++this.#last, value };
     this.#values.push(value);
-    effects.put(paxosKeys.entry(entry.sequence), { kind: 'entry', entry });
+    this.#stored.append(entry, sizeOf(value, this.#codec), effects, now);
     return entry;
   }
 
   /** The oldest entries that one message may carry, and whether there are more. */
-  page(
-    { gatherEntries, messageBytes }: Pick<Limits, 'gatherEntries' | 'messageBytes'>,
-    codec: ValueCodec<T>,
-  ): { log: readonly Entry<T>[]; more: boolean } {
+  page({ gatherEntries, messageBytes }: Pick<Limits, 'gatherEntries' | 'messageBytes'>): {
+    log: readonly Entry<T>[];
+    more: boolean;
+  } {
     const log: Entry<T>[] = [];
     const most = Math.min(gatherEntries, this.length);
     for (let bytes = 0; log.length < most;) {
       const entry = this.#entry(this.#first + log.length);
-      bytes += sizeOf(entry.value, codec);
+      bytes += sizeOf(entry.value, this.#codec);
       if (log.length > 0 && bytes > messageBytes) break;
       log.push(entry);
     }
@@ -103,13 +107,14 @@ export class LocalLog<T> {
    * log does not hold one.
    */
   remove(committed: readonly Entry<T>[], effects: PaxosEffects<T>): void {
+    const { length } = this;
     for (const { owner, sequence } of committed) {
       if (owner !== this.owner) continue;
       const isFirst = this.length > 0 && sequence === this.#first;
       if (!isFirst) throw lost(`a block holds entry ${sequence} of ${owner}, its log does not`);
       this.#values.shift();
-      effects.put(paxosKeys.entry(sequence), undefined);
     }
+    if (this.length < length) this.#stored.removeBelow(this.#first, this.entries(), effects);
   }
 
   get #first(): number {

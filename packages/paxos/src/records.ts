@@ -1,4 +1,4 @@
-import { SynodError, type ByteReader, type ByteWriter, type NodeId } from '@synod/kernel';
+import { keyPart, SynodError, type ByteReader, type ByteWriter, type NodeId } from '@synod/kernel';
 import type { Ballot } from './ballot.js';
 import {
   readBallot,
@@ -29,7 +29,7 @@ export type PaxosRecord<T> =
   | { readonly kind: 'head'; readonly height: number; readonly hash: string }
   /** The highest sequence of one owner that a block holds. */
   | { readonly kind: 'owner'; readonly sequence: number }
-  | { readonly kind: 'entry'; readonly entry: Entry<T> }
+  | EntryRecord<T>
   | { readonly kind: 'block'; readonly block: Block<T> }
   /** The identity of this disk. */
   | { readonly kind: 'identity'; readonly identity: string; readonly standing: DiskStanding }
@@ -40,6 +40,20 @@ export type PaxosRecord<T> =
   /** Who a replaced server is, as the chain says. */
   | ({ readonly kind: 'member' } & Member);
 
+/** An entry of the local log, and those right before it that share its record: a run, under the key of the one it began with. */
+export interface EntryRecord<T> {
+  readonly kind: 'entry';
+  readonly entry: Entry<T>;
+  readonly before?: EntryRecord<T>;
+}
+
+/** In order of sequence. */
+export function entriesOf<T>(record: EntryRecord<T>): Entry<T>[] {
+  const entries: Entry<T>[] = [];
+  for (let at: EntryRecord<T> | undefined = record; at; at = at.before) entries.push(at.entry);
+  return entries.reverse();
+}
+
 /** Where each record lives. Everything but blocks, committed or overtaken, is read when a server starts. */
 export const paxosKeys = {
   round: 'state/paxos/round',
@@ -48,9 +62,9 @@ export const paxosKeys = {
   head: 'state/paxos/head',
   missing: 'state/paxos/missing',
   identity: 'state/paxos/identity',
-  owner: (owner: NodeId) => `state/paxos/owner/${encodeURIComponent(owner)}`,
-  peer: (peer: NodeId) => `state/paxos/peer/${encodeURIComponent(peer)}`,
-  member: (server: NodeId) => `state/paxos/member/${encodeURIComponent(server)}`,
+  owner: (owner: NodeId) => `state/paxos/owner/${keyPart(owner)}`,
+  peer: (peer: NodeId) => `state/paxos/peer/${keyPart(peer)}`,
+  member: (server: NodeId) => `state/paxos/member/${keyPart(server)}`,
   entry: (sequence: number) => `state/log/${hex(sequence)}`,
   block: (height: number) => `block/${hex(height)}`,
   /** A block that was accepted, but that a snapshot overtook: perhaps the chosen one. */
@@ -60,6 +74,11 @@ export const paxosKeys = {
 /** The node whose name ends this key. */
 export function nodeOfKey(key: string): NodeId {
   return decodeURIComponent(key.slice(key.lastIndexOf('/') + 1));
+}
+
+/** The sequence that ends the key of a run. */
+export function sequenceOfKey(key: string): number {
+  return parseInt(key.slice(key.lastIndexOf('/') + 1), 16);
 }
 
 /** The range of keys a server reads at start. */
@@ -103,7 +122,7 @@ export function writePaxosRecord<T>(writer: ByteWriter, record: PaxosRecord<T>, 
       writer.number(record.sequence);
       break;
     case 'entry':
-      writeEntry(writer, record.entry, codec);
+      for (const entry of entriesOf(record)) writeEntry(writer, entry, codec);
       break;
     case 'block':
       writeBlock(writer, record.block, codec);
@@ -123,6 +142,7 @@ export function writePaxosRecord<T>(writer: ByteWriter, record: PaxosRecord<T>, 
   }
 }
 
+/** The bytes of `reader` end with the record. */
 export function readPaxosRecord<T>(reader: ByteReader, codec: ValueCodec<T>): PaxosRecord<T> {
   const kind = kinds[reader.number()];
   if (kind === undefined) return damaged('unknown kind');
@@ -137,8 +157,11 @@ export function readPaxosRecord<T>(reader: ByteReader, codec: ValueCodec<T>): Pa
       return { kind, height: reader.number(), hash: reader.text() };
     case 'owner':
       return { kind, sequence: reader.number() };
-    case 'entry':
-      return { kind, entry: readEntry(reader, codec) };
+    case 'entry': {
+      let run: EntryRecord<T> = { kind, entry: readEntry(reader, codec) };
+      while (reader.hasMore) run = { kind, entry: readEntry(reader, codec), before: run };
+      return run;
+    }
     case 'block':
       return { kind, block: readBlock(reader, codec) };
     case 'identity':

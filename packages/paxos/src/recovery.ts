@@ -4,7 +4,7 @@ import type { Chain } from './chain.js';
 import type { LocalLog } from './local-log.js';
 import type { Membership } from './membership.js';
 import type { Proposer } from './proposer.js';
-import { nodeOfKey, type PaxosRecord } from './records.js';
+import { entriesOf, nodeOfKey, sequenceOfKey, type PaxosRecord } from './records.js';
 
 /** The parts of a server that outlive a crash. */
 export interface Lasting<T> {
@@ -32,7 +32,7 @@ export function recoverRecord<T>(key: string, record: PaxosRecord<T>, parts: Las
       if (nodeOfKey(key) === parts.log.owner) parts.log.recoverCommitted(record.sequence);
       return parts.chain.recoverOwner(nodeOfKey(key), record.sequence);
     case 'entry':
-      return parts.log.recover(record.entry);
+      return parts.log.recover(sequenceOfKey(key), entriesOf(record));
     case 'identity':
       return parts.acquaintance.recoverIdentity(record.identity, record.standing);
     case 'peer':

@@ -119,7 +119,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
 
   step(input: Input<LogProtocol<T>>, now: Time): Output<LogProtocol<T>> {
     const effects = (this.#effects = new Effects<LogProtocol<T>>());
-    this.#consensus.begin(effects);
+    this.#consensus.begin(effects, now);
     switch (input.kind) {
       case 'invoke':
         this.#invoke(input.id, input.command, now);

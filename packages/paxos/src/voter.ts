@@ -32,7 +32,7 @@ export class Voter<T> {
     proposer.yieldTo(ballot, height, now);
     const { accepted } = acceptor;
     if (!accepted) options.application.promising?.(effects);
-    const { log, more } = accepted ? { log: [], more: false } : own.page(limits, options.codec);
+    const { log, more } = accepted ? { log: [], more: false } : own.page(limits);
     effects.to(from, { type: 'promise', ballot, height, accepted, log, more, ...proposer.shared.promising() });
   }
 

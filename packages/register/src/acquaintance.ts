@@ -17,6 +17,8 @@ export class Acquaintance {
   readonly #peers = new Map<NodeId, Incarnation>();
   /** Peers that know this disk. */
   readonly #knownTo = new Set<NodeId>();
+  /** Those of whom it was last found that all know this disk: nearly every operation asks about the same ones. */
+  #allKnow: readonly NodeId[] | undefined;
   /** The lost disk by which a peer knows this node. */
   readonly #former = new Map<NodeId, Incarnation>();
   /** Peers that knew this disk and have another one since: they are told again, and nothing waits for it. */
@@ -38,7 +40,9 @@ export class Acquaintance {
 
   /** Whether all of these know this disk. */
   isKnownTo(nodes: readonly NodeId[]): boolean {
+    if (nodes === this.#allKnow) return true;
     for (const node of nodes) if (!this.#knownTo.has(node)) return false;
+    this.#allKnow = nodes;
     return true;
   }
 
@@ -78,6 +82,7 @@ export class Acquaintance {
       if (served.some((others) => others.includes(node))) this.#renewed.add(node);
       else if (this.#knownTo.delete(node)) effects.put(registerKeys.known(node), undefined);
     }
+    this.#allKnow = undefined;
   }
 
   /** What a peer knows of others, for a disk that is new here. What it has heard from themselves holds. */

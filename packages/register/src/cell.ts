@@ -17,9 +17,14 @@ export interface KeyedCell {
  */
 export type PackedValue = string;
 
+/** V8 keeps arrays up to this length within its heap, and moves one out, slowly, when its memory is asked for. */
+const scratch = Buffer.allocUnsafeSlow(64);
+
 export function pack(value: Uint8Array): PackedValue {
-  const bytes = Buffer.isBuffer(value) ? value : Buffer.from(value.buffer, value.byteOffset, value.byteLength);
-  return bytes.toString('latin1');
+  const { length } = value;
+  if (length > scratch.length) return Buffer.from(value.buffer, value.byteOffset, length).toString('latin1');
+  for (let i = 0; i < length; i++) scratch[i] = value[i]!;
+  return scratch.toString('latin1', 0, length);
 }
 
 export function unpack(packed: PackedValue): Uint8Array {

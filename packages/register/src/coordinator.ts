@@ -1,4 +1,4 @@
-import { PassingMap, type Effects, type NodeId, type SynodError, type Time } from '@synod/kernel';
+import { NumberedMap, PassingMap, type Effects, type NodeId, type SynodError, type Time } from '@synod/kernel';
 import type { Cell } from './cell.js';
 import { Consulted } from './consulted.js';
 import { Lane } from './lane.js';
@@ -40,7 +40,7 @@ export abstract class Coordinator<O extends Operation> {
   /** Those whose next round begins at the end of the turn. */
   #ready: Lane<O>[] = [];
   /** By the request of the phase that runs: replies to any other find nothing here. */
-  readonly #rounds = new PassingMap<number, Round<O>>();
+  readonly #rounds = new NumberedMap<Round<O>>();
 
   constructor(parts: CoordinatorParts) {
     this.parts = parts;
@@ -117,7 +117,7 @@ export abstract class Coordinator<O extends Operation> {
 
   /** Quorums are of other disks now: every phase begins again, and what was counted before counts no more. */
   restart(effects: Effects<RegisterProtocol>, now: Time): void {
-    for (const round of [...this.#rounds.values()]) {
+    for (const round of this.#rounds.values()) {
       const { imposed } = round.phase!;
       if (imposed) this.#enter(round, imposed, round.set.replicas, effects, now);
       else this.consult(round, effects, now);
@@ -149,7 +149,7 @@ export abstract class Coordinator<O extends Operation> {
   /** The operations of this round are answered; the next may begin. */
   protected end(round: Round<O>): void {
     const lane = this.#lanes.get(round.key)!;
-    if (round.phase) this.#rounds.delete(round.phase.number);
+    if (round.phase) this.#rounds.take(round.phase.number);
     lane.running = undefined;
     if (lane.isEmpty) this.#lanes.delete(lane.key);
     else this.#ready.push(lane);
@@ -175,10 +175,10 @@ export abstract class Coordinator<O extends Operation> {
     effects: Effects<RegisterProtocol>,
     now: Time,
   ): void {
-    if (round.phase) this.#rounds.delete(round.phase.number);
+    if (round.phase) this.#rounds.take(round.phase.number);
     const number = this.parts.nextNumber();
     round.enter(number, imposed, asked, now);
-    this.#rounds.set(number, round);
+    this.#rounds.add(number, round);
     this.#ask(asked, round);
     this.#hearSelf(round, effects, now);
   }

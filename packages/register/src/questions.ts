@@ -47,15 +47,8 @@ export class Questions {
    */
   ask(mark: Mark, effects: Effects<RegisterProtocol>): void {
     const incarnation = this.#incarnation;
-    for (const [reads, timestampOnly] of [
-      [this.#reads, false],
-      [this.#timestamps, true],
-    ] as const) {
-      for (const [asked, lists] of reads)
-        for (const items of lists.all)
-          effects.toAll(this.#others(asked), { type: 'read', incarnation, mark, timestampOnly, items });
-      reads.clear();
-    }
+    this.#askReads(this.#reads, mark, effects);
+    this.#askReads(this.#timestamps, mark, effects);
     for (const [asked, lists] of this.#writes)
       for (const items of lists.all) effects.toAll(this.#others(asked), { type: 'write', incarnation, mark, items });
     this.#writes.clear();
@@ -67,6 +60,16 @@ export class Questions {
     const group = this.#groups.get(name) ?? nodes;
     this.#groups.set(name, group);
     return group;
+  }
+
+  #askReads(reads: PassingMap<Asked, Lists<Item>>, mark: Mark, effects: Effects<RegisterProtocol>): void {
+    if (reads.size === 0) return;
+    const incarnation = this.#incarnation;
+    const timestampOnly = reads === this.#timestamps;
+    for (const [asked, lists] of reads)
+      for (const items of lists.all)
+        effects.toAll(this.#others(asked), { type: 'read', incarnation, mark, timestampOnly, items });
+    reads.clear();
   }
 
   #others(asked: Asked): Asked {

@@ -1,4 +1,4 @@
-import { ByteReader, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
+import { ByteReader, keyPart, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import type { PackedValue } from './cell.js';
 import type { Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
@@ -54,7 +54,7 @@ function cellKey(key: string): string {
   let known = cellKeys.get(key);
   if (known !== undefined) return known;
   if (cellKeys.size >= mostCellKeys) cellKeys.clear();
-  known = `state/register/cell/${encodeURIComponent(key)}`;
+  known = ['state/register/cell', keyPart(key)].join('/'); // in one piece: what `+` makes is slower to read
   cellKeys.set(key, known);
   return known;
 }
@@ -63,10 +63,10 @@ function cellKey(key: string): string {
 export const registerKeys = {
   node: 'state/register/node',
   healed: 'state/register/healed',
-  peer: (peer: NodeId) => `state/register/peer/${encodeURIComponent(peer)}`,
-  known: (peer: NodeId) => `state/register/known/${encodeURIComponent(peer)}`,
+  peer: (peer: NodeId) => `state/register/peer/${keyPart(peer)}`,
+  known: (peer: NodeId) => `state/register/known/${keyPart(peer)}`,
   set: (number: number) => `state/register/set/${number}`,
-  replacement: (node: NodeId) => `state/register/replacement/${encodeURIComponent(node)}`,
+  replacement: (node: NodeId) => `state/register/replacement/${keyPart(node)}`,
   cell: cellKey,
 };
 

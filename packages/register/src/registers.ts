@@ -1,5 +1,5 @@
 import { SynodError, type Effects, type NodeId } from '@synod/kernel';
-import type { Cell, KeyedCell, PackedValue } from './cell.js';
+import type { Cell, KeyedCell } from './cell.js';
 import { Cells } from './cells.js';
 import type { Limits, Replication } from './options.js';
 import type { RegisterProtocol } from './protocol.js';
@@ -15,14 +15,13 @@ export interface CellPage {
 
 /**
  * The cells that this node holds. All of them are in memory, in little of it: a million registers of 16 bytes take about
- * 120 MB. A key is never removed, so positions in the order of arrival last as long as the process.
+ * 130 MB. A key is never removed, so positions in the order of arrival last as long as the process.
  */
 export class Registers {
   readonly #sets: ReplicaSets;
   readonly #storedSets = new Set<number>();
   readonly #replicaSetOf: (key: string) => Replication | undefined;
   readonly #cells = new Cells();
-  readonly #order: string[] = [];
 
   constructor(self: NodeId, members: readonly NodeId[], replicaSetOf: (key: string) => Replication | undefined) {
     this.#sets = new ReplicaSets(self, members);
@@ -35,7 +34,7 @@ export class Registers {
   }
 
   recoverCell(key: string, cell: CellRecord): void {
-    this.#keep(key, cell.set, cell, cell.packed);
+    this.#cells.keep(key, cell.set, cell, cell.packed);
   }
 
   /** Every set and cell was told. Throws `SynodError` `config` if a register was replicated otherwise before. */
@@ -83,7 +82,7 @@ export class Registers {
       effects.put(registerKeys.set(set.number), { kind: 'set', writer: set.writer, replicas: set.replicas });
     }
     const { counter, writer, incarnation, value } = cell;
-    const packed = this.#keep(key, set.number, cell, value);
+    const packed = this.#cells.keep(key, set.number, cell, value);
     const held: CellRecord = { kind: 'cell', set: set.number, counter, writer, incarnation, packed };
     effects.put(registerKeys.cell(key), held);
   }
@@ -91,29 +90,17 @@ export class Registers {
   /** Cells from a position on, of registers that `wanted` has a replica of. */
   page(from: number, limits: Limits, wanted?: NodeId): CellPage {
     const cells: KeyedCell[] = [];
-    const last = Math.min(this.#order.length, from + limits.pageCells);
+    const last = Math.min(this.size, from + limits.pageCells);
     let bytes = 0;
     let at = from;
     for (; at < last; at++) {
-      const key = this.#order[at]!;
+      const key = this.#cells.keys[at]!;
       if (wanted !== undefined && !this.#sets.numbered(this.#cells.setOf(key)!).replicas.includes(wanted)) continue;
       const cell = this.#cells.cell(key)!;
       bytes += cell.value?.length ?? 0;
       if (cells.length > 0 && bytes > limits.pageBytes) break;
       cells.push({ key, cell });
     }
-    return { cells, next: at < this.#order.length ? at : undefined };
-  }
-
-  #keep(
-    key: string,
-    set: number,
-    timestamp: Timestamp,
-    value: Uint8Array | PackedValue | undefined,
-  ): PackedValue | undefined {
-    const { size } = this.#cells;
-    const packed = this.#cells.keep(key, set, timestamp, value);
-    if (this.#cells.size > size) this.#order.push(key);
-    return packed;
+    return { cells, next: at < this.size ? at : undefined };
   }
 }

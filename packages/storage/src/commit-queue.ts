@@ -74,35 +74,34 @@ export class CommitQueue {
   }
 
   async #workOff(): Promise<void> {
-    for (let job = this.#jobs[0]; job; job = this.#jobs[0]) {
-      if (job.kind === 'puts') {
-        for (const { done } of await this.#writeGroup()) done(this.#failure);
-      } else {
-        this.#jobs.shift();
+    for (let job = this.#jobs.shift(); job; job = this.#jobs.shift()) {
+      if (job.kind === 'turn') {
         job.done(this.#failure, this.#failure ? this.#journal.last : this.#journal.turn());
+        continue;
       }
+      const { puts, bytes, done } = this.#withThoseBehind(job);
+      try {
+        if (puts.length > 0 && !this.#failure) await this.#journal.append(puts, bytes);
+      } catch (cause) {
+        this.fail(cause);
+      }
+      done(this.#failure);
     }
     this.#running = false;
   }
 
-  /** Returns whose puts were in it. */
-  async #writeGroup(): Promise<Puts[]> {
-    const group: Puts[] = [];
-    let bytes = 0;
+  /** Takes the puts that wait behind these out of the queue, and makes one of all. */
+  #withThoseBehind(first: Puts): Puts {
+    if (this.#jobs.length === 0) return first;
+    const group = [first];
+    let { bytes } = first;
     for (const job of this.#jobs) {
       if (job.kind !== 'puts' || bytes >= GROUP_BYTES) break;
       group.push(job);
       bytes += job.bytes;
     }
-    const puts = group.length === 1 ? group[0]!.puts : group.flatMap((job) => job.puts);
-    if (puts.length > 0 && !this.#failure) {
-      try {
-        await this.#journal.append(puts, bytes);
-      } catch (cause) {
-        this.fail(cause);
-      }
-    }
-    this.#jobs.splice(0, group.length);
-    return group;
+    this.#jobs.splice(0, group.length - 1);
+    const done: Done = (error) => group.forEach((job) => job.done(error));
+    return { kind: 'puts', puts: group.flatMap((job) => job.puts), bytes, done };
   }
 }

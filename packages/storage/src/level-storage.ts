@@ -4,11 +4,12 @@ import { apply, changesIn, overlay, type Changes } from './changes.js';
 import { prepareCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
 import { closingOnError, openDatabase, type Database } from './database.js';
+import { Gaps } from './gaps.js';
 import { requireNames, type StoreIdentity } from './identity.js';
 import type { Journal, OpenFile } from './journal/journal.js';
 import { PagedEntries } from './pages.js';
 import { recover, type RecoveredStore } from './recovery.js';
-import { readTable, scanTable } from './table.js';
+import { firstKeyFrom, readTable, scanTable } from './table.js';
 
 /** How many operations a checkpoint prepares in a turn at least: about a millisecond's worth. */
 const FEWEST_PER_TURN = 500;
@@ -48,6 +49,7 @@ export class LevelStorage implements Storage {
   readonly #checkpointBytes: number;
   readonly #checkpointOperations: number;
   readonly #commits: CommitQueue;
+  readonly #gaps = new Gaps((key) => firstKeyFrom(this.#database, key));
 
   /** What changed since the last checkpoint was begun, durable or not. */
   #changes: Changes = new Map();
@@ -117,7 +119,7 @@ export class LevelStorage implements Storage {
   get(key: string): Uint8Array | undefined {
     let change = this.#changes.get(key);
     if (change === undefined) change = this.#frozen?.get(key);
-    if (change === undefined) return readTable(this.#database, key);
+    if (change === undefined) return this.#read(key);
     return change === null ? undefined : new Uint8Array(change);
   }
 
@@ -136,6 +138,13 @@ export class LevelStorage implements Storage {
   close(): Promise<void> {
     this.#closed ??= this.#finish();
     return this.#closed;
+  }
+
+  #read(key: string): Uint8Array | undefined {
+    if (!this.#closed && this.#gaps.cover(key)) return undefined;
+    const value = readTable(this.#database, key);
+    if (value === undefined) this.#gaps.missed(key);
+    return value;
   }
 
   async #finish(): Promise<void> {
@@ -172,6 +181,7 @@ export class LevelStorage implements Storage {
       throw this.#commits.fail(error);
     } finally {
       this.#frozen = undefined;
+      this.#gaps.forget(); // until now what has filled them was found among the frozen changes
     }
   }
 

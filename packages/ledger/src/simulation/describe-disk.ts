@@ -1,4 +1,4 @@
-import { liveKeys, showBallot } from '@synod/paxos';
+import { entriesOf, liveKeys, showBallot } from '@synod/paxos';
 import { ledgerRecordCodec, type LedgerRecord } from '../records.js';
 import { showTransfer } from '../transfer.js';
 
@@ -24,7 +24,9 @@ function describeRecord(record: LedgerRecord): string | undefined {
     case 'accepted':
       return `accepted height ${record.block.height} under ${showBallot(record.ballot)}`;
     case 'entry':
-      return `log ${record.entry.sequence}: ${record.entry.value.id} ${showTransfer(record.entry.value)}`;
+      return entriesOf(record)
+        .map(({ sequence, value }) => `log ${sequence}: ${value.id} ${showTransfer(value)}`)
+        .join('; ');
     case 'pending':
       return `waits ${record.number}: ${record.transfer.id} ${showTransfer(record.transfer)}`;
     case 'account':

@@ -1,5 +1,5 @@
 import { invariant, type Input, type Machine, type NodeId, type Output, type Time } from '@synod/kernel';
-import { liveKeys, makeBlock, paxosKeys, type Block, type Entry, type PaxosMessage } from '@synod/paxos';
+import { entriesOf, liveKeys, makeBlock, paxosKeys, type Block, type Entry, type PaxosMessage } from '@synod/paxos';
 import { ledgerMachine } from '../machine.js';
 import { nodesUpTo } from '@synod/simulator';
 import type { LedgerOptions } from '../options.js';
@@ -188,7 +188,12 @@ export class LoneHome {
   }
 
   #show({ persist, complete }: Output<LedgerProtocol>): string[] {
-    const puts = persist.flatMap(({ key, value }) => showPut(value, this.#stored.get(key)));
+    const disk = new Map(persist.map(({ key }) => [key, this.#stored.get(key)]));
+    const puts = persist.flatMap(({ key, value }) => {
+      const before = disk.get(key);
+      disk.set(key, value);
+      return showPut(value, before);
+    });
     const answers = complete.map(({ id, result }) => {
       this.last = result;
       return `${id}: ${showResult(result)}`;
@@ -197,13 +202,22 @@ export class LoneHome {
   }
 }
 
+function showRun(record: LedgerRecord | undefined): string[] {
+  return record?.kind === 'entry'
+    ? entriesOf(record).map(({ sequence, value }) => `entry ${sequence} ${value.id}`)
+    : [];
+}
+
 /** What Paxos keeps for itself is not shown. */
 function showPut(value: LedgerRecord | undefined, before: LedgerRecord | undefined): string[] {
   const record = value ?? before;
   const sign = value ? '' : '-';
   switch (record?.kind) {
-    case 'entry':
-      return [`${sign}entry ${record.entry.sequence} ${record.entry.value.id}`];
+    case 'entry': {
+      const [held, holds] = [showRun(before), showRun(value)];
+      const gone = held.filter((entry) => !holds.includes(entry)).map((entry) => `-${entry}`);
+      return [...gone, ...holds.filter((entry) => !held.includes(entry))];
+    }
     case 'pending':
       return [`${sign}queue ${record.transfer.id}`];
     case 'outcome':

@@ -59,7 +59,7 @@ export class LoneServer {
   /** One step, and what it sends to itself. */
   step(act: (consensus: Consensus<string>, effects: Effects<LogProtocol<string>>, now: Time) => void): void {
     const effects = new Effects<LogProtocol<string>>();
-    this.consensus.begin(effects);
+    this.consensus.begin(effects, this.now);
     act(this.consensus, effects, this.now);
     for (const { key, value } of effects.persist) {
       if (value) this.stored.set(key, value);

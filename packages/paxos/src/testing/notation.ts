@@ -3,7 +3,7 @@ import { noBallot, showBallot, type Ballot } from '../ballot.js';
 import { makeBlock, type Block, type Entry } from '../block.js';
 import type { Member } from '../member.js';
 import type { PaxosMessage, Survey } from '../messages.js';
-import type { PaxosRecord } from '../records.js';
+import { entriesOf, type PaxosRecord } from '../records.js';
 import { genesis, textCodec } from './text-codec.js';
 
 /** Askings are numbered from a random place, which is this one in a scenario. */
@@ -16,6 +16,8 @@ const firstAsk = 2 ** 51;
  */
 export class Notation {
   readonly #blocks = new Map<string, Block<string>>();
+  /** What each record of the log was last shown to hold. */
+  readonly #runs = new Map<string, readonly Entry<string>[]>();
 
   /** `A = h1 (1, S1) S1/1=a S2/1=b`, on the declared block below it. */
   declare(line: string): void {
@@ -140,11 +142,22 @@ export class Notation {
     }
   }
 
-  showRecord(key: string, record: PaxosRecord<string> | undefined): string {
+  /** Of the log: which entries leave the disk by it, and which come. */
+  showPut(key: string, record: PaxosRecord<string> | undefined): string[] {
+    if (record?.kind !== 'entry' && !this.#runs.has(key)) return [this.#showRecord(key, record)];
+    const before = this.#runs.get(key) ?? [];
+    const after = record?.kind === 'entry' ? entriesOf(record) : [];
+    this.#runs.set(key, after);
+    return [
+      ...without(before, after).map(({ sequence }) => `remove entry ${sequence}`),
+      ...without(after, before).map((entry) => `persist entry ${showEntries([entry])}`),
+    ];
+  }
+
+  #showRecord(key: string, record: Exclude<PaxosRecord<string>, { kind: 'entry' }> | undefined): string {
     const name = key.slice(key.lastIndexOf('/') + 1);
     switch (record?.kind) {
       case undefined:
-        if (key.startsWith('state/log/')) return `remove entry ${parseInt(name, 16)}`;
         return key.startsWith('overtaken/') ? `remove overtaken h${parseInt(name, 16)}` : `remove ${name}`;
       case 'round':
         return `persist round ${record.round}`;
@@ -156,8 +169,6 @@ export class Notation {
         return `persist head h${record.height} ${this.#nameOf(record.hash)}`;
       case 'owner':
         return `persist owner ${name} ${record.sequence}`;
-      case 'entry':
-        return `persist entry ${showEntries([record.entry])}`;
       case 'block':
         return `persist block ${this.#show(record.block)}`;
       case 'identity':
@@ -309,4 +320,8 @@ class Words {
     this.#rest = this.#rest.slice(match[0].length).trimStart();
     return match;
   }
+}
+
+function without(entries: readonly Entry<string>[], others: readonly Entry<string>[]): Entry<string>[] {
+  return entries.filter(({ sequence }) => !others.some((other) => other.sequence === sequence));
 }

@@ -143,7 +143,7 @@ class Player {
       recipients.set(message, [...(recipients.get(message) ?? []), to]);
     }
     return [
-      ...persist.map(({ key, value }) => `  ${this.#notation.showRecord(key, value)}`),
+      ...persist.flatMap(({ key, value }) => this.#notation.showPut(key, value)).map((line) => `  ${line}`),
       ...[...recipients].map(([message, to]) => `  ${to.join(' ')} < ${this.#notation.show(message)}`),
       ...complete.map(({ id, result }) => `  answer ${id}: ${showResult(result)}`),
     ];

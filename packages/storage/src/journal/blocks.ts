@@ -31,6 +31,9 @@ const FRAME_HEAD = 8;
 /** What the number of an entry takes at most, with which its content begins. */
 const NUMBER_BYTES = 8;
 
+/** What a checksum begins with, side by side: each call of Node takes longer than these bytes. */
+const saltAndLength = Buffer.allocUnsafeSlow(SALT_BYTES + 4);
+
 /** One use of a journal file, from its beginning on. */
 export interface Use {
   readonly salt: Uint8Array;
@@ -129,7 +132,9 @@ function frameAt(file: Buffer, at: number, { salt }: Use): ReadFrame | undefined
 
 /** Of the salt and of the length, the first four bytes of `frame`. */
 function checksumBefore(salt: Uint8Array, frame: Buffer): number {
-  return crc32(frame.subarray(0, 4), crc32(salt));
+  for (let i = 0; i < SALT_BYTES; i++) saltAndLength[i] = salt[i]!;
+  saltAndLength.writeUInt32BE(frame.readUInt32BE(0), SALT_BYTES);
+  return crc32(saltAndLength);
 }
 
 function wholeBlocks(bytes: number): number {

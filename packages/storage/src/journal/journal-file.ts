@@ -69,21 +69,21 @@ export class JournalFile {
     await this.#write(encodeHeader(this.#use!));
   }
 
-  /** Makes it durable, behind what stands here. Returns its checksum. */
-  async append(content: Uint8Array): Promise<number> {
+  /** Writes it behind what stands here. */
+  append(content: Uint8Array): { readonly checksum: number; readonly durable: Promise<void> } {
     const { bytes, checksum } = encodeFrame(this.#use!, content, this.#memory);
-    await this.#write(this.#end === 0 ? Buffer.concat([encodeHeader(this.#use!), bytes]) : bytes);
-    return checksum;
+    const durable = this.#write(this.#end === 0 ? Buffer.concat([encodeHeader(this.#use!), bytes]) : bytes);
+    return { checksum, durable };
   }
 
   close(): void {
     this.#file.close();
   }
 
-  async #write(blocks: Buffer): Promise<void> {
-    const end = this.#end + blocks.length;
+  #write(blocks: Buffer): Promise<void> {
+    const at = this.#end;
+    const end = (this.#end += blocks.length);
     const room = end <= this.#file.size ? undefined : Buffer.alloc(Math.ceil(end / growth) * growth - end);
-    await this.#file.write(room ? Buffer.concat([blocks, room]) : blocks, this.#end);
-    this.#end = end;
+    return this.#file.write(room ? Buffer.concat([blocks, room]) : blocks, at);
   }
 }

@@ -86,7 +86,8 @@ export class Journal {
   async append(puts: readonly StorageWrite[], size: number): Promise<void> {
     const number = this.#last.number + 1;
     const content = encodeEntry({ number, previous: this.#last.checksum, puts }, size);
-    const checksum = await this.#files[this.#present].append(content);
+    const { checksum, durable } = this.#files[this.#present].append(content);
+    await durable;
     this.#last = { number, checksum };
   }
 

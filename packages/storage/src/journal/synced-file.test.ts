@@ -94,10 +94,10 @@ test('one file by itself waits for its disk at once, several wait at the same ti
   two!.close();
 });
 
-test('a disk that was slow is tried again after a while', async () => {
+test('a disk is slow when two writes in a row were, and is tried again after a while', async () => {
   // Every disk is slower than this.
   const file = new SyncedFile(path, { create: true, quickMs: 1e-4 });
-  expect(await waitsHere(file)).toBe(true);
+  expect([await waitsHere(file), await waitsHere(file)]).toEqual([true, true]);
   expect(await waitsHere(file)).toBe(false);
   while (!(await waitsHere(file)));
   expect(await waitsHere(file)).toBe(false);

@@ -1,4 +1,5 @@
 import { closeSync, fdatasync, fdatasyncSync, fstatSync, openSync, readSync, statSync, writeSync } from 'node:fs';
+import { performance } from 'node:perf_hooks';
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
@@ -15,8 +16,8 @@ const share = 0.1;
  */
 const remembered = 0.99;
 
-/** So long writes may follow one another before everybody else has a turn, milliseconds. */
-const longestTurnMs = 10;
+/** So often it is seen whether others get their turn, and so long writes may then still follow one another, milliseconds. */
+const turnMs = 5;
 
 /** So often, at most, a write first looks whether the file is still in its place, milliseconds. */
 const lookMs = 100;
@@ -44,8 +45,11 @@ export class SyncedFile {
   #size: number;
   /** What a write that is waited for at once takes, milliseconds. */
   #mean = 0;
-  /** When the present turn of the event loop saw its first write; undefined: it saw none. */
-  #turnBegan: number | undefined;
+  /** What the last of them took. */
+  #tookMs = 0;
+  /** When it last began to watch for the end of a turn of the event loop, and whether that has come. */
+  #watchedAt = -Infinity;
+  #turnEnded = true;
   #lookedAt = -Infinity;
 
   /** Throws what `node:fs` throws. */
@@ -90,8 +94,11 @@ export class SyncedFile {
       return syncElsewhere(this.#descriptor);
     }
     fdatasyncSync(this.#descriptor);
-    this.#mean += share * (performance.now() - start - this.#mean);
-    if (this.#keepsOthersWaiting()) await endOfTurn();
+    const end = performance.now();
+    // The shorter of two in a row: one alone may have waited for a core, and not for the disk.
+    this.#mean += share * (Math.min(end - start, this.#tookMs) - this.#mean);
+    this.#tookMs = end - start;
+    if (this.#keepsOthersWaiting(end)) await endOfTurn();
   }
 
   #look(now: number): void {
@@ -103,10 +110,12 @@ export class SyncedFile {
   }
 
   /** Whoever writes again as soon as a write has ended would keep everybody else from their turn for ever. */
-  #keepsOthersWaiting(): boolean {
-    if (this.#turnBegan !== undefined) return performance.now() - this.#turnBegan > longestTurnMs;
-    this.#turnBegan = performance.now();
-    setImmediate(() => (this.#turnBegan = undefined));
+  #keepsOthersWaiting(now: number): boolean {
+    if (now - this.#watchedAt < turnMs) return false;
+    if (!this.#turnEnded) return true;
+    this.#watchedAt = now;
+    this.#turnEnded = false;
+    setImmediate(() => (this.#turnEnded = true));
     return false;
   }
 

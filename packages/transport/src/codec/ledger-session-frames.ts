@@ -64,8 +64,8 @@ function decodeTransfer(reader: FieldReader): Transfer {
   reader.expect(field.sized1);
   const end = reader.end();
   const id = reader.has(field.sized1, end) ? reader.rareText() : '';
-  const from = reader.has(field.sized2, end) ? reader.text() : '';
-  const to = reader.has(field.sized3, end) ? reader.text() : '';
+  const from = reader.textField(field.sized2, end);
+  const to = reader.textField(field.sized3, end);
   const amount = BigInt(reader.numberField(field.number4, end));
   reader.endsAt(end);
   return { id, from, to, amount };

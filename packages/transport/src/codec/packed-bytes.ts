@@ -1,4 +1,5 @@
-import { invariant, texts } from '@synod/kernel';
+import { Buffer } from 'node:buffer';
+import { invariant, texts, writeVarint } from '@synod/kernel';
 import { reject } from './wire-checks.js';
 
 /** Node is asked to write, read and copy what is longer: here it would take longer. */
@@ -20,16 +21,11 @@ export class PackedWriter {
     this.#bytes[this.#length++] = value;
   }
 
-  /** From 0 to 2^53-1: seven bits a byte, the lowest first; all bytes but the last have the highest bit set. */
+  /** From 0 to 2^53-1, as a varint. */
   number(value: number): void {
     invariant(Number.isSafeInteger(value) && value >= 0, 'a number to send is whole and from 0 to 2^53-1');
     this.#reserve(8);
-    let rest = value;
-    while (rest > 0x7f) {
-      this.#bytes[this.#length++] = (rest & 0x7f) | 0x80;
-      rest = Math.floor(rest / 128);
-    }
-    this.#bytes[this.#length++] = rest;
+    this.#length = writeVarint(this.#bytes, this.#length, value);
   }
 
   /** Its length in bytes, then UTF-8. */
@@ -71,9 +67,7 @@ export class PackedWriter {
 
   /** The message, in memory of its own. */
   finish(): Buffer {
-    const message = Buffer.allocUnsafe(this.#length);
-    this.#bytes.copy(message, 0, 0, this.#length);
-    return message;
+    return copyOf(this.#bytes, 0, this.#length);
   }
 
   /** Whether all of it is, and so is written. */
@@ -167,12 +161,7 @@ export class PackedReader {
 
   /** So many bytes, in memory of their own. */
   raw(length: number): Buffer {
-    if (length > short) return Buffer.from(this.part(length));
-    const start = this.skip(length);
-    const bytes = this.#bytes;
-    const copy = Buffer.allocUnsafe(length);
-    for (let i = 0; i < length; i++) copy[i] = bytes[start + i]!;
-    return copy;
+    return copyOf(this.#bytes, this.skip(length), length);
   }
 
   /** Where the part ends whose length comes next. */
@@ -189,6 +178,13 @@ export class PackedReader {
     const end = this.#at + length;
     return end > this.#bytes.length ? cutShort() : end;
   }
+}
+
+function copyOf(bytes: Buffer, start: number, length: number): Buffer {
+  const copy = Buffer.allocUnsafe(length);
+  if (length > 2 * short) bytes.copy(copy, 0, start, start + length);
+  else for (let i = 0; i < length; i++) copy[i] = bytes[start + i]!;
+  return copy;
 }
 
 function cutShort(): never {

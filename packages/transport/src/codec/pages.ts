@@ -2,18 +2,19 @@
 const pageSize = 64 * 1024;
 
 /** Cuts a list into pages of about 64 KiB, each with one item at least. `size`: of one item, in characters. */
-export function* inPages<T>(items: readonly T[], size: (item: T) => number): Generator<T[]> {
-  let page: T[] = [];
+export function inPages<T>(items: readonly T[], size: (item: T) => number): T[][] {
+  const pages: T[][] = [];
+  let first = 0;
   let filled = 0;
-  for (const item of items) {
-    const more = size(item);
-    if (page.length > 0 && filled + more > pageSize) {
-      yield page;
-      page = [];
+  for (let i = 0; i < items.length; i++) {
+    const more = size(items[i]!);
+    if (i > first && filled + more > pageSize) {
+      pages.push(items.slice(first, i));
+      first = i;
       filled = 0;
     }
-    page.push(item);
     filled += more;
   }
-  if (page.length > 0) yield page;
+  if (first < items.length) pages.push(items.slice(first));
+  return pages;
 }

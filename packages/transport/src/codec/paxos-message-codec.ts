@@ -2,12 +2,13 @@ import type { NodeId } from '@synod/kernel';
 import type { Transfer } from '@synod/ledger';
 import type { Member, PaxosMessage, Survey } from '@synod/paxos';
 import type * as ledger from '../gen/synod/ledger/v1/types.js';
-import * as wire from '../gen/synod/paxos/v1/messages.js';
+import type * as wire from '../gen/synod/paxos/v1/messages.js';
 import { asBuffer } from './as-buffer.js';
 import { hashLength, readBallot, readBallotOrNone, readBlock, writeBlock } from './ledger-types.js';
 import type { MessageCodec } from './message-codec.js';
 import { packBlock, packLog, unpackBlock, unpackLog } from './packed-blocks.js';
 import { parseMessage } from './parse-message.js';
+import { roundMessages } from './round-messages.js';
 import { hex, nonEmpty, positive, required, unhex } from './wire-checks.js';
 
 type Content = NonNullable<wire.Message['content']>;
@@ -17,8 +18,8 @@ const ofProposals = new Set(['prepare', 'promise', 'nack', 'accept', 'accepted',
 
 /** The ledger's messages between servers, as synod/paxos/v1/messages.proto. */
 export const paxosMessageCodec: MessageCodec<PaxosMessage<Transfer>> = {
-  encode: (message) => wire.Message.encode({ content: toContent(message) }).finish(),
-  decode: (bytes) => fromContent(required(parseMessage(wire.Message, bytes).content, 'message')),
+  encode: (message) => roundMessages.encode(toContent(message)),
+  decode: (bytes) => fromContent(required(parseMessage(roundMessages, bytes).content, 'message')),
 };
 
 function toContent(message: PaxosMessage<Transfer>): Content {

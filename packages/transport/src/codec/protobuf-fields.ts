@@ -10,12 +10,14 @@ export const field = {
   number4: 0x20,
   number5: 0x28,
   number6: 0x30,
+  number7: 0x38,
   /** A length, and so many bytes: text, bytes or a message. */
   sized1: 0x0a,
   sized2: 0x12,
   sized3: 0x1a,
   sized4: 0x22,
   sized5: 0x2a,
+  sized6: 0x32,
 } as const;
 
 /** Writes Protobuf by hand, the same bytes as generated code. */
@@ -75,6 +77,11 @@ export class FieldReader extends PackedReader {
   /** The number in this field if it comes next, else 0. */
   numberField(tag: number, end: number): number {
     return this.has(tag, end) ? this.number() : 0;
+  }
+
+  /** The text in this field if it comes next, else an empty one. */
+  textField(tag: number, end: number): string {
+    return this.has(tag, end) ? this.text() : '';
   }
 
   /** The length of a part that is the last of one that ends there. */

@@ -120,9 +120,9 @@ export class Backlog {
   }
 
   #note(isAdmitted: boolean): void {
+    if (isAdmitted) return void (this.#refused = undefined);
     const now = performance.now();
-    if (isAdmitted) this.#refused = undefined;
-    else this.#refused = { since: this.#refused?.since ?? now, last: now };
+    this.#refused = { since: this.#refused?.since ?? now, last: now };
   }
 
   get #isTurnOfOthers(): boolean {

@@ -132,21 +132,23 @@ export class SessionServer<Request, Answer> {
     this.#door.backlog.answered(held, bytes);
     if (!isTold) return this.#endWhenDone();
     this.#resultBytes += bytes;
-    if (this.#results.length === 0) setImmediate(() => this.#flush());
     this.#results.push({ number, result });
+    // Behind the last answer that is due there is none to wait for.
+    if (this.#unanswered === 0) process.nextTick(() => this.#flush());
+    else if (this.#results.length === 1) setImmediate(() => this.#flush());
   }
 
   #flush(): void {
     const results = this.#results;
+    if (results.length === 0) return;
     const bytes = this.#resultBytes;
     this.#results = [];
     this.#resultBytes = 0;
     if (this.#gone) return this.#door.backlog.read(bytes);
     this.#unread += bytes;
-    const pages = [...inPages(results, ({ result }) => this.#door.sizeOf(result))];
-    const last = pages.length - 1;
-    for (const [i, page] of pages.entries()) {
-      const taken = i === last ? () => this.#taken(bytes) : undefined;
+    const pages = inPages(results, ({ result }) => this.#door.sizeOf(result));
+    for (const page of pages) {
+      const taken = page === pages.at(-1) ? () => this.#taken(bytes) : undefined;
       // A client that does not read its answers is not read either, or they would pile up here.
       if (!this.#call.write({ results: page }, taken)) this.#call.pause();
     }

@@ -1,5 +1,5 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
-import { PassingMap, SynodError } from '@synod/kernel';
+import { NumberedMap, SynodError } from '@synod/kernel';
 import { inPages } from '../codec/pages.js';
 import type { Connection } from '../connection/connection.js';
 import { asSynodError, fromServiceError } from '../errors/wire-errors.js';
@@ -38,7 +38,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
   #call: ClientDuplexStream<SessionRequest<Request>, SessionResponse<Answer>> | undefined;
   #unsent: PendingItem<Result, Request>[] = [];
   #withdrawn: bigint[] = [];
-  readonly #sent = new PassingMap<number, PendingItem<Result, Request>>();
+  readonly #sent = new NumberedMap<PendingItem<Result, Request>>();
   readonly #withdrawItem = (number: number): void => this.#withdraw(number);
   #lastNumber = 0;
   #open = false;
@@ -87,10 +87,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
       this.#flush();
     });
     call.on('data', ({ results }: SessionResponse<Answer>) => {
-      for (const { number, result } of results) {
-        this.#sent.get(number)?.finish(this.#wire.read(result));
-        this.#sent.delete(number);
-      }
+      for (const { number, result } of results) this.#sent.take(number)?.finish(this.#wire.read(result));
       if (this.#refusal) this.#flushSoon();
     });
     call.on('error', (error: ServiceError) => {
@@ -109,7 +106,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
 
   /** A silent server never answers it, so that it would be remembered for ever. */
   #withdraw(number: number): void {
-    this.#sent.delete(number);
+    this.#sent.take(number);
     this.#withdrawn.push(BigInt(number));
     this.#flushSoon();
   }
@@ -128,7 +125,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
       const number = this.#lastNumber + 1;
       if (!item.send(number)) continue;
       this.#lastNumber = number;
-      this.#sent.set(number, item);
+      this.#sent.add(number, item);
       items.push({ number, request: item.request! });
     }
     this.#unsent = [];
