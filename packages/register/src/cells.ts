@@ -13,13 +13,15 @@ interface Origin extends Pick<Timestamp, 'writer' | 'incarnation'> {
 export class Cells {
   readonly #places = new Map<string, number>();
   readonly #keys: string[] = [];
-  readonly #origins: Origin[] = [];
-  readonly #counters: number[] = [];
+  /** These two lie outside of V8's heap, which takes a multiple of what lives in it. */
+  #counters = new Float64Array(2);
+  #originNumbers = new Uint32Array(2);
   /** Undefined: a tombstone. */
   readonly #values: (PackedValue | undefined)[] = [];
-  readonly #knownOrigins = new Map<string, Origin>();
+  readonly #origins: Origin[] = [];
+  readonly #knownOrigins = new Map<string, number>();
   /** Cells that come one after the other are nearly always of one origin. */
-  #lastOrigin: Origin | undefined;
+  #lastOrigin = 0;
   /** What was looked at last: one step of a node looks at one cell several times. */
   #lastKey: string | undefined;
   #lastPlace: number | undefined;
@@ -41,7 +43,7 @@ export class Cells {
     value: Uint8Array | PackedValue | undefined,
   ): PackedValue | undefined {
     const place = this.#placeOf(key) ?? this.#add(key);
-    this.#origins[place] = this.#originOf(set, timestamp, this.#origins[place]);
+    this.#originNumbers[place] = this.#numberOf(set, timestamp, this.#originNumbers[place]!);
     this.#counters[place] = timestamp.counter;
     return (this.#values[place] = typeof value === 'object' ? pack(value) : value);
   }
@@ -49,25 +51,25 @@ export class Cells {
   /** Number of its replica set; undefined: there is no such cell. */
   setOf(key: string): number | undefined {
     const place = this.#placeOf(key);
-    return place === undefined ? undefined : this.#origins[place]!.set;
+    return place === undefined ? undefined : this.#originAt(place).set;
   }
 
   /** Every key with the number of its replica set. */
   *sets(): Iterable<readonly [key: string, set: number]> {
-    for (let place = 0; place < this.size; place++) yield [this.#keys[place]!, this.#origins[place]!.set];
+    for (let place = 0; place < this.size; place++) yield [this.#keys[place]!, this.#originAt(place).set];
   }
 
   timestamp(key: string): Timestamp | undefined {
     const place = this.#placeOf(key);
     if (place === undefined) return undefined;
-    const { writer, incarnation } = this.#origins[place]!;
+    const { writer, incarnation } = this.#originAt(place);
     return { counter: this.#counters[place]!, writer, incarnation };
   }
 
   cell(key: string): Cell | undefined {
     const place = this.#placeOf(key);
     if (place === undefined) return undefined;
-    const { writer, incarnation } = this.#origins[place]!;
+    const { writer, incarnation } = this.#originAt(place);
     const packed = this.#values[place];
     const value = packed === undefined ? undefined : unpack(packed);
     return { counter: this.#counters[place]!, writer, incarnation, value };
@@ -83,20 +85,34 @@ export class Cells {
   #add(key: string): number {
     const place = this.#keys.push(key) - 1;
     this.#places.set(key, place);
+    if (place === this.#counters.length) {
+      this.#counters = filled(new Float64Array(2 * place), this.#counters);
+      this.#originNumbers = filled(new Uint32Array(2 * place), this.#originNumbers);
+    }
     return (this.#lastPlace = place);
   }
 
-  #originOf(set: number, timestamp: Timestamp, former: Origin | undefined): Origin {
-    if (former && isOrigin(former, set, timestamp)) return former;
-    if (this.#lastOrigin && isOrigin(this.#lastOrigin, set, timestamp)) return this.#lastOrigin;
+  #originAt(place: number): Origin {
+    return this.#origins[this.#originNumbers[place]!]!;
+  }
+
+  /** Of an origin. `former`: what it is likely to be. */
+  #numberOf(set: number, timestamp: Timestamp, former: number): number {
+    if (isOrigin(this.#origins[former], set, timestamp)) return former;
+    if (isOrigin(this.#origins[this.#lastOrigin], set, timestamp)) return this.#lastOrigin;
     const { writer, incarnation } = timestamp;
     const name = `${set} ${incarnation} ${writer}`;
-    let origin = this.#knownOrigins.get(name);
-    if (!origin) this.#knownOrigins.set(name, (origin = { set, writer, incarnation }));
-    return (this.#lastOrigin = origin);
+    const number = this.#knownOrigins.get(name) ?? this.#origins.push({ set, writer, incarnation }) - 1;
+    this.#knownOrigins.set(name, number);
+    return (this.#lastOrigin = number);
   }
 }
 
-function isOrigin(origin: Origin, set: number, { writer, incarnation }: Timestamp): boolean {
-  return origin.set === set && origin.incarnation === incarnation && origin.writer === writer;
+function filled<Column extends Float64Array | Uint32Array>(column: Column, from: Column): Column {
+  column.set(from);
+  return column;
+}
+
+function isOrigin(origin: Origin | undefined, set: number, { writer, incarnation }: Timestamp): boolean {
+  return origin?.set === set && origin.incarnation === incarnation && origin.writer === writer;
 }

@@ -80,10 +80,10 @@ export class JournalFile {
     this.#file.close();
   }
 
-  #write(blocks: Buffer): Promise<void> {
-    const at = this.#end;
-    const end = (this.#end += blocks.length);
+  async #write(blocks: Buffer): Promise<void> {
+    const end = this.#end + blocks.length;
     const room = end <= this.#file.size ? undefined : Buffer.alloc(Math.ceil(end / growth) * growth - end);
-    return this.#file.write(room ? Buffer.concat([blocks, room]) : blocks, at);
+    await this.#file.write(room ? Buffer.concat([blocks, room]) : blocks, this.#end);
+    this.#end = end;
   }
 }
