@@ -33,7 +33,7 @@ export class Gaps {
 
   /** The table was read, and does not hold it. */
   missed(key: string): void {
-    if (++this.#misses >= missesForALook && !this.#isLooking) void this.#look(key);
+    if (++this.#misses >= missesForALook && !this.#isLooking && this.#gaps.length < mostGaps) void this.#look(key);
   }
 
   /** The table has changed. What a look finds that is under way goes to the list that is dropped here. */
@@ -43,7 +43,6 @@ export class Gaps {
 
   async #look(from: string): Promise<void> {
     const gaps = this.#gaps;
-    if (gaps.length === mostGaps) return;
     this.#isLooking = true;
     try {
       gaps.push({ from, to: await this.#firstFrom(from) });
