@@ -12,6 +12,14 @@ const sharedRounds = 'src/shared-rounds.test.ts';
 
 export const mutants = [
   {
+    name: 'a step that does not see the outcomes that it has put itself',
+    rule: 'a transfer is decided at most once',
+    file: 'src/machine.ts',
+    find: 'this.#reader.begin(effects);',
+    replace: '',
+    killedBy: { file: 'src/lobby.test.ts', test: 'executes a transfer once that is repeated while it waits' },
+  },
+  {
     name: 'lists of balances that stay when they are folded',
     rule: 'a start finds the balances of the last block',
     file: 'src/stored-balances.ts',

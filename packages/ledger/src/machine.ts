@@ -26,6 +26,7 @@ import {
   wrongHome,
 } from './checks.js';
 import { Inspection } from './inspection.js';
+import { Lobby } from './lobby.js';
 import { LogRounds } from './log-rounds.js';
 import { checkOptions, type LedgerOptions } from './options.js';
 import type { LedgerBlock, LedgerCommand, LedgerProtocol, TransferCommand } from './protocol.js';
@@ -34,6 +35,7 @@ import { ledgerRecordCodec, type LedgerRecord } from './records.js';
 import { Replies } from './replies.js';
 import { Shortage } from './shortage.js';
 import { readBalances, writeBalances } from './snapshot.js';
+import { StepReader } from './step-reader.js';
 import { sameTransfer, transferCodec, type AccountId, type LoggedTransfer, type Transfer } from './transfer.js';
 
 /**
@@ -57,7 +59,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   readonly #members: readonly NodeId[];
   readonly #pendingEntries: number;
   readonly #consensus: Consensus<Transfer>;
+  readonly #reader: StepReader<LedgerProtocol>;
   readonly #books: Books;
+  readonly #lobby: Lobby;
   readonly #replies: Replies;
   readonly #shortage: Shortage;
   readonly #queueRounds: QueueRounds;
@@ -84,7 +88,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       { get: (key) => asPaxos(reader.get(key)) },
       now,
     );
-    this.#books = new Books({ self, accounts, consensus: this.#consensus, reader });
+    this.#reader = new StepReader(reader);
+    this.#books = new Books({ self, accounts, consensus: this.#consensus, reader: this.#reader });
+    this.#lobby = new Lobby(this.#consensus);
     this.#replies = new Replies(this.#consensus);
     this.#shortage = new Shortage({
       self,
@@ -116,7 +122,10 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
 
   step(input: Input<LedgerProtocol>, now: Time): Output<LedgerProtocol> {
     const effects = (this.#effects = new Effects<LedgerProtocol>());
+    this.#reader.begin(effects);
     this.#consensus.begin(effects, now);
+    if (this.#lobby.keeps(input)) return effects;
+    for (const { id, command } of this.#lobby.before(input)) this.#transfer(id, command, now);
     switch (input.kind) {
       case 'invoke':
         this.#invoke(input.id, input.command, now);
@@ -134,6 +143,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       case 'turn': // it gathers nothing
         break;
     }
+    for (const { id, command } of this.#lobby.after(input)) this.#transfer(id, command, now);
     if (this.#books.queues.isEmpty) this.#queueRounds.rest();
     else this.#queueRounds.keep(now);
     if (this.#logRounds.due(this.#consensus.log.length)) this.#consensus.want(undefined, effects, now);
