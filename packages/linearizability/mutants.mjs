@@ -32,6 +32,14 @@ export const mutants = [
     killedBy: { file: 'src/zones.test.ts', test: 'forward zones that overlap' },
   },
   {
+    name: 'a read from the future acquitted in the first pass',
+    rule: 'no read ends before its write begins',
+    file: 'src/survey.ts',
+    find: ' && writeStart <= firstEnd',
+    replace: '',
+    killedBy: { file: check, test: 'a value from the future' },
+  },
+  {
     name: 'reads from the future let pass',
     rule: 'no read ends before its write begins',
     file: 'src/check-unique-writes.ts',

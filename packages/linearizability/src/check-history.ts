@@ -6,6 +6,7 @@ import { explain, type Counterexample } from './counterexample.js';
 import { groupByKey } from './group-by-key.js';
 import type { SearchLimits, Verdict } from './model.js';
 import { compareInstants, type History, type Operation, type Value } from './operation.js';
+import { surveyKeys } from './survey.js';
 import { demandValid } from './valid-history.js';
 import { decisive, groupByValue, operationsOf } from './value-groups.js';
 
@@ -44,10 +45,13 @@ export interface KeyResult {
  */
 export function checkHistory(history: History, options: CheckOptions = {}): HistoryResult {
   demandValid(history);
-  const byKey = groupByKey(history);
-  const keys = [...byKey]
+  let byKey: Map<string, Operation[]> | undefined;
+  const keys = [...surveyKeys(history, options.initial ?? null)]
     .sort(([a], [b]) => compareNatural(a, b))
-    .map(([key, operations]) => checkKey(key, operations, options));
+    .map(([key, { acquits, operations }]): KeyResult => {
+      if (acquits) return { key, verdict: 'linearizable', operations, counterexample: undefined, explanation: '' };
+      return checkKey(key, (byKey ??= groupByKey(history)).get(key)!, options);
+    });
   const verdict = (['violated', 'unknown'] as const).find((bad) => keys.some((key) => key.verdict === bad));
   return { verdict: verdict ?? 'linearizable', keys };
 }

@@ -5,7 +5,10 @@ import { EventScanner } from './event-scanner.js';
 import { RecentWords } from './recent-words.js';
 
 const scanner = new EventScanner();
-const scan = (line: string) => scanner.scan(Buffer.from(`${line}\n`), 0);
+const scan = (line: string) => {
+  scanner.open(Buffer.from(`${line}\n`));
+  return scanner.scan(0);
+};
 
 const plainText = fc.stringMatching(/^[ !#-[\]-~]{0,12}$/);
 const number = fc.nat(999_999_999_999_999);

@@ -55,10 +55,14 @@ export class EventScanner {
     return this.#at;
   }
 
-  /** The event in the line that begins there; undefined if it is of another form. `bytes` end with a line break. */
-  scan(bytes: Buffer, from: number): Event | undefined {
-    if (bytes !== this.#bytes) this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  /** What is scanned from now on: whole lines. */
+  open(bytes: Buffer): void {
     this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  /** The event in the line that begins there; undefined if it is of another form. */
+  scan(from: number): Event | undefined {
     this.#at = from;
     if (!this.#take(beforeProcess)) return undefined;
     const process = this.#whole();

@@ -61,8 +61,9 @@ export class HistoryReader {
 
   /** `lines`: whole ones. */
   #addLines(lines: Buffer): void {
+    this.#scanner.open(lines);
     for (let at = 0; at < lines.length;) {
-      const event = this.#scanner.scan(lines, at);
+      const event = this.#scanner.scan(at);
       if (event === undefined) {
         const end = lines.indexOf(lineFeed, at);
         this.add(lines.toString('utf8', at, end));
