@@ -14,9 +14,9 @@ export const mutants = [
   {
     name: 'a step that does not see the outcomes that it has put itself',
     rule: 'a transfer is decided at most once',
-    file: 'src/machine.ts',
-    find: 'this.#reader.begin(effects);',
-    replace: '',
+    file: 'src/outcomes.ts',
+    find: 'this.#recent.set(key, record);',
+    replace: 'this.#recent.delete(key);',
     killedBy: { file: 'src/lobby.test.ts', test: 'executes a transfer once that is repeated while it waits' },
   },
   {
@@ -171,9 +171,9 @@ export const mutants = [
   {
     name: 'a refusal answered and not durable',
     rule: 'every outcome, refusals for money or majority included, is durable before it is answered',
-    file: 'src/books.ts',
-    find: '    effects.put(ledgerKeys.outcome(from, id),',
-    replace: "    if (outcome.status !== 'rejected') effects.put(ledgerKeys.outcome(from, id),",
+    file: 'src/outcomes.ts',
+    find: '    effects.put(key,',
+    replace: "    if (outcome.status !== 'rejected') effects.put(key,",
     killedBy: { file: deciding, test: 'the answer of reject is durable first' },
   },
   {
@@ -187,8 +187,8 @@ export const mutants = [
   {
     name: 'an outcome that is not kept',
     rule: 'kept for a documented window, across restarts and compaction: for ever',
-    file: 'src/books.ts',
-    find: 'effects.put(ledgerKeys.outcome(from, id), outcome);',
+    file: 'src/outcomes.ts',
+    find: 'effects.put(key, record);',
     replace: '',
     killedBy: { file: atMostOnce, test: 'after it was executed, before and after its block and a restart' },
   },
@@ -217,11 +217,19 @@ export const mutants = [
     killedBy: { file: atMostOnce, test: 'other content is refused' },
   },
   {
+    name: 'an outcome forgotten because its bucket was full',
+    rule: 'a transfer is decided at most once',
+    file: 'src/outcomes.ts',
+    find: 'this.#read(overflowKey(account, id))',
+    replace: 'undefined',
+    killedBy: { file: 'src/outcomes.test.ts', test: 'overflow, and none is forgotten' },
+  },
+  {
     name: 'an id that all accounts share',
     rule: 'an id belongs to the sending account',
-    file: 'src/records.ts',
-    find: '${keyPart(id)}/${keyPart(account)}',
-    replace: '${keyPart(id)}',
+    file: 'src/outcomes.ts',
+    find: 'outcome.transfer.from === account && ',
+    replace: '',
     killedBy: { file: atMostOnce, test: 'another account may use it' },
   },
   {

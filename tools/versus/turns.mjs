@@ -7,6 +7,8 @@ import { withContender } from './contenders.mjs';
 /** Not measured of each turn, seconds: connections and queues fill, which takes longer with thousands under way. */
 const leadInOf = ({ inFlight }) => (inFlight > 1024 ? 1 : 0.25);
 
+const stretchSeconds = 2;
+
 /** Resolves with `pairs` times `{ ours, theirs }`; `told` gets each, and its number. `quietMs`: the longest wait before a turn. */
 export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 }, told) {
   const turn = async (run) => {
@@ -36,8 +38,13 @@ function mostWarmUpOf({ system, via, inFlight }) {
   return via === 'h2load' ? 3 : 8;
 }
 
+/**
+ * In stretches, as it is measured. Each time that load begins anew another server of a ledger may come to lead: after one long
+ * stretch four of five had not compiled what a leader does, and did so while they were measured.
+ */
 async function warm(run, seconds) {
-  if (seconds > 0) await run({ warmUp: seconds - 1, seconds: 1 });
+  for (let left = seconds; left > 0; left -= stretchSeconds)
+    await run({ warmUp: 0, seconds: Math.min(left, stretchSeconds) });
 }
 
 /** What the other side still compacts or compiles is not this one's to pay for. */

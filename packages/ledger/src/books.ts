@@ -1,16 +1,10 @@
 import { invariant, type Effects, type NodeId, type RecordReader } from '@synod/kernel';
 import { entriesOf, type Consensus } from '@synod/paxos';
 import { Accounts, type Account } from './accounts.js';
+import { Outcomes } from './outcomes.js';
 import type { LedgerBlock, LedgerProtocol } from './protocol.js';
 import { Queues } from './queues.js';
-import {
-  ledgerKeys,
-  type Balance,
-  type LedgerRecord,
-  type Outcome,
-  type OutcomeRecord,
-  type PendingRecord,
-} from './records.js';
+import { ledgerKeys, type Balance, type LedgerRecord, type Outcome, type PendingRecord } from './records.js';
 import { StoredBalances } from './stored-balances.js';
 import type { AccountId, LoggedTransfer, Transfer } from './transfer.js';
 
@@ -24,9 +18,9 @@ type LedgerEffects = Effects<LedgerProtocol>;
 export class Books {
   readonly accounts: Accounts;
   readonly queues = new Queues();
+  readonly outcomes: Outcomes;
   readonly #stored: StoredBalances;
   readonly #self: NodeId;
-  readonly #reader: RecordReader<LedgerRecord>;
   readonly #consensus: Consensus<Transfer>;
 
   /** `reader`: for outcomes. What else a crash left is told by `recover`. */
@@ -38,7 +32,7 @@ export class Books {
   }) {
     this.#self = options.self;
     this.#consensus = options.consensus;
-    this.#reader = options.reader;
+    this.outcomes = new Outcomes(options.reader);
     this.accounts = new Accounts(options.accounts);
     this.#stored = new StoredBalances(this.accounts);
   }
@@ -61,12 +55,6 @@ export class Books {
     }
   }
 
-  /** What became of a transfer that was decided here, however long ago. To find none takes a microsecond. */
-  outcome(account: AccountId, id: string): Outcome | undefined {
-    const record = this.#reader.get(ledgerKeys.outcome(account, id));
-    return record?.kind === 'outcome' ? record : undefined;
-  }
-
   /** Whether the account's next transfer can be executed now: nothing waits before it, and the money is there. */
   canExecute(transfer: Transfer): boolean {
     return this.queues.lengthOf(transfer.from) === 0 && this.accounts.covers(transfer);
@@ -77,12 +65,12 @@ export class Books {
     invariant(this.accounts.covers(transfer), () => `${transfer.from} does not cover transfer ${transfer.id}`);
     this.accounts.reserve(transfer);
     const { sequence } = this.#consensus.append(transfer, effects);
-    return this.#decide({ kind: 'outcome', transfer, status, sequence, reason: '' }, effects);
+    return this.outcomes.add({ transfer, status, sequence, reason: '' }, effects);
   }
 
   reject(asked: Transfer, reason: string, effects: LedgerEffects): Outcome {
     const transfer = this.accounts.named(asked);
-    return this.#decide({ kind: 'outcome', transfer, status: 'rejected', sequence: 0, reason }, effects);
+    return this.outcomes.add({ transfer, status: 'rejected', sequence: 0, reason }, effects);
   }
 
   /** A pending transfer is never executed; undefined: it is not pending. */
@@ -138,13 +126,7 @@ export class Books {
   #inherit({ entries }: LedgerBlock, effects: LedgerEffects): void {
     for (const { owner, sequence, value: transfer } of entries) {
       if (owner !== this.#self) continue;
-      this.#decide({ kind: 'outcome', transfer, status: 'consensus', sequence, reason: '' }, effects);
+      this.outcomes.add({ transfer, status: 'consensus', sequence, reason: '' }, effects);
     }
-  }
-
-  #decide(outcome: OutcomeRecord, effects: LedgerEffects): Outcome {
-    const { from, id } = outcome.transfer;
-    effects.put(ledgerKeys.outcome(from, id), outcome);
-    return outcome;
   }
 }

@@ -35,7 +35,6 @@ import { ledgerRecordCodec, type LedgerRecord } from './records.js';
 import { Replies } from './replies.js';
 import { Shortage } from './shortage.js';
 import { readBalances, writeBalances } from './snapshot.js';
-import { StepReader } from './step-reader.js';
 import { sameTransfer, transferCodec, type AccountId, type LoggedTransfer, type Transfer } from './transfer.js';
 
 /**
@@ -59,7 +58,6 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   readonly #members: readonly NodeId[];
   readonly #pendingEntries: number;
   readonly #consensus: Consensus<Transfer>;
-  readonly #reader: StepReader<LedgerProtocol>;
   readonly #books: Books;
   readonly #lobby: Lobby;
   readonly #replies: Replies;
@@ -88,8 +86,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       { get: (key) => asPaxos(reader.get(key)) },
       now,
     );
-    this.#reader = new StepReader(reader);
-    this.#books = new Books({ self, accounts, consensus: this.#consensus, reader: this.#reader });
+    this.#books = new Books({ self, accounts, consensus: this.#consensus, reader });
     this.#lobby = new Lobby(this.#consensus);
     this.#replies = new Replies(this.#consensus);
     this.#shortage = new Shortage({
@@ -122,7 +119,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
 
   step(input: Input<LedgerProtocol>, now: Time): Output<LedgerProtocol> {
     const effects = (this.#effects = new Effects<LedgerProtocol>());
-    this.#reader.begin(effects);
+    this.#books.outcomes.begin();
     this.#consensus.begin(effects, now);
     if (this.#lobby.keeps(input)) return effects;
     for (const { id, command } of this.#lobby.before(input)) this.#transfer(id, command, now);
@@ -253,7 +250,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (objection) return this.#refuse(id, objection);
     if (this.#unready) return this.#refuse(id, this.#unready);
     const withdrawn = this.#books.withdraw(account, transfer, effects);
-    const outcome = withdrawn ?? this.#books.outcome(account, transfer);
+    const outcome = withdrawn ?? this.#books.outcomes.find(account, transfer);
     const isUndecided = this.#shortage.undecided.find(account, transfer) !== undefined;
     if (!outcome) return this.#refuse(id, (isUndecided ? notDecided : notPending)(account, transfer));
     this.#replies.decided([id], outcome, effects);
@@ -270,7 +267,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   /** An id is taken from arrival on: a repeat joins what is under way, or gets its outcome. */
   #repeat(id: OperationId, command: TransferCommand, now: Time): boolean {
     const { transfer, durability } = command;
-    const outcome = this.#books.outcome(transfer.from, transfer.id);
+    const outcome = this.#books.outcomes.find(transfer.from, transfer.id);
     const pending = this.#books.queues.find(transfer.from, transfer.id);
     const undecided = this.#shortage.undecided.find(transfer.from, transfer.id);
     const before = outcome?.transfer ?? pending?.transfer ?? undecided?.transfer;

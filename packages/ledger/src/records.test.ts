@@ -61,15 +61,11 @@ describe('the ledger record codec', () => {
     expect(bytes({ kind: 'account', account: 'S1', balance: 300n })).toEqual([64, 2, 83, 49, 0xac, 0x02]);
     expect(bytes({ kind: 'balances', balances: [{ account: 'S1', balance: 5n }] })).toEqual([67, 1, 2, 83, 49, 5]);
     expect(bytes({ kind: 'pending', number: 7, transfer })).toEqual([65, 7, ...written]);
-    expect(bytes({ kind: 'outcome', transfer, status: 'rejected', sequence: 0, reason: 'no' })).toEqual([
-      66,
-      ...written,
-      2,
-      0,
-      2,
-      110,
-      111,
-    ]);
+    const earlier = { kind: 'outcome', transfer, status: 'rejected', sequence: 0, reason: 'no' } as const;
+    const rejected = [...written, 2, 0, 2, 110, 111, 0];
+    expect(bytes(earlier)).toEqual([66, ...rejected]);
+    const bucket = { ...earlier, status: 'local', sequence: 9, reason: '', earlier } as const;
+    expect(bytes(bucket)).toEqual([66, ...written, 0, 9, 0, 1, ...rejected]);
   });
 
   test.each([

@@ -1,4 +1,4 @@
-import { ByteReader, keyPart, SynodError, type RecordCodec } from '@synod/kernel';
+import { ByteReader, keyPart, SynodError, type ByteWriter, type RecordCodec } from '@synod/kernel';
 import { readPaxosRecord, writePaxosRecord, type PaxosRecord } from '@synod/paxos';
 import { transferCodec, type AccountId, type Transfer } from './transfer.js';
 
@@ -39,30 +39,17 @@ export interface Outcome {
   readonly reason: string;
 }
 
+/** The latest outcome of a bucket (outcomes.ts), which leads to the others. */
 export interface OutcomeRecord extends Outcome {
   readonly kind: 'outcome';
+  readonly earlier?: OutcomeRecord | undefined;
 }
 
 export const ledgerKeys = {
   account: (account: AccountId) => `state/account/${keyPart(account)}`,
   balances: (number: number) => `state/balances/${hex(number)}`,
   pending: (number: number) => `state/queue/${hex(number)}`,
-  /**
-   * Not among what a start reads: there may be millions. Clients count, so ids come nearly in this order, the shorter ones first,
-   * and LevelDB has little to sort.
-   */
-  outcome: outcomeKey,
 };
-
-let last = { account: '', id: '', key: 'outcome/0//' };
-
-/** A transfer is looked for and then decided: under one string, which is hashed once. */
-function outcomeKey(account: AccountId, id: string): string {
-  if (last.id !== id || last.account !== account) {
-    last = { account, id, key: `outcome/${id.length}/${keyPart(id)}/${keyPart(account)}` };
-  }
-  return last.key;
-}
 
 /** Kind numbers from here on are the ledger's; below are those of Paxos. */
 const firstKind = 64;
@@ -80,9 +67,7 @@ export const ledgerRecordCodec: RecordCodec<LedgerRecord> = {
         transferCodec.write(writer, record.transfer);
         break;
       case 'outcome':
-        writer.number(firstKind + 2);
-        transferCodec.write(writer, record.transfer);
-        writer.number(statuses.indexOf(record.status)).number(record.sequence).text(record.reason);
+        writeOutcome(writer.number(firstKind + 2), record);
         break;
       case 'balances':
         writer.number(firstKind + 3).number(record.balances.length);
@@ -109,13 +94,7 @@ function readLedgerRecord(reader: ByteReader): LedgerRecord {
     case 'pending':
       return { kind, number: reader.number(), transfer: transferCodec.read(reader) };
     case 'outcome':
-      return {
-        kind,
-        transfer: transferCodec.read(reader),
-        status: statuses[reader.number()] ?? damaged('unknown status'),
-        sequence: reader.number(),
-        reason: reader.text(),
-      };
+      return readOutcome(reader);
     case 'balances': {
       const balances: Balance[] = [];
       for (let left = reader.number(); left > 0; left--) {
@@ -126,6 +105,24 @@ function readLedgerRecord(reader: ByteReader): LedgerRecord {
     default:
       return damaged('unknown kind');
   }
+}
+
+function writeOutcome(writer: ByteWriter, { transfer, status, sequence, reason, earlier }: OutcomeRecord): void {
+  transferCodec.write(writer, transfer);
+  writer.number(statuses.indexOf(status)).number(sequence).text(reason);
+  writer.boolean(earlier !== undefined);
+  if (earlier) writeOutcome(writer, earlier);
+}
+
+function readOutcome(reader: ByteReader): OutcomeRecord {
+  return {
+    kind: 'outcome',
+    transfer: transferCodec.read(reader),
+    status: statuses[reader.number()] ?? damaged('unknown status'),
+    sequence: reader.number(),
+    reason: reader.text(),
+    earlier: reader.boolean() ? readOutcome(reader) : undefined,
+  };
 }
 
 function damaged(what: string): never {

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { checkBySearch } from './check-by-search.js';
 import { checkHistory } from './index.js';
 import { precedes, type Operation } from './operation.js';
+import { surveyKeys } from './survey.js';
 import { bruteForce } from './testing/brute-force.js';
 import { arbitrary, linearizable } from './testing/random-history.js';
 import { decisive, groupByValue, operationsOf } from './value-groups.js';
@@ -33,6 +34,7 @@ describe('on small histories of any kind', () => {
         const expected = bruteForce(operations, null);
         expect(checkHistory(operations).verdict).toBe(expected ? 'linearizable' : 'violated');
         expect(bySearch(operations)).toBe(expected);
+        if (uniqueWrites) expect(surveyKeys(operations, null).get('x')!.acquits).toBe(expected);
         if (!expected) violated++;
       }),
       { seed, numRuns },

@@ -1,5 +1,6 @@
-// What the processes of the floor tell each other: bytes over one gRPC stream a pair.
+// What the processes of the floor tell each other: bytes over one gRPC stream a pair, on the same fast path as Synod's.
 import grpc from '@grpc/grpc-js';
+import { readFast, writeFast } from '../../../packages/transport/dist/stream/fast-path.js';
 
 const same = (bytes) => bytes;
 
@@ -16,7 +17,11 @@ const frames = {
 /** A unary call. */
 export const echo = { ...frames, path: '/floor/Echo', requestStream: false, responseStream: false };
 
-export const channelOptions = { 'grpc.enable_retries': 0, 'grpc.enable_channelz': 0 };
+export const channelOptions = {
+  'grpc.enable_retries': 0,
+  'grpc.per_rpc_retry_buffer_size': 0,
+  'grpc.enable_channelz': 0,
+};
 
 /** An operation: its number (4 bytes), its key (8), its value (16). */
 export const itemBytes = 28;
@@ -37,6 +42,10 @@ export function dial(port, kind, read) {
   call.on('error', () => {}); // its end
   call.on('data', read);
   call.write(Buffer.from([kind]));
+  call.on('metadata', () => {
+    readFast(call, same);
+    writeFast(call, same);
+  });
   return {
     write: (frame) => call.write(frame),
     close() {
@@ -51,6 +60,8 @@ export function serve({ client, peer, link }) {
   const server = new grpc.Server();
   const stream = (call) => {
     let take;
+    readFast(call, same);
+    call.sendMetadata(new grpc.Metadata());
     call.on('data', (frame) => {
       if (take) take(call, frame);
       else take = frame[0] === kinds.client ? client : peer;

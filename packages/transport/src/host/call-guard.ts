@@ -2,6 +2,7 @@ import { constants, type Http2Session, type ServerHttp2Stream } from 'node:http2
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { PassingMap, SynodError } from '@synod/kernel';
 import type { Backlog } from '../session/backlog.js';
+import { http2StreamOf } from '../stream/layers.js';
 import type { CallWatcher } from './call-watch.js';
 import { GuardedCall } from './guarded-call.js';
 import type { GrpcService } from './grpc-service.js';
@@ -107,5 +108,5 @@ function tooMany(calls: number): SynodError {
 
 /** grpc-js offers no way to see what has arrived of a message, or to end a call whose answers nobody takes. */
 export function streamOf(call: ServerInterceptingCallInterface): ServerHttp2Stream {
-  return (call as unknown as { readonly stream: ServerHttp2Stream }).stream;
+  return http2StreamOf(call) as ServerHttp2Stream;
 }

@@ -1,6 +1,7 @@
-import { Server, ServerCredentials, setLogVerbosity, logVerbosity } from '@grpc/grpc-js';
+import { Server, ServerCredentials, setLogVerbosity, logVerbosity, type handleBidiStreamingCall } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import type { Backlog } from '../session/backlog.js';
+import { readFast } from '../stream/fast-path.js';
 import { CallGuard } from './call-guard.js';
 import { watchCalls } from './call-watch.js';
 import { countCalls, refuseForOthers, refuseOtherClusters, widenWindows } from './call-watchers.js';
@@ -51,7 +52,9 @@ export class GrpcHost {
     if (server !== undefined) watchers.push(refuseForOthers(server));
     this.#server = new Server({ ...channelOptions(limits), interceptors: [watchCalls(watchers)] });
     const served = [...services, this.#health.service];
-    for (const { definition, implementation } of served) this.#server.addService(readable(definition), implementation);
+    for (const service of served) {
+      this.#server.addService(readable(service.definition), withFastPath(service, limits));
+    }
     addReflection(
       this.#server,
       served.map(({ name }) => name),
@@ -109,6 +112,23 @@ export class GrpcHost {
     });
     this.#guard.close();
   }
+}
+
+/** Its implementation, with the fast path for calls that stream both ways. */
+function withFastPath({ definition, implementation }: GrpcService, limits: GrpcLimits): GrpcService['implementation'] {
+  const fast = Object.create(implementation) as GrpcService['implementation'];
+  for (const [name, { requestStream, responseStream, requestDeserialize }] of Object.entries(definition)) {
+    const handle = implementation[name]?.bind(implementation) as handleBidiStreamingCall<unknown, unknown> | undefined;
+    if (!handle) continue;
+    fast[name] =
+      !requestStream || !responseStream
+        ? handle
+        : (call: Parameters<typeof handle>[0]) => {
+            readFast(call, requestDeserialize, limits.maxReceiveBytes);
+            handle(call);
+          };
+  }
+  return fast;
 }
 
 function countedByItself({ name, countsItself = [] }: GrpcService): string[] {

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { CallWatch } from './call-watch.js';
-import { UnfinishedMessage } from './unfinished-message.js';
+import { UnfinishedMessage } from '../stream/unfinished-message.js';
 
 /** One open call, as far as it takes memory below the service. */
 export class GuardedCall implements CallWatch {

@@ -10,6 +10,7 @@ import type { ErrorCode } from '@synod/kernel';
 import { peerLink } from '../codec/link-frames.js';
 import { codeIn } from '../errors/wire-errors.js';
 import type { Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
+import { writeFast } from '../stream/fast-path.js';
 import { pack, packNumber, type Packed } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
 
@@ -159,6 +160,7 @@ export class Dialer {
   #welcomed(attempt: Attempt, { content }: LinkResponse): void {
     if (attempt !== this.#attempt || attempt.welcome !== undefined || content === undefined) return;
     clearTimeout(attempt.patience);
+    writeFast(attempt.stream, peerLink.requestSerialize);
     attempt.welcome = { incarnation: content.value.incarnation, at: performance.now() };
     this.#tried();
     this.#events.changed();

@@ -3,6 +3,7 @@ import { NumberedMap, SynodError } from '@synod/kernel';
 import { inPages } from '../codec/pages.js';
 import type { Connection } from '../connection/connection.js';
 import { asSynodError, fromServiceError } from '../errors/wire-errors.js';
+import { readFast, writeFast } from '../stream/fast-path.js';
 import type { SessionRequest, SessionResponse, SessionWire } from './session-wire.js';
 
 /** One stream of operations to one server. What one turn of the event loop submits travels in one frame. */
@@ -82,6 +83,8 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
   #listen(call: ClientDuplexStream<SessionRequest<Request>, SessionResponse<Answer>>): void {
     this.#call = call;
     call.on('metadata', () => {
+      readFast(call, this.#wire.method.responseDeserialize);
+      writeFast(call, this.#wire.method.requestSerialize);
       this.#open = true;
       this.#options.onOpen?.();
       this.#flush();

@@ -2,7 +2,7 @@
 const pieceBytes = 256;
 
 /** gRPC puts before each message a byte for its compression and four for its length. */
-const prefixLength = 5;
+export const prefixLength = 5;
 
 /** Follows one stream of gRPC messages to know whether one of them has begun, and what has arrived of it. */
 export class UnfinishedMessage {
@@ -12,6 +12,12 @@ export class UnfinishedMessage {
   /** Bytes of it that have not arrived. */
   #missing = 0;
   #bytes = 0;
+  #finished = 0;
+
+  /** How many messages were whole before it. */
+  get finished(): number {
+    return this.#finished;
+  }
 
   /** About the memory that it takes; 0: no message has begun. */
   get bytes(): number {
@@ -23,7 +29,9 @@ export class UnfinishedMessage {
     while (at < piece.length) {
       if (this.#prefix < prefixLength) this.#takePrefix(piece[at++]!);
       else at += this.#takeSome(piece.length - at);
-      if (this.#prefix === prefixLength && this.#missing === 0) this.#prefix = 0;
+      if (this.#prefix < prefixLength || this.#missing > 0) continue;
+      this.#prefix = 0;
+      this.#finished++;
     }
     if (this.#prefix === 0) this.#bytes = 0;
     else if (this.#bytes === 0) this.#bytes = prefixLength + this.#length - this.#missing + pieceBytes;

@@ -1,0 +1,81 @@
+import type { Readable, Writable } from 'node:stream';
+import { http2StreamOf, lowestLayerOf } from './layers.js';
+import { prefixLength, UnfinishedMessage } from './unfinished-message.js';
+
+/*
+ * Between a call and its HTTP/2 stream grpc-js copies each message, makes promises for filters that do nothing, and pauses
+ * and resumes the stream. The usual message of a call that lasts goes past that, as TCP's usual segment does by header
+ * prediction; anything else, every error too, is left to grpc-js (docs/decisions/0038-a-fast-path-for-messages.md).
+ */
+
+/**
+ * A piece of the stream that is one whole message, not compressed, is told at once as `data`: unless the call is paused, or an
+ * earlier message is still on its way through grpc-js. Does nothing if something has been read already.
+ */
+export function readFast(call: Readable, deserialize: (bytes: Buffer) => unknown, mostBytes = Infinity): void {
+  const stream = http2StreamOf(call);
+  const readSlowly = stream?.listeners('data')[0] as ((piece: Buffer) => void) | undefined;
+  if (!stream || !readSlowly || stream.readableDidRead) return;
+
+  const slow = new UnfinishedMessage();
+  let delivered = 0;
+  const push = call.push.bind(call);
+  call.push = (message: unknown) => {
+    delivered++;
+    return push(message);
+  };
+
+  stream.on('data', (piece: Buffer) => {
+    const isNext = slow.bytes === 0 && slow.finished === delivered && call.readableLength === 0;
+    const isWanted = call.readableFlowing === true && !call.destroyed && !stream.closed;
+    const message =
+      isNext && isWanted && isOneMessage(piece, mostBytes) ? attempt(deserialize, contentOf(piece)) : undefined;
+    if (message !== undefined) return void call.emit('data', message);
+    slow.take(piece);
+    readSlowly(piece);
+  });
+  stream.off('data', readSlowly);
+}
+
+/**
+ * What a client writes goes straight to the lowest layer, not compressed. Only once the server has answered, and has all that was written
+ * so far: until then grpc-js may try another stream, or hold a message that would be overtaken.
+ */
+export function writeFast<Message>(call: Writable, serialize: (message: Message) => Buffer): void {
+  const lowest = lowestLayerOf(call);
+  const stream = lowest.http2Stream;
+  const send = lowest.sendMessageWithContext?.bind(lowest);
+  if (!stream || !send) return;
+  const writeSlowly = call._write.bind(call);
+  call._write = (message: Message, encoding, done) => {
+    const content = stream.writable ? attempt(serialize, message) : undefined;
+    if (content) send({ callback: done }, withPrefix(content));
+    else writeSlowly(message, encoding, done);
+  };
+}
+
+function isOneMessage(piece: Buffer, mostBytes: number): boolean {
+  const length = piece.length - prefixLength;
+  return length >= 0 && length <= mostBytes && piece[0] === 0 && piece.readUInt32BE(1) === length;
+}
+
+function contentOf(piece: Buffer): Buffer {
+  return piece.subarray(prefixLength);
+}
+
+function withPrefix(content: Buffer): Buffer {
+  const message = Buffer.allocUnsafe(prefixLength + content.length);
+  message[0] = 0;
+  message.writeUInt32BE(content.length, 1);
+  message.set(content, prefixLength);
+  return message;
+}
+
+/** Undefined if it throws: grpc-js meets the same, and ends the call as it always does. */
+function attempt<From, To>(convert: (from: From) => To, from: From): To | undefined {
+  try {
+    return convert(from);
+  } catch {
+    return undefined;
+  }
+}
