@@ -18,7 +18,7 @@ function home() {
     disk,
     restart: () => void (outcomes = new Outcomes(reader)),
     /** Executes those that are new. Returns the sequence of each. */
-    step(names: readonly Name[]): number[] {
+    step: (names: readonly Name[]): number[] => {
       const effects = new Effects<LedgerProtocol>();
       outcomes.begin();
       const decided = names.map(([from, id]) => {
