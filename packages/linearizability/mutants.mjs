@@ -3,6 +3,7 @@
 
 const agreement = 'src/agreement.test.ts';
 const check = 'src/check-history.test.ts';
+const packed = 'src/packed-history.test.ts';
 const scanner = 'src/event-scanner.test.ts';
 const tags = 'src/check-tags.test.ts';
 
@@ -35,8 +36,8 @@ export const mutants = [
     name: 'a read from the future acquitted in the first pass',
     rule: 'no read ends before its write begins',
     file: 'src/survey.ts',
-    find: ' && writeStart <= firstEnd',
-    replace: '',
+    find: 'this.#writeStart[value]! <= this.#firstEnd[value]!',
+    replace: '!Number.isNaN(this.#writeStart[value])',
     killedBy: { file: check, test: 'a value from the future' },
   },
   {
@@ -110,7 +111,7 @@ export const mutants = [
     file: 'src/check-tags.ts',
     find: 'compareInstants(counter, otherCounter) || compareNatural(writer, otherWriter)',
     replace: 'compareInstants(counter, otherCounter) || (writer < otherWriter ? -1 : Number(writer > otherWriter))',
-    killedBy: { file: tags, test: 'writers in natural order' },
+    killedBy: { file: packed, test: 'tags are acquitted exactly if' },
   },
   {
     name: 'a write that may repeat a tag',
@@ -124,7 +125,7 @@ export const mutants = [
     name: 'a tag that can not be read left out',
     rule: 'whatever else a line may be is left to JSON, which refuses it',
     file: 'src/event-scanner.ts',
-    find: '(hasTag && tag === undefined) || ',
+    find: 'counter === undefined || writer === undefined || ',
     replace: '',
     killedBy: { file: scanner, test: 'with a tag that is none is left to JSON' },
   },
@@ -145,12 +146,36 @@ export const mutants = [
     killedBy: { file: scanner, test: 'with a number of 16 digits is left to JSON' },
   },
   {
-    name: 'words told apart by their place in the table',
-    rule: 'each yields its place to the next one that belongs there',
-    file: 'src/recent-words.ts',
-    find: 'if (says(known, bytes, from, to)) return known;',
-    replace: "if (known !== '') return known;",
-    killedBy: { file: scanner, test: 'words that share a place in the table are told apart' },
+    name: 'words told apart by their hash',
+    rule: 'two words are equal exactly if what they stand for is',
+    file: 'src/spelled-words.ts',
+    find: ' && this.#says(word, bytes, from, to)',
+    replace: '',
+    killedBy: { file: 'src/words.test.ts', test: 'words that share a place in the table are told apart' },
+  },
+  {
+    name: 'rounded times taken for proof',
+    rule: 'whole numbers above 2^53-1 are exact',
+    file: 'src/packed-history.ts',
+    find: 'return this.#large.size === 0;',
+    replace: 'return true;',
+    killedBy: { file: packed, test: 'times that are one number once they are rounded' },
+  },
+  {
+    name: 'the zones of one key left for the next',
+    rule: 'every key is a register of its own',
+    file: 'src/survey.ts',
+    find: 'this.#firstEnd[value] = NaN;',
+    replace: '',
+    killedBy: { file: packed, test: 'keys that hold the same values' },
+  },
+  {
+    name: 'a write acquitted that began after a read of its tag had ended',
+    rule: 'what begins after another operation has ended carries no smaller tag, and a write a greater one',
+    file: 'src/tag-survey.ts',
+    find: 'if (isWrite) binding = lastStart;',
+    replace: '',
+    killedBy: { file: packed, test: 'tags are acquitted exactly if' },
   },
   {
     name: 'the begin of a line kept in memory that is not its own',

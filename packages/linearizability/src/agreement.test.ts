@@ -1,9 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { checkBySearch } from './check-by-search.js';
+import { checkUniqueWrites } from './check-unique-writes.js';
 import { checkHistory } from './index.js';
 import { precedes, type Operation } from './operation.js';
-import { surveyKeys } from './survey.js';
+import { PackedHistory } from './packed-history.js';
+import { Survey } from './survey.js';
 import { bruteForce } from './testing/brute-force.js';
 import { arbitrary, linearizable } from './testing/random-history.js';
 import { decisive, groupByValue, operationsOf } from './value-groups.js';
@@ -23,6 +25,16 @@ function bySearch(operations: readonly Operation[]): boolean {
   return written && checkBySearch(remaining, null, {}).verdict === 'linearizable';
 }
 
+function byZones(operations: readonly Operation[]): boolean {
+  const groups = decisive([...groupByValue(operations).values()]);
+  return searched(operations).written && checkUniqueWrites(groups, null) === undefined;
+}
+
+function bySurvey(operations: readonly Operation[]): boolean {
+  const packed = PackedHistory.of(operations);
+  return new Survey(packed, null).acquits(packed.byKey[0]!.rows);
+}
+
 describe('on small histories of any kind', () => {
   test.each([
     ['unique writes', true, 6000],
@@ -34,7 +46,7 @@ describe('on small histories of any kind', () => {
         const expected = bruteForce(operations, null);
         expect(checkHistory(operations).verdict).toBe(expected ? 'linearizable' : 'violated');
         expect(bySearch(operations)).toBe(expected);
-        if (uniqueWrites) expect(surveyKeys(operations, null).get('x')!.acquits).toBe(expected);
+        if (uniqueWrites) expect([bySurvey(operations), byZones(operations)]).toEqual([expected, expected]);
         if (!expected) violated++;
       }),
       { seed, numRuns },

@@ -1,13 +1,11 @@
-import { compareNatural } from '@synod/kernel';
 import { checkBySearch } from './check-by-search.js';
 import { checkUniqueWrites, hasUniqueWrites } from './check-unique-writes.js';
 import { checkWritten } from './check-written.js';
 import { explain, type Counterexample } from './counterexample.js';
-import { groupByKey } from './group-by-key.js';
 import type { SearchLimits, Verdict } from './model.js';
 import { compareInstants, type History, type Operation, type Value } from './operation.js';
-import { surveyKeys } from './survey.js';
-import { demandValid } from './valid-history.js';
+import { PackedHistory } from './packed-history.js';
+import { Survey } from './survey.js';
 import { decisive, groupByValue, operationsOf } from './value-groups.js';
 
 export interface CheckOptions extends SearchLimits {
@@ -43,15 +41,13 @@ export interface KeyResult {
  *
  * Throws `SynodError` `invalid_argument` if an operation is not what `Operation` says.
  */
-export function checkHistory(history: History, options: CheckOptions = {}): HistoryResult {
-  demandValid(history);
-  let byKey: Map<string, Operation[]> | undefined;
-  const keys = [...surveyKeys(history, options.initial ?? null)]
-    .sort(([a], [b]) => compareNatural(a, b))
-    .map(([key, { acquits, operations }]): KeyResult => {
-      if (acquits) return { key, verdict: 'linearizable', operations, counterexample: undefined, explanation: '' };
-      return checkKey(key, (byKey ??= groupByKey(history)).get(key)!, options);
-    });
+export function checkHistory(history: History | PackedHistory, options: CheckOptions = {}): HistoryResult {
+  const packed = PackedHistory.of(history);
+  const survey = new Survey(packed, options.initial ?? null);
+  const keys = packed.byKey.map(({ key, rows }): KeyResult => {
+    if (!survey.acquits(rows)) return checkKey(key, packed.operations(rows), options);
+    return { key, verdict: 'linearizable', operations: rows.length, counterexample: undefined, explanation: '' };
+  });
   const verdict = (['violated', 'unknown'] as const).find((bad) => keys.some((key) => key.verdict === bad));
   return { verdict: verdict ?? 'linearizable', keys };
 }

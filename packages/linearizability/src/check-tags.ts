@@ -1,8 +1,8 @@
 import { compareNatural } from '@synod/kernel';
-import { groupByKey } from './group-by-key.js';
 import { compareInstants, endOf, precedes, type History, type Operation, type Tag } from './operation.js';
+import { PackedHistory } from './packed-history.js';
+import { acquitsTags } from './tag-survey.js';
 import { drawTimeline } from './timeline.js';
-import { demandValid } from './valid-history.js';
 
 export interface TagsResult {
   /** How many operations carry a tag; the others were not looked at. */
@@ -29,23 +29,23 @@ export interface TagViolation {
  * It asks more than linearizability, and so finds mistakes before they become visible as values. Throws as `checkHistory`
  * does.
  */
-export function checkTags(history: History): TagsResult {
-  demandValid(history);
-  const tagged = history.filter(isTagged);
-  const violations = [...groupByKey(tagged)]
-    .sort(([a], [b]) => compareNatural(a, b))
-    .flatMap(([key, operations]) => {
-      const found = findConfusion(operations as Tagged[]) ?? findStepBack(operations as Tagged[]);
-      return found ? [{ key, ...found, explanation: `${found.reason}\n${drawTimeline(found.operations)}` }] : [];
-    });
-  return { tagged: tagged.length, violations };
+export function checkTags(history: History | PackedHistory): TagsResult {
+  const packed = PackedHistory.of(history, ({ tag }) => tag !== undefined);
+  let tagged = 0;
+  const violations = packed.byKey.flatMap(({ key, tagged: rows }) => {
+    tagged += rows.length;
+    const found = acquitsTags(packed, rows) ? undefined : findViolation(packed.operations(rows) as Tagged[]);
+    return found ? [{ key, ...found, explanation: `${found.reason}\n${drawTimeline(found.operations)}` }] : [];
+  });
+  return { tagged, violations };
 }
 
-type Tagged = Operation & { readonly tag: Tag };
+export type Tagged = Operation & { readonly tag: Tag };
 type Found = Pick<TagViolation, 'reason' | 'operations'>;
 
-function isTagged(operation: Operation): operation is Tagged {
-  return operation.tag !== undefined && operation.outcome === 'ok';
+/** Among the operations of one key. */
+export function findViolation(operations: readonly Tagged[]): Found | undefined {
+  return findConfusion(operations) ?? findStepBack(operations);
 }
 
 function findConfusion(operations: readonly Tagged[]): Found | undefined {

@@ -1,10 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { readEvent } from './event.js';
+import { packEvent, readEvent } from './event.js';
 import { EventScanner } from './event-scanner.js';
-import { RecentWords } from './recent-words.js';
+import { SpelledWords } from './spelled-words.js';
 
-const scanner = new EventScanner();
+const words = new SpelledWords();
+const scanner = new EventScanner(words);
+const asJson = (line: string) => packEvent(readEvent(line, 1), words);
 const scan = (line: string) => {
   scanner.open(Buffer.from(`${line}\n`));
   return scanner.scan(0);
@@ -28,7 +30,7 @@ describe('a line', () => {
   test('as Synod records it is read as JSON would be', () => {
     const whole = fc.property(event, (one) => {
       const line = JSON.stringify(one);
-      expect(scan(line)).toEqual(readEvent(line, 1));
+      expect(scan(line)).toEqual(asJson(line));
     });
     fc.assert(whole, { seed: 1, numRuns: 2_000 });
   });
@@ -40,7 +42,7 @@ describe('a line', () => {
       const from = at % line.length;
       const other = line.slice(0, from) + put + line.slice(from + removed);
       const found = scan(other);
-      if (found !== undefined) expect(found).toEqual(readEvent(other, 1));
+      if (found !== undefined) expect(found).toEqual(asJson(other));
     });
     fc.assert(changed, { seed: 2, numRuns: 20_000 });
   });
@@ -76,11 +78,4 @@ describe('a line', () => {
     const line = JSON.stringify({ process: 0, type: 'invoke', f: 'read', key: 'k', value: null, time: 1 });
     for (let length = 0; length < line.length; length++) expect(scan(line.slice(0, length))).toBeUndefined();
   });
-});
-
-test('words that share a place in the table are told apart', () => {
-  const words = new RecentWords();
-  const bytes = Buffer.from('onetwo');
-  const read = () => [words.of(bytes, 0, 3, 5), words.of(bytes, 3, 6, 5), words.of(bytes, 0, 2, 5)];
-  expect([...read(), ...read()]).toEqual(['one', 'two', 'on', 'one', 'two', 'on']);
 });

@@ -1,6 +1,6 @@
-import type { Event } from './event.js';
-import type { Tag, Value } from './operation.js';
-import { RecentWords } from './recent-words.js';
+import type { PackedEvent } from './event.js';
+import { emptyHash, hashWith, type SpelledWords } from './spelled-words.js';
+import { noWord, type Word } from './words.js';
 
 /** So many digits are always an exact number. */
 const exactDigits = 15;
@@ -15,24 +15,27 @@ const closingBracket = 0x5d;
 const closingBrace = 0x7d;
 const tilde = 0x7e;
 
-/** Bytes that are expected: four at least, for they are compared four at a time. The last four may overlap the others. */
+/**
+ * Bytes that are expected: eight at least, for they are compared eight at a time, as doubles. Printable ASCII is never NaN or a zero, so equal
+ * doubles are equal bytes. The last eight may overlap the others.
+ */
 interface Literal {
   readonly length: number;
-  readonly words: Int32Array;
+  readonly doubles: Float64Array;
   readonly last: number;
 }
 
 function literal(text: string): Literal {
   const bytes = Buffer.from(text);
   const { length } = bytes;
-  const words = Int32Array.from({ length: (length - 1) >> 2 }, (_, i) => bytes.readInt32LE(4 * i));
-  return { length, words, last: bytes.readInt32LE(length - 4) };
+  const doubles = Float64Array.from({ length: (length - 1) >> 3 }, (_, i) => bytes.readDoubleLE(8 * i));
+  return { length, doubles, last: bytes.readDoubleLE(length - 8) };
 }
 
 const beforeProcess = literal('{"process":');
-const beforeValue = literal('","value":');
-const noValue = literal('null');
-const beforeTime = literal(',"time":');
+const beforeValue = literal('","value":"');
+const noValue = literal('","value":null,"time":');
+const behindValue = literal('","time":');
 const beforeTag = literal(',"tag":[');
 /** What may stand between the process and the key. */
 const kinds = (['invoke', 'ok', 'fail', 'info'] as const).flatMap((type) =>
@@ -45,10 +48,14 @@ const kinds = (['invoke', 'ok', 'fail', 'info'] as const).flatMap((type) =>
  * fraction of the time that JSON does. Whatever else a line may be is left to `readEvent`.
  */
 export class EventScanner {
-  readonly #words = new RecentWords();
+  readonly #words: SpelledWords;
   #bytes: Buffer = Buffer.alloc(0);
   #view: DataView = new DataView(new ArrayBuffer(0));
   #at = 0;
+
+  constructor(words: SpelledWords) {
+    this.#words = words;
+  }
 
   /** Where the line begins that comes behind the last one that was read. */
   get end(): number {
@@ -62,7 +69,7 @@ export class EventScanner {
   }
 
   /** The event in the line that begins there; undefined if it is of another form. */
-  scan(from: number): Event | undefined {
+  scan(from: number): PackedEvent | undefined {
     this.#at = from;
     if (!this.#take(beforeProcess)) return undefined;
     const process = this.#whole();
@@ -70,23 +77,24 @@ export class EventScanner {
     if (process === undefined || kind === undefined) return undefined;
     const { type, f } = kind;
     const key = this.#text();
-    if (key === undefined || !this.#take(beforeValue)) return undefined;
+    if (key === undefined) return undefined;
     const value = this.#value();
-    if (value === undefined || !this.#take(beforeTime)) return undefined;
+    if (value === undefined) return undefined;
     const time = this.#whole();
     if (time === undefined) return undefined;
     const hasTag = type === 'ok' && this.#take(beforeTag);
-    const tag = hasTag ? this.#tag() : undefined;
-    if ((hasTag && tag === undefined) || !this.#takeTwo(closingBrace, lineFeed)) return undefined;
-    return { process, type, f, key, value, time, tag };
+    const counter = hasTag ? this.#whole() : 0;
+    const writer = hasTag ? this.#writer() : noWord;
+    if (counter === undefined || writer === undefined || !this.#takeTwo(closingBrace, lineFeed)) return undefined;
+    return { process, type, f, key, value, time, counter, writer };
   }
 
   /** Whether these bytes come next; then it goes on behind them. */
-  #take({ length, words, last }: Literal): boolean {
+  #take({ length, doubles, last }: Literal): boolean {
     const view = this.#view;
     const at = this.#at;
-    if (at + length > this.#bytes.length || view.getInt32(at + length - 4, true) !== last) return false;
-    for (let i = 0; i < words.length; i++) if (view.getInt32(at + 4 * i, true) !== words[i]) return false;
+    if (at + length > this.#bytes.length || view.getFloat64(at + length - 8, true) !== last) return false;
+    for (let i = 0; i < doubles.length; i++) if (view.getFloat64(at + 8 * i, true) !== doubles[i]) return false;
     this.#at = at + length;
     return true;
   }
@@ -97,7 +105,7 @@ export class EventScanner {
     return true;
   }
 
-  #kind(): Pick<Event, 'type' | 'f'> | undefined {
+  #kind(): Pick<PackedEvent, 'type' | 'f'> | undefined {
     for (let i = 0; i < kinds.length; i++) if (this.#take(kinds[i]!.text)) return kinds[i];
     return undefined;
   }
@@ -117,31 +125,29 @@ export class EventScanner {
   }
 
   /** What stands before the next quote, which is left. */
-  #text(): string | undefined {
+  #text(): Word | undefined {
     const bytes = this.#bytes;
     const from = this.#at;
     let at = from;
-    let hash = 0;
+    let hash = emptyHash;
     for (let byte = bytes[at]!; byte !== quote; byte = bytes[++at]!) {
       if (byte < space || byte > tilde || byte === backslash) return undefined;
-      hash = (Math.imul(hash, 31) + byte) | 0;
+      hash = hashWith(hash, byte);
     }
     this.#at = at;
-    return this.#words.of(bytes, from, at, hash);
+    return this.#words.spelled(bytes, from, at, hash);
   }
 
-  #value(): Value | undefined {
-    if (this.#bytes[this.#at] !== quote) return this.#take(noValue) ? null : undefined;
-    this.#at++;
+  /** All between the key and the time. */
+  #value(): Word | undefined {
+    if (!this.#take(beforeValue)) return this.#take(noValue) ? noWord : undefined;
     const text = this.#text();
-    this.#at++;
-    return text;
+    return this.#take(behindValue) ? text : undefined;
   }
 
-  #tag(): Tag | undefined {
-    const counter = this.#whole();
-    if (counter === undefined || !this.#takeTwo(comma, quote)) return undefined;
-    const writer = this.#text();
-    return writer !== undefined && this.#takeTwo(quote, closingBracket) ? [counter, writer] : undefined;
+  /** What follows the counter of a tag. */
+  #writer(): Word | undefined {
+    const writer = this.#takeTwo(comma, quote) ? this.#text() : undefined;
+    return writer !== undefined && this.#takeTwo(quote, closingBracket) ? writer : undefined;
   }
 }

@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import { isValue, valueForms, type Instant, type Operation, type Outcome, type Tag, type Value } from './operation.js';
+import type { Word, Words } from './words.js';
 
 /** One line of a history (docs/formats.md). */
 export interface Event {
@@ -10,6 +11,19 @@ export interface Event {
   readonly value: Value;
   readonly time: Instant;
   readonly tag: Tag | undefined;
+}
+
+/** The same with words for its texts and values. `writer`: of its tag, `noWord` if it has none. */
+export interface PackedEvent extends Pick<Event, 'process' | 'type' | 'f' | 'time'> {
+  readonly key: Word;
+  readonly value: Word;
+  readonly counter: Tag[0];
+  readonly writer: Word;
+}
+
+export function packEvent({ process, type, f, key, value, time, tag }: Event, words: Words): PackedEvent {
+  const [counter, writer] = tag ?? [0, null];
+  return { process, type, f, key: words.of(key), value: words.of(value), time, counter, writer: words.of(writer) };
 }
 
 /** Reads one line. Throws `SynodError` `invalid_argument`; `line` begins its message. Unknown fields are let pass. */

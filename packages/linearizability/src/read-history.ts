@@ -1,7 +1,9 @@
-import { historyError, readEvent, type Event } from './event.js';
+import { historyError, packEvent, readEvent, type PackedEvent } from './event.js';
 import { EventScanner } from './event-scanner.js';
-import type { History, Instant, Operation, Outcome, Tag, Value } from './operation.js';
-import { vouchFor } from './valid-history.js';
+import type { History, Instant } from './operation.js';
+import { PackedHistory, type PackedOperation } from './packed-history.js';
+import { SpelledWords } from './spelled-words.js';
+import { noWord } from './words.js';
 
 /**
  * Reads a history, JSON lines (docs/formats.md), given whole or line by line. Blank lines and a byte
@@ -9,7 +11,9 @@ import { vouchFor } from './valid-history.js';
  */
 export function readHistory(text: string | Iterable<string>): History {
   const reader = new HistoryReader();
-  for (const line of typeof text === 'string' ? text.split('\n') : text) reader.add(line);
+  // A lone surrogate has no bytes.
+  if (typeof text === 'string' && !/\p{Surrogate}/u.test(text)) reader.addBytes(Buffer.from(text));
+  else for (const line of typeof text === 'string' ? text.split('\n') : text) reader.add(line);
   return reader.end();
 }
 
@@ -20,13 +24,14 @@ export function readHistory(text: string | Iterable<string>): History {
 const lineFeed = 0x0a;
 
 /**
- * Reads a history as it arrives, such as from a stream: `addBytes` as they come, or `add` each of its lines, then `end`.
+ * Reads a history as it arrives, such as from a stream: `addBytes` as they come, or `add` each of its lines, then `end` or `endPacked`.
  * The bytes of a file that Synod has recorded are read several times as fast as its lines.
  */
 export class HistoryReader {
-  readonly #operations: Operation[] = [];
+  readonly #words = new SpelledWords();
+  readonly #history = new PackedHistory(this.#words);
   readonly #processes = new Map<number | bigint, Process>();
-  readonly #scanner = new EventScanner();
+  readonly #scanner = new EventScanner(this.#words);
   /** Bytes behind the last line break. */
   readonly #rest: Uint8Array[] = [];
   #line = 0;
@@ -46,17 +51,22 @@ export class HistoryReader {
   add(text: string): void {
     this.#line++;
     const line = (this.#line === 1 ? text.replace(/^\uFEFF/, '') : text).trim();
-    if (line !== '') this.#take(readEvent(line, this.#line));
+    if (line !== '') this.#take(packEvent(readEvent(line, this.#line), this.#words));
   }
 
   /** The operations in order of their last lines; those without an end have an unknown outcome. */
   end(): History {
+    return this.endPacked().unpack();
+  }
+
+  /** The same without an object for each operation: for who only wants it checked. */
+  endPacked(): PackedHistory {
     if (this.#rest.length > 0) this.add(Buffer.concat(this.#rest.splice(0)).toString());
     for (const process of this.#processes.values()) {
-      if (process.open) this.#operations.push(unknownOutcome(process.open));
+      if (process.open) this.#history.add(unknownOutcome(process.open));
       process.open = undefined;
     }
-    return vouchFor(this.#operations);
+    return this.#history;
   }
 
   /** `lines`: whole ones. */
@@ -76,12 +86,12 @@ export class HistoryReader {
     }
   }
 
-  #take(event: Event): void {
+  #take(event: PackedEvent): void {
     if (event.type === 'invoke') this.#invoke(event);
     else this.#end(event);
   }
 
-  #invoke(event: Event): void {
+  #invoke(event: PackedEvent): void {
     const { process: name, time } = event;
     const process = this.#processes.get(name) ?? this.#newProcess(name, time);
     if (process.retiredAt !== undefined) {
@@ -93,34 +103,36 @@ export class HistoryReader {
     process.line = this.#line;
   }
 
-  #newProcess(name: Event['process'], last: Instant): Process {
+  #newProcess(name: PackedEvent['process'], last: Instant): Process {
     const process = { open: undefined, line: 0, last, retiredAt: undefined };
     this.#processes.set(name, process);
     return process;
   }
 
-  #end(event: Event): void {
+  #end(event: PackedEvent): void {
     const { process: name, type, time } = event;
     const process = this.#processes.get(name);
     if (!process?.open) throw this.#error(`process ${name} runs nothing that could end`);
     const { open: invoked, line } = process;
     if (invoked.f !== event.f) throw this.#error(`ends a ${event.f}, but line ${line} invoked a ${invoked.f}`);
     if (invoked.key !== event.key) throw this.#error(`names another key than its invocation in line ${line}`);
-    if (event.f === 'write' && event.value !== null && event.value !== invoked.value) {
+    if (event.f === 'write' && event.value !== noWord && event.value !== invoked.value) {
       throw this.#error(`names another value than its invocation in line ${line}`);
     }
     this.#advance(process, event);
     process.open = undefined;
     if (type === 'ok' || type === 'fail') {
-      const value = event.f === 'read' ? event.value : invoked.value;
-      this.#operations.push(operation(invoked, value, type, time, event.tag));
+      const { f, key, counter, writer } = event;
+      const value = f === 'read' ? event.value : invoked.value;
+      const start = invoked.time;
+      this.#history.add({ process: name, f, key, value, outcome: type, start, end: time, counter, writer });
     } else {
       process.retiredAt = this.#line;
-      this.#operations.push(unknownOutcome(invoked));
+      this.#history.add(unknownOutcome(invoked));
     }
   }
 
-  #advance(process: Process, { process: name, time }: Event): void {
+  #advance(process: Process, { process: name, time }: PackedEvent): void {
     if (time < process.last) throw this.#error(`time: ${time} is before ${process.last}, process ${name}'s last`);
     process.last = time;
   }
@@ -131,25 +143,14 @@ export class HistoryReader {
 }
 
 interface Process {
-  open: Event | undefined;
+  open: PackedEvent | undefined;
   /** Of its last invocation. */
   line: number;
-  last: Event['time'];
+  last: Instant;
   /** The line of its unknown outcome. */
   retiredAt: number | undefined;
 }
 
-/** Written out: there are many of them, and copied field by field each would take its time. */
-function operation(
-  { process, f, key, time }: Event,
-  value: Value,
-  outcome: Outcome,
-  end: Instant | undefined,
-  tag: Tag | undefined,
-): Operation {
-  return { process, f, key, value, outcome, start: time, end, tag };
-}
-
-function unknownOutcome(invoked: Event): Operation {
-  return operation(invoked, invoked.value, 'info', undefined, undefined);
+function unknownOutcome({ process, f, key, value, time }: PackedEvent): PackedOperation {
+  return { process, f, key, value, outcome: 'info', start: time, end: undefined, counter: 0, writer: noWord };
 }

@@ -1,65 +1,82 @@
-import { endOf, type History, type Instant, type Operation, type Value } from './operation.js';
-import { findConflict, type Span } from './zones.js';
+import type { Value } from './operation.js';
+import { field, kinds, type PackedHistory, type Row } from './packed-history.js';
+import type { Word } from './words.js';
+import { ZoneEnds } from './zone-ends.js';
 
 /** When the initial value was written: no instant of a history is negative. */
 const beforeAll = -1;
 
-/** The zone of one value while its operations are met. */
-interface Seen extends Span {
-  firstEnd: Instant;
-  lastStart: Instant;
-  /** Undefined: none was met that happened, or may have. */
-  writeStart: Instant | undefined;
-}
-
 /**
- * What one pass over a history learns of a key: the zones of its values, without their operations. That acquits a register with
- * unique writes (zones.ts), as nearly all are. Operations are needed only to show a violation, or to search.
+ * Acquits registers with unique writes, as nearly all are, by the zones of their values alone (zones.ts). Operations are needed only to show a
+ * violation, or to search.
  */
 export class Survey {
-  operations = 0;
-  readonly #values = new Map<Value, Seen>();
-  #hasUniqueWrites = true;
+  readonly #history: PackedHistory;
+  readonly #initial: Word;
+  /** By value, of the key that is looked at; NaN: nothing of the kind was met. */
+  readonly #firstEnd: Float64Array;
+  readonly #lastStart: Float64Array;
+  readonly #writeStart: Float64Array;
+  readonly #zones: ZoneEnds;
 
-  constructor(initial: Value) {
-    this.#values.set(initial, { value: initial, firstEnd: beforeAll, lastStart: beforeAll, writeStart: beforeAll });
+  constructor(history: PackedHistory, initial: Value) {
+    this.#history = history;
+    this.#initial = history.words.of(initial);
+    const { size } = history.words;
+    this.#firstEnd = new Float64Array(size).fill(NaN);
+    this.#lastStart = new Float64Array(size);
+    this.#writeStart = new Float64Array(size);
+    this.#zones = new ZoneEnds(size);
   }
 
-  /** In any order. A write of unknown outcome never ends: unless it is read, it need not stand before anything. */
-  add(operation: Operation): void {
-    const { f, outcome, value, start } = operation;
-    this.operations++;
-    if (outcome !== 'ok' && (f === 'read' || outcome === 'fail')) return;
-    const end = endOf(operation);
-    let seen = this.#values.get(value);
-    if (!seen) this.#values.set(value, (seen = { value, firstEnd: end, lastStart: start, writeStart: undefined }));
-    seen.firstEnd = end < seen.firstEnd ? end : seen.firstEnd;
-    seen.lastStart = start > seen.lastStart ? start : seen.lastStart;
-    if (f === 'read') return;
-    if (seen.writeStart !== undefined) this.#hasUniqueWrites = false;
-    seen.writeStart = start;
+  /** True: the register of these operations is linearizable. False: it is not, a value was written twice, or numbers are rounded. */
+  acquits(rows: readonly Row[]): boolean {
+    if (!this.#history.isExact) return false;
+    const values = [this.#initial];
+    this.#firstEnd[this.#initial] = this.#lastStart[this.#initial] = this.#writeStart[this.#initial] = beforeAll;
+    const isUnique = this.#meet(rows, values);
+    return this.#leave(values) && isUnique && this.#zones.lieApart();
   }
 
-  /** True: the register is linearizable. False: it is not, or a value was written twice. */
-  get acquits(): boolean {
-    if (!this.#hasUniqueWrites) return false;
-    const zones = [...this.#values.values()];
-    return zones.every(isWrittenInTime) && !findConflict(zones, zones);
+  /**
+   * Finds the zones, and adds their values to `values`; false if one is written twice. A write of unknown outcome never ends: unless it is
+   * read, it need not stand before anything.
+   */
+  #meet(rows: readonly Row[], values: Word[]): boolean {
+    const { numbers } = this.#history;
+    const [firstEnd, lastStart, writeStart] = [this.#firstEnd, this.#lastStart, this.#writeStart];
+    for (let i = 0; i < rows.length; i++) {
+      const row = rows[i]!;
+      const kind = numbers[row + field.kind]!;
+      if (kind & kinds.fail || kind === kinds.info) continue; // it did not happen, or is a read that tells nothing
+      const value = numbers[row + field.value]! | 0;
+      const start = numbers[row + field.start]!;
+      const end = numbers[row + field.end]!;
+      if (Number.isNaN(firstEnd[value])) {
+        values.push(value);
+        firstEnd[value] = end;
+        lastStart[value] = start;
+        writeStart[value] = NaN;
+      }
+      if (end < firstEnd[value]!) firstEnd[value] = end;
+      if (start > lastStart[value]!) lastStart[value] = start;
+      if (!(kind & kinds.write)) continue;
+      if (!Number.isNaN(writeStart[value])) return false;
+      writeStart[value] = start;
+    }
+    return true;
   }
-}
 
-/** Goes through the operations as they lie in memory, which takes a fraction of the time that key by key does. */
-export function surveyKeys(history: History, initial: Value): Map<string, Survey> {
-  const surveys = new Map<string, Survey>();
-  for (const operation of history) {
-    let survey = surveys.get(operation.key);
-    if (!survey) surveys.set(operation.key, (survey = new Survey(initial)));
-    survey.add(operation);
+  /** Hands the zones over, and is ready for the next key. False unless each value has a write that began before its reads ended. */
+  #leave(values: readonly Word[]): boolean {
+    let areWrittenInTime = true;
+    this.#zones.clear();
+    for (let i = 0; i < values.length; i++) {
+      const value = values[i]!;
+      areWrittenInTime &&= this.#writeStart[value]! <= this.#firstEnd[value]!;
+      this.#zones.add(this.#firstEnd[value]!, this.#lastStart[value]!);
+      this.#firstEnd[value] = NaN;
+    }
+    return areWrittenInTime;
   }
-  return surveys;
-}
-
-/** No read of it ended before its write began. */
-function isWrittenInTime({ writeStart, firstEnd }: Seen): boolean {
-  return writeStart !== undefined && writeStart <= firstEnd;
 }

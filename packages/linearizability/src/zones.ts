@@ -6,14 +6,10 @@ import type { ValueGroup } from './value-groups.js';
  * and until the last of them began (Gibbons and Korach 1997: a *forward* zone; if nothing ended before all had begun,
  * a *backward* one, which can be squeezed to an instant between `lastStart` and `firstEnd`).
  */
-export interface Span {
+export interface Zone {
   readonly value: ValueGroup['value'];
   readonly firstEnd: Instant;
   readonly lastStart: Instant;
-}
-
-/** With the operations that tell so. */
-export interface Zone extends Span {
   readonly operations: readonly Operation[];
 }
 
@@ -42,7 +38,7 @@ export function makeZone(value: ValueGroup['value'], operations: readonly Operat
  * "Strictly inside" matters, equal times must not conflict: write 1 over [0,2], write 2 over [2,4] and a read of 1 over
  * [4,5] is linearizable as write 2, write 1, read 1, since 2 did not begin after 1 ended, nor the read after 2 ended.
  */
-export function findConflict<Z extends Span>(left: readonly Z[], right: readonly Z[]): [Z, Z] | undefined {
+export function findConflict(left: readonly Zone[], right: readonly Zone[]): [Zone, Zone] | undefined {
   const sorted = right.toSorted((a, b) => (a.lastStart < b.lastStart ? -1 : a.lastStart > b.lastStart ? 1 : 0));
   const earliest = earliestOfSuffixes(sorted);
   for (const zone of left) {
@@ -55,19 +51,19 @@ export function findConflict<Z extends Span>(left: readonly Z[], right: readonly
 }
 
 /** Of some zones that of least `firstEnd`, and the least one of another value, since no zone rivals itself. */
-interface Earliest<Z> {
-  readonly first: Z;
-  readonly second: Z | undefined;
+interface Earliest {
+  readonly first: Zone;
+  readonly second: Zone | undefined;
 }
 
 /** The last suffix is empty. */
-function earliestOfSuffixes<Z extends Span>(zones: readonly Z[]): (Earliest<Z> | undefined)[] {
-  const suffixes = new Array<Earliest<Z> | undefined>(zones.length + 1).fill(undefined);
+function earliestOfSuffixes(zones: readonly Zone[]): (Earliest | undefined)[] {
+  const suffixes = new Array<Earliest | undefined>(zones.length + 1).fill(undefined);
   for (let i = zones.length - 1; i >= 0; i--) suffixes[i] = withZone(suffixes[i + 1], zones[i]!);
   return suffixes;
 }
 
-function withZone<Z extends Span>(best: Earliest<Z> | undefined, zone: Z): Earliest<Z> {
+function withZone(best: Earliest | undefined, zone: Zone): Earliest {
   if (!best) return { first: zone, second: undefined };
   const { first, second } = best;
   if (zone.firstEnd < first.firstEnd) return { first: zone, second: zone.value === first.value ? second : first };
@@ -76,7 +72,7 @@ function withZone<Z extends Span>(best: Earliest<Z> | undefined, zone: Z): Earli
 }
 
 /** The first index from which on `lastStart`, by which they are sorted, is after `time`. */
-function firstStartedAfter(zones: readonly Span[], time: Instant): number {
+function firstStartedAfter(zones: readonly Zone[], time: Instant): number {
   let low = 0;
   let high = zones.length;
   while (low < high) {

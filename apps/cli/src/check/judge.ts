@@ -1,10 +1,10 @@
-import { createReadStream } from 'node:fs';
-import { checkHistory, checkTags, HistoryReader, type History, type SearchLimits } from '@synod/linearizability';
+import { closeSync, openSync, readSync } from 'node:fs';
+import { checkHistory, checkTags, HistoryReader, type PackedHistory, type SearchLimits } from '@synod/linearizability';
 import { inFile } from '../in-file.js';
 import type { Finding, Judgement } from './judgement.js';
 
-/** Bytes that are read at a time: to wait for each costs more than to read it. */
-const highWaterMark = 1024 * 1024;
+/** So much is read at a time, into the same memory: it stays in the processor's cache. */
+const pieceBytes = 64 * 1024;
 
 /** Reads a history from a file, or from stdin if it is `-`, and decides it. Rejects with `SynodError` `invalid_argument`. */
 export async function judge(history: string, limits: SearchLimits): Promise<Judgement> {
@@ -15,7 +15,7 @@ export async function judge(history: string, limits: SearchLimits): Promise<Judg
 /** Decides a history that was read already. `history`: where it came from; `began`: as `performance.now()` counts. */
 export function decide(
   history: string,
-  operations: History,
+  operations: PackedHistory,
   limits: SearchLimits = {},
   began = performance.now(),
 ): Judgement {
@@ -39,13 +39,26 @@ export function decide(
 }
 
 /** Reads a history from a file, or from stdin if it is `-`. Rejects with `SynodError` `invalid_argument`. */
-export async function loadHistory(history: string): Promise<History> {
+export async function loadHistory(history: string): Promise<PackedHistory> {
   const reader = new HistoryReader();
   try {
-    const input: AsyncIterable<Buffer> = history === '-' ? process.stdin : createReadStream(history, { highWaterMark });
-    for await (const bytes of input) reader.addBytes(bytes);
-    return reader.end();
+    if (history === '-') for await (const bytes of process.stdin as AsyncIterable<Buffer>) reader.addBytes(bytes);
+    else for (const bytes of piecesOf(history)) reader.addBytes(bytes);
+    return reader.endPacked();
   } catch (error) {
     throw inFile(history === '-' ? 'stdin' : history, error, 'a history (JSON lines)');
+  }
+}
+
+/** On this thread: to wait for another one costs more than to read. */
+function* piecesOf(path: string): Iterable<Uint8Array> {
+  const memory = Buffer.allocUnsafe(pieceBytes);
+  const file = openSync(path, 'r');
+  try {
+    for (let length = readSync(file, memory); length > 0; length = readSync(file, memory)) {
+      yield memory.subarray(0, length);
+    }
+  } finally {
+    closeSync(file);
   }
 }

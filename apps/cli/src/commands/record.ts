@@ -25,7 +25,7 @@ async function recordAndCheck(choices: RecordChoices): Promise<ExitCode> {
   const { history, check, json, seed = randomInt(2 ** 32) } = choices;
   const faults = await recordTo(history, seed, choices);
   const operations = await loadHistory(history);
-  const summary = summarise(operations, faults);
+  const summary = summarise(operations.unpack(), faults);
   const judgement = check ? decide(history, operations) : undefined;
   await writeFound({ seed, ...summary, judgement }, { json, render: renderRecording });
   return judgement ? exitCodeOfJudgement(judgement) : exitCodes.done;

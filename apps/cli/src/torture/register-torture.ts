@@ -57,7 +57,8 @@ export async function tortureRegisters(options: TortureOptions): Promise<Torture
     } finally {
       time.release();
     }
-    const history = await loadHistory(evidence.path);
+    const packed = await loadHistory(evidence.path);
+    const history = packed.unpack();
     const { operations, milliseconds, longestGapMs, faults: made } = summarise(history, faults);
     const last = history.slice(-servers * keys).filter(({ outcome }) => outcome !== 'ok');
     return reportOf(
@@ -65,7 +66,7 @@ export async function tortureRegisters(options: TortureOptions): Promise<Torture
         ...{ system: 'register', seed, servers, operations, milliseconds, longestGapMs, faults: made },
         perSecond: Math.round((1000 * operations.ok) / milliseconds),
         failpoints: countHits(plan, caught),
-        judgement: decide(evidence.path, history),
+        judgement: decide(evidence.path, packed),
         problems: last.map(({ key }) => `${key} could not be read after all was healed`),
       },
       seconds,

@@ -1,0 +1,74 @@
+import { expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import { findViolation, type Tagged } from './check-tags.js';
+import { checkHistory, checkTags, HistoryReader, type Operation } from './index.js';
+import { PackedHistory } from './packed-history.js';
+import { acquitsTags } from './tag-survey.js';
+import { arbitrary } from './testing/random-history.js';
+
+const seed = 1997;
+
+function linesOf({ process, f, key, value, outcome, start, end, tag }: Operation): object[] {
+  const invoked = { process, type: 'invoke', f, key, value, time: String(start) };
+  return [invoked, { ...invoked, type: outcome, time: String(end ?? start), tag }];
+}
+
+function read(operations: readonly Operation[]): PackedHistory {
+  const reader = new HistoryReader();
+  for (const line of operations.flatMap(linesOf)) reader.add(JSON.stringify(line));
+  return reader.endPacked();
+}
+
+test('keys that hold the same values are each decided as if it were alone', () => {
+  const one = arbitrary({ uniqueWrites: true, maxLength: 4 });
+  const property = fc.property(fc.array(one, { minLength: 2, maxLength: 4 }), (registers) => {
+    const alone = registers.map((operations) => checkHistory(operations).verdict);
+    const all = registers.flatMap((operations, i) => operations.map((it) => ({ ...it, key: `k${i}` })));
+    const packed = read(all.map((it, process) => ({ ...it, process })));
+    expect(checkHistory(packed).keys.map(({ verdict }) => verdict)).toEqual(alone);
+  });
+  fc.assert(property, { seed, numRuns: 2000 });
+});
+
+test('what was read is unpacked as it was written', () => {
+  const property = fc.property(arbitrary({ uniqueWrites: false, maxLength: 40 }), (operations) => {
+    expect(read(operations).unpack()).toEqual(operations);
+  });
+  fc.assert(property, { seed, numRuns: 200 });
+});
+
+test('times that are one number once they are rounded still order operations', () => {
+  const at = (n: bigint) => 2n ** 60n + n;
+  const done = { key: 'x', outcome: 'ok' } as const;
+  const packed = read([
+    { ...done, process: 0, f: 'write', value: 1, start: at(0n), end: at(1n), tag: [1, 'S1'] },
+    { ...done, process: 1, f: 'read', value: null, start: at(2n), end: at(3n), tag: [0, 'S1'] },
+  ]);
+  expect(checkHistory(packed).verdict).toBe('violated');
+  expect(checkTags(packed).violations).toHaveLength(1);
+});
+
+test('tags are acquitted exactly if no violation can be shown', () => {
+  const operation = fc.record({
+    f: fc.constantFrom('read' as const, 'read' as const, 'write' as const),
+    tag: fc.tuple(fc.nat(2), fc.constantFrom('S2', 'S10')),
+    isConfused: fc.nat(9).map((chance) => chance === 9),
+    start: fc.nat(9),
+    duration: fc.nat(6),
+  });
+  let acquitted = 0;
+  const numRuns = 6000;
+  const property = fc.property(fc.array(operation, { minLength: 2, maxLength: 5 }), (drawn) => {
+    const operations = drawn.map(({ f, tag, isConfused, start, duration }, process): Tagged => {
+      const value = isConfused ? 'other' : tag.join();
+      return { process, f, key: 'x', value, outcome: 'ok', start, end: start + duration, tag };
+    });
+    const packed = PackedHistory.of(operations);
+    const isAcquitted = acquitsTags(packed, packed.byKey[0]!.tagged);
+    expect(isAcquitted).toBe(findViolation(operations) === undefined);
+    if (isAcquitted) acquitted++;
+  });
+  fc.assert(property, { seed, numRuns });
+  expect(acquitted).toBeGreaterThan(numRuns / 10);
+  expect(acquitted).toBeLessThan(numRuns * 0.9);
+});

@@ -1,0 +1,162 @@
+import { compareNatural } from '@synod/kernel';
+import { grown } from './grown.js';
+import type { History, Instant, Operation, Outcome } from './operation.js';
+import { demandValid, vouchFor } from './valid-history.js';
+import { noWord, Words, type Word } from './words.js';
+
+/** An `Operation` with words for its texts and values. `writer`: of its tag, `noWord` if it has none. */
+export interface PackedOperation extends Pick<Operation, 'process' | 'f' | 'outcome' | 'start' | 'end'> {
+  readonly key: Word;
+  readonly value: Word;
+  readonly counter: number | bigint;
+  readonly writer: Word;
+}
+
+/** Where an operation's numbers begin, in the order of the history. */
+export type Row = number;
+
+/** The places of an operation's numbers in its row. `end` is infinite if the outcome is unknown. */
+export const field = { process: 0, kind: 1, key: 2, value: 3, start: 4, end: 5, counter: 6, writer: 7 } as const;
+const width = 8;
+
+/** `kind` is the sum of these: a read that is `ok` is 0. */
+export const kinds = { write: 1, fail: 2, info: 4 } as const;
+
+/**
+ * A history as numbers, 64 bytes an operation and each word once. That is enough to acquit a register; its operations become objects only
+ * where something is to be searched or shown. `checkHistory` and `checkTags` take it in place of a list.
+ */
+export class PackedHistory {
+  /** @internal */
+  readonly words: Words;
+  /** @internal */
+  numbers = new Float64Array(16 * width);
+  #length = 0;
+  /** The list that was packed, if it was one. */
+  #list: History | undefined;
+  /** Operations with a number above 2^53-1. */
+  readonly #large = new Map<Row, Operation>();
+  readonly #byKey = new Map<Word, KeyRows>();
+
+  /**
+   * Of a list, what `matters`; one that is packed stays as it is. Throws `SynodError` `invalid_argument` if an operation is not what
+   * `Operation` says.
+   *
+   * @internal
+   */
+  static of(history: History | PackedHistory, matters?: (operation: Operation) => boolean): PackedHistory {
+    if (history instanceof PackedHistory) return history;
+    demandValid(history);
+    const words = new Words();
+    const packed = new PackedHistory(words);
+    packed.#list = matters ? history.filter(matters) : history;
+    for (const { process, f, key, value, outcome, start, end, tag } of packed.#list) {
+      const counter = tag?.[0] ?? 0;
+      const writer = words.of(tag?.[1] ?? null);
+      packed.add({ process, f, key: words.of(key), value: words.of(value), outcome, start, end, counter, writer });
+    }
+    return packed;
+  }
+
+  /** @internal */
+  constructor(words: Words) {
+    this.words = words;
+  }
+
+  /** How many operations it holds. */
+  get length(): number {
+    return this.#length;
+  }
+
+  unpack(): History {
+    return vouchFor(Array.from({ length: this.#length }, (_, i) => this.#operation(i * width)));
+  }
+
+  /**
+   * False: some of `numbers` are rounded, and prove nothing.
+   *
+   * @internal
+   */
+  get isExact(): boolean {
+    return this.#large.size === 0;
+  }
+
+  /** @internal */
+  add(operation: PackedOperation): void {
+    const { process, f, key, value, outcome, start, end = Infinity, counter, writer } = operation;
+    const row = width * this.#length++;
+    if (row === this.numbers.length) this.numbers = grown(this.numbers);
+    const { numbers } = this;
+    numbers[row + field.process] = Number(process);
+    numbers[row + field.kind] = (f === 'write' ? kinds.write : 0) + (outcome === 'ok' ? 0 : kinds[outcome]);
+    numbers[row + field.key] = key;
+    numbers[row + field.value] = value;
+    numbers[row + field.start] = Number(start);
+    numbers[row + field.end] = Number(end);
+    numbers[row + field.counter] = Number(counter);
+    numbers[row + field.writer] = writer;
+    if (isLarge(process) || isLarge(start) || isLarge(end) || isLarge(counter)) {
+      this.#large.set(row, this.#unpacked(operation));
+    }
+    const ofKey = this.#byKey.get(key) ?? this.#newKey(key);
+    ofKey.rows.push(row);
+    if (writer !== noWord) ofKey.tagged.push(row);
+  }
+
+  /** @internal */
+  operations(rows: readonly Row[]): Operation[] {
+    return rows.map((row) => this.#operation(row));
+  }
+
+  /**
+   * In natural order of the keys.
+   *
+   * @internal
+   */
+  get byKey(): readonly KeyRows[] {
+    return [...this.#byKey.values()].sort((a, b) => compareNatural(a.key, b.key));
+  }
+
+  #newKey(key: Word): KeyRows {
+    const ofKey = { key: this.words.value(key) as string, rows: [], tagged: [] };
+    this.#byKey.set(key, ofKey);
+    return ofKey;
+  }
+
+  #operation(row: Row): Operation {
+    const known = this.#list?.[row / width] ?? this.#large.get(row);
+    if (known) return known;
+    const { numbers } = this;
+    const kind = numbers[row + field.kind]!;
+    const outcome: Outcome = kind & kinds.info ? 'info' : kind & kinds.fail ? 'fail' : 'ok';
+    return this.#unpacked({
+      process: numbers[row + field.process]!,
+      f: kind & kinds.write ? 'write' : 'read',
+      key: numbers[row + field.key]!,
+      value: numbers[row + field.value]!,
+      outcome,
+      start: numbers[row + field.start]!,
+      end: outcome === 'info' ? undefined : numbers[row + field.end]!,
+      counter: numbers[row + field.counter]!,
+      writer: numbers[row + field.writer]!,
+    });
+  }
+
+  #unpacked({ process, f, key, value, outcome, start, end, counter, writer }: PackedOperation): Operation {
+    const { words } = this;
+    const tag = writer === noWord ? undefined : ([counter, words.value(writer) as string] as const);
+    return { process, f, key: words.value(key) as string, value: words.value(value), outcome, start, end, tag };
+  }
+}
+
+/** The operations of one key, in the order they have in the history. */
+export interface KeyRows {
+  readonly key: string;
+  readonly rows: Row[];
+  /** Those of them that carry a tag. */
+  readonly tagged: Row[];
+}
+
+function isLarge(whole: Instant): boolean {
+  return typeof whole === 'bigint';
+}
