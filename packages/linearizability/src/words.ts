@@ -16,7 +16,7 @@ export class Words {
   of(value: Value): Word {
     let word = this.#byValue.get(value);
     if (word !== undefined) return word;
-    this.#byValue.set(value, (word = this.number(value)));
+    this.#byValue.set(value, (word = this.number?.(value) ?? this.size++));
     this.values[word] = value;
     return word;
   }
@@ -25,8 +25,6 @@ export class Words {
     return this.values[word] as Value;
   }
 
-  /** Of a value that `of` has not been given before. */
-  protected number(_value: Value): Word {
-    return this.size++;
-  }
+  /** Numbers a value that `of` has not been given before, where that is more than to count. */
+  protected number?(value: Value): Word;
 }
