@@ -17,8 +17,8 @@ export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 },
   };
   return withContender(row.ours, parent, (ours) =>
     withContender(row.theirs, parent, async (theirs) => {
-      await warm(theirs, Math.min(warmUp, mostWarmUpOf(row.theirs)));
-      await warm(ours, warmUp);
+      await warm(theirs, Math.min(warmUp, mostWarmUpOf(row.theirs)), leadInOf(row.ours));
+      await warm(ours, warmUp, leadInOf(row.ours));
       const measured = [];
       while (measured.length < pairs) {
         measured.push({ ours: await turn(ours), theirs: await turn(theirs) });
@@ -40,11 +40,12 @@ function mostWarmUpOf({ system, via, inFlight }) {
 
 /**
  * In stretches, as it is measured. Each time that load begins anew another server of a ledger may come to lead: after one long
- * stretch four of five had not compiled what a leader does, and did so while they were measured.
+ * stretch four of five had not compiled what a leader does, and did so while they were measured. With the same
+ * lead-in, too: of thousands of calls a slow machine may answer none in a second, which h2load's runs take for a failure.
  */
-async function warm(run, seconds) {
+async function warm(run, seconds, leadIn) {
   for (let left = seconds; left > 0; left -= stretchSeconds)
-    await run({ warmUp: 0, seconds: Math.min(left, stretchSeconds) });
+    await run({ warmUp: leadIn, seconds: Math.min(left, stretchSeconds) });
 }
 
 /** What the other side still compacts or compiles is not this one's to pay for. */
