@@ -1,3 +1,4 @@
+import { compareNatural } from '@synod/kernel';
 import { checkBySearch } from './check-by-search.js';
 import { checkUniqueWrites, hasUniqueWrites } from './check-unique-writes.js';
 import { checkWritten } from './check-written.js';
@@ -48,6 +49,7 @@ export function checkHistory(history: History | PackedHistory, options: CheckOpt
     if (!survey.acquits(rows)) return checkKey(key, packed.operations(rows), options);
     return { key, verdict: 'linearizable', operations: rows.length, counterexample: undefined, explanation: '' };
   });
+  keys.sort((a, b) => compareNatural(a.key, b.key));
   const verdict = (['violated', 'unknown'] as const).find((bad) => keys.some((key) => key.verdict === bad));
   return { verdict: verdict ?? 'linearizable', keys };
 }

@@ -37,7 +37,7 @@ export function checkTags(history: History | PackedHistory): TagsResult {
     const found = acquitsTags(packed, rows) ? undefined : findViolation(packed.operations(rows) as Tagged[]);
     return found ? [{ key, ...found, explanation: `${found.reason}\n${drawTimeline(found.operations)}` }] : [];
   });
-  return { tagged, violations };
+  return { tagged, violations: violations.sort((a, b) => compareNatural(a.key, b.key)) };
 }
 
 export type Tagged = Operation & { readonly tag: Tag };

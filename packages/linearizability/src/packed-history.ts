@@ -1,4 +1,3 @@
-import { compareNatural } from '@synod/kernel';
 import { grown } from './grown.js';
 import type { History, Instant, Operation, Outcome } from './operation.js';
 import { demandValid, vouchFor } from './valid-history.js';
@@ -109,12 +108,12 @@ export class PackedHistory {
   }
 
   /**
-   * In natural order of the keys.
+   * In the order in which the keys were met.
    *
    * @internal
    */
   get byKey(): readonly KeyRows[] {
-    return [...this.#byKey.values()].sort((a, b) => compareNatural(a.key, b.key));
+    return [...this.#byKey.values()];
   }
 
   #newKey(key: Word): KeyRows {
