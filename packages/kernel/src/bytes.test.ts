@@ -174,20 +174,6 @@ describe('values that have no form', () => {
   });
 });
 
-test('bytes are read as a text of one character a byte, too', () => {
-  fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 300 }), (value) => {
-      const written = new ByteWriter().bytes(value).number(7).finish();
-      const reader = new ByteReader(written);
-      const text = reader.latin1();
-      expect(Buffer.from(text, 'latin1')).toEqual(Buffer.from(value));
-      expect(new ByteWriter().latin1(text).number(7).finish()).toEqual(written);
-      expect(reader.number()).toBe(7);
-    }),
-  );
-  expect(() => new ByteReader(Uint8Array.of(2, 65)).latin1()).toThrow('the bytes end early');
-});
-
 test('what another writer has finished stands as it was written there', () => {
   const inner = new ByteWriter().text('grüße').number(300).finish();
   const reader = new ByteReader(new ByteWriter(1).number(1).raw(inner).boolean(true).finish());

@@ -4,9 +4,6 @@ import { invariant } from './invariant.js';
 import { texts } from './texts.js';
 import { writeVarint } from './varint.js';
 
-/** Node is asked to write what is longer: here it would take longer. */
-const short = 64;
-
 /** What a writer has room for at first, bytes. */
 const usual = 256;
 /** What a writer that is used again takes at a time, bytes: each piece of memory is dear, however small. */
@@ -66,18 +63,6 @@ export class ByteWriter {
 
   bytes(value: Uint8Array): this {
     return this.number(value.length).raw(value);
-  }
-
-  /** Bytes that rest as a text of one character each, as `ByteReader.latin1` reads them. */
-  latin1(value: string): this {
-    const { length } = value;
-    this.number(length).#reserve(length);
-    const bytes = this.#bytes;
-    const start = this.#length;
-    if (length > short) bytes.write(value, start, 'latin1');
-    else for (let i = 0; i < length; i++) bytes[start + i] = value.charCodeAt(i);
-    this.#length += length;
-    return this;
   }
 
   /** What another writer has finished, without its length. */
@@ -199,11 +184,6 @@ export class ByteReader {
     const value = Uint8Array.prototype.slice.call(this.#bytes, this.#at, end);
     this.#at = end;
     return value;
-  }
-
-  /** What `bytes` reads, as a text of one character a byte: that rests in less memory. */
-  latin1(): string {
-    return this.#latin1(this.#end());
   }
 
   /** Asserts that everything was read. */

@@ -34,7 +34,7 @@ export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserve
   readonly #now: () => Time;
   readonly #methods = new Map<string, Calls>();
   readonly #requests = new Times();
-  readonly #statuses = new Map<string, number>();
+  readonly #statuses = new Map<string, { count: number }>();
   readonly #rate: Rate;
   readonly #recent: RecentRequests;
   readonly #writes = new Times();
@@ -65,7 +65,9 @@ export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserve
   /** A request was decided, `ms` after it arrived. */
   decided(id: string, status: string, ms: number): void {
     this.#requests.record(ms);
-    this.#statuses.set(status, (this.#statuses.get(status) ?? 0) + 1);
+    const decided = this.#statuses.get(status);
+    if (decided) decided.count++;
+    else this.#statuses.set(status, { count: 1 });
     this.#rate.count(this.#now());
     this.#recent.add(id, status, ms);
   }

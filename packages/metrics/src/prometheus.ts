@@ -5,7 +5,7 @@ import type { Gauge } from 'prom-client';
 export interface Totals {
   readonly report: PerformanceReport;
   /** Decided requests by status. */
-  readonly statuses: ReadonlyMap<string, number>;
+  readonly statuses: ReadonlyMap<string, { readonly count: number }>;
   /** Puts in durable writes. */
   readonly puts: number;
 }
@@ -38,7 +38,7 @@ export async function prometheusText({ report, statuses, puts }: Totals): Promis
   }
 
   const requests = counter('synod_requests_total', 'Decided requests', ['status']);
-  for (const [status, count] of statuses) requests.inc({ status }, count);
+  for (const [status, { count }] of statuses) requests.inc({ status }, count);
   setQuantiles(gauge('synod_request_seconds', 'From arrival to decision', ['quantile']), report.requests);
   gauge('synod_requests_per_second', 'Over the last ten seconds').set(report.requests.perSecond);
 

@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { pack } from './cell.js';
 import { Cells } from './cells.js';
 
 const keys: readonly string[] = ['a', 'b', 'c'];
@@ -9,18 +8,16 @@ const arbitraryCell = fc.record({
   counter: fc.maxSafeNat(),
   writer: fc.constantFrom('S1', 'S2', '127.0.0.20:8000'),
   incarnation: fc.constantFrom('0123456789abcdef', 'fedcba9876543210'),
-  value: fc.option(fc.uint8Array({ maxLength: 600 }), { nil: undefined }),
+  value: fc.option(fc.uint8Array({ maxLength: 600, size: 'medium' }), { nil: undefined }),
 });
 
 test('what is kept last under a key is there, whatever it is: every byte, empty or a tombstone', () => {
   fc.assert(
-    fc.property(fc.array(fc.tuple(fc.constantFrom(...keys), arbitraryCell)), fc.boolean(), (kept, isPacked) => {
+    fc.property(fc.array(fc.tuple(fc.constantFrom(...keys), arbitraryCell)), (kept) => {
       const cells = new Cells();
-      for (const [key, { set, value, ...timestamp }] of kept) {
-        const packed = value && pack(value);
-        expect(cells.keep(key, set, timestamp, isPacked ? packed : value)).toBe(packed);
-      }
       const latest = new Map(kept);
+      for (const [key, { set, ...cell }] of kept)
+        expect(cells.keep(key, set, cell)).toBe([...latest.keys()].indexOf(key));
       expect([...cells.sets()]).toEqual([...latest].map(([key, { set }]) => [key, set]));
       for (const key of keys) {
         const expected = latest.get(key);

@@ -1,5 +1,6 @@
-import { pack, unpack, type Cell, type PackedValue } from './cell.js';
+import type { Cell } from './cell.js';
 import type { Timestamp } from './timestamp.js';
+import { doubled, Values } from './values.js';
 
 /** One life of one writer, and the number of a replica set: what a million cells have in common. */
 interface Origin extends Pick<Timestamp, 'writer' | 'incarnation'> {
@@ -16,8 +17,7 @@ export class Cells {
   /** These two lie outside of V8's heap, which takes a multiple of what lives in it. */
   #counters = new Float64Array(2);
   #originNumbers = new Uint32Array(2);
-  /** Undefined: a tombstone. */
-  readonly #values: (PackedValue | undefined)[] = [];
+  readonly #values = new Values();
   readonly #origins: Origin[] = [];
   readonly #knownOrigins = new Map<string, number>();
   /** Cells that come one after the other are nearly always of one origin. */
@@ -35,17 +35,13 @@ export class Cells {
     return this.#keys;
   }
 
-  /** Instead of the one that the key had. Returns the value as it rests from now on. */
-  keep(
-    key: string,
-    set: number,
-    timestamp: Timestamp,
-    value: Uint8Array | PackedValue | undefined,
-  ): PackedValue | undefined {
+  /** Instead of the one that the key had. Its value is copied. Returns its place in the order of arrival. */
+  keep(key: string, set: number, cell: Cell): number {
     const place = this.#placeOf(key) ?? this.#add(key);
-    this.#originNumbers[place] = this.#numberOf(set, timestamp, this.#originNumbers[place]!);
-    this.#counters[place] = timestamp.counter;
-    return (this.#values[place] = typeof value === 'object' ? pack(value) : value);
+    this.#originNumbers[place] = this.#numberOf(set, cell, this.#originNumbers[place]!);
+    this.#counters[place] = cell.counter;
+    this.#values.set(place, cell.value);
+    return place;
   }
 
   /** Number of its replica set; undefined: there is no such cell. */
@@ -70,9 +66,7 @@ export class Cells {
     const place = this.#placeOf(key);
     if (place === undefined) return undefined;
     const { writer, incarnation } = this.#originAt(place);
-    const packed = this.#values[place];
-    const value = packed === undefined ? undefined : unpack(packed);
-    return { counter: this.#counters[place]!, writer, incarnation, value };
+    return { counter: this.#counters[place]!, writer, incarnation, value: this.#values.get(place) };
   }
 
   #placeOf(key: string): number | undefined {
@@ -86,8 +80,8 @@ export class Cells {
     const place = this.#keys.push(key) - 1;
     this.#places.set(key, place);
     if (place === this.#counters.length) {
-      this.#counters = filled(new Float64Array(2 * place), this.#counters);
-      this.#originNumbers = filled(new Uint32Array(2 * place), this.#originNumbers);
+      this.#counters = doubled(this.#counters);
+      this.#originNumbers = doubled(this.#originNumbers);
     }
     return (this.#lastPlace = place);
   }
@@ -106,11 +100,6 @@ export class Cells {
     this.#knownOrigins.set(name, number);
     return (this.#lastOrigin = number);
   }
-}
-
-function filled<Column extends Float64Array | Uint32Array>(column: Column, from: Column): Column {
-  column.set(from);
-  return column;
 }
 
 function isOrigin(origin: Origin | undefined, set: number, { writer, incarnation }: Timestamp): boolean {

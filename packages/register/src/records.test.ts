@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { encoded } from '@synod/kernel/testing';
 import fc from 'fast-check';
-import { pack, unpack } from './cell.js';
 import {
   liveKeys,
   nameInKey,
   registerKeys,
   registerRecordCodec,
+  rememberedCellKey,
   type RegisterRecord,
   type NodeStanding,
 } from './records.js';
@@ -31,7 +31,7 @@ const anyRecord: fc.Arbitrary<RegisterRecord> = fc.oneof(
     counter: fc.maxSafeNat(),
     writer: name,
     incarnation: name,
-    packed: fc.option(fc.uint8Array().map(pack), { nil: undefined }),
+    value: fc.option(fc.uint8Array(), { nil: undefined }),
   }),
 );
 
@@ -49,9 +49,21 @@ describe('records', () => {
     expect(registerRecordCodec.decode('', Uint8Array.of(0, 1, 97, 1, 98, 1))).toEqual(record);
   });
 
+  test('of cells name their own life, whichever was written before', () => {
+    const life = { writer: fc.constantFrom('S1', 'S2'), incarnation: fc.constantFrom('i1', 'i2') };
+    fc.assert(
+      fc.property(fc.array(fc.record(life)), (lives) => {
+        for (const { writer, incarnation } of lives) {
+          const record = { kind: 'cell' as const, set: 1, counter: 1, writer, incarnation, value: undefined };
+          expect(registerRecordCodec.decode('', bytesOf(record))).toEqual(record);
+        }
+      }),
+    );
+  });
+
   test('an empty value is not a tombstone', () => {
     const cell = { kind: 'cell' as const, set: 1, counter: 1, writer: 'S1', incarnation: '0' };
-    expect(bytesOf({ ...cell, packed: '' })).not.toEqual(bytesOf({ ...cell, packed: undefined }));
+    expect(bytesOf({ ...cell, value: Uint8Array.of() })).not.toEqual(bytesOf({ ...cell, value: undefined }));
   });
 
   test.each([
@@ -80,12 +92,11 @@ describe('records', () => {
   });
 });
 
-describe('packed values', () => {
-  test('hold every byte', () => {
-    fc.assert(fc.property(fc.uint8Array(), (value) => expect(unpack(pack(value))).toEqual(value)));
-  });
-
-  test('of a part of a buffer hold that part alone', () => {
-    expect(unpack(pack(Buffer.from('abcdef').subarray(2, 4)))).toEqual(Uint8Array.of(99, 100));
-  });
+test('a key of storage that is remembered is that of its register, whichever others had its place', () => {
+  const asked = fc.tuple(fc.constantFrom('a', 'b', 'ü/~'), fc.constantFrom(0, 1, 16_384, 2 ** 31));
+  fc.assert(
+    fc.property(fc.array(asked), (all) => {
+      for (const [key, place] of all) expect(rememberedCellKey(key, place)).toBe(registerKeys.cell(key));
+    }),
+  );
 });

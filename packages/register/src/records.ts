@@ -1,5 +1,5 @@
-import { ByteReader, keyPart, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
-import type { PackedValue } from './cell.js';
+import { ByteReader, ByteWriter, keyPart, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
+import type { Cell } from './cell.js';
 import type { Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 import type { Timestamp } from './timestamp.js';
@@ -37,26 +37,11 @@ export interface NodeRecord {
   readonly standing: NodeStanding;
 }
 
-/** A register's cell, in the form in which it also rests in memory. */
-export interface CellRecord extends Timestamp {
+/** A register's cell. */
+export interface CellRecord extends Cell {
   readonly kind: 'cell';
   /** Number of its replica set. */
   readonly set: number;
-  /** Undefined: a tombstone. */
-  readonly packed: PackedValue | undefined;
-}
-
-/** Keys of storage that are remembered: cells of the same registers are written again and again. */
-const mostCellKeys = 16_384;
-const cellKeys = new Map<string, string>();
-
-function cellKey(key: string): string {
-  let known = cellKeys.get(key);
-  if (known !== undefined) return known;
-  if (cellKeys.size >= mostCellKeys) cellKeys.clear();
-  known = ['state/register/cell', keyPart(key)].join('/'); // in one piece: what `+` makes is slower to read
-  cellKeys.set(key, known);
-  return known;
 }
 
 /** Where each record lives. All of them are read when a node starts. */
@@ -67,8 +52,22 @@ export const registerKeys = {
   known: (peer: NodeId) => `state/register/known/${keyPart(peer)}`,
   set: (number: number) => `state/register/set/${number}`,
   replacement: (node: NodeId) => `state/register/replacement/${keyPart(node)}`,
-  cell: cellKey,
+  // In one piece: what `+` makes is slower to read.
+  cell: (key: string) => ['state/register/cell', keyPart(key)].join('/'),
 };
+
+/** Cells of the same registers are written again and again: their keys, and beside each its key of storage. */
+const remembered = new Array<string>(2 * 16_384).fill('');
+
+/** `registerKeys.cell`, without a look into a hash table. `place`: of the register among those of its node. */
+export function rememberedCellKey(key: string, place: number): string {
+  const slot = (2 * place) % remembered.length;
+  if (remembered[slot] !== key) {
+    remembered[slot] = key;
+    remembered[slot + 1] = registerKeys.cell(key);
+  }
+  return remembered[slot + 1]!;
+}
 
 /** The node, number or register that ends a key of storage. */
 export function nameInKey(key: string): string {
@@ -99,9 +98,9 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
         for (const replica of record.replicas) writer.text(replica);
         break;
       case 'cell':
-        writer.number(record.set).number(record.counter).text(record.writer).text(record.incarnation);
-        writer.boolean(record.packed !== undefined);
-        if (record.packed !== undefined) writer.latin1(record.packed);
+        writer.number(record.set).number(record.counter).raw(bytesOfLife(record));
+        writer.boolean(record.value !== undefined);
+        if (record.value !== undefined) writer.bytes(record.value);
         break;
       case 'replacement':
         writer.number(record.version).text(record.disk).text(record.address).boolean(record.done);
@@ -115,6 +114,15 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
     return record;
   },
 };
+
+/** Cells that are written one after the other are nearly always of one life of one writer. */
+let lastLife: (Pick<Timestamp, 'writer' | 'incarnation'> & { readonly bytes: Uint8Array }) | undefined;
+
+function bytesOfLife({ writer, incarnation }: Timestamp): Uint8Array {
+  if (lastLife?.writer !== writer || lastLife.incarnation !== incarnation)
+    lastLife = { writer, incarnation, bytes: new ByteWriter().text(writer).text(incarnation).finish() };
+  return lastLife.bytes;
+}
 
 function readRecord(reader: ByteReader): RegisterRecord {
   const kind = kinds[reader.number()];
@@ -135,7 +143,7 @@ function readRecord(reader: ByteReader): RegisterRecord {
         counter: reader.number(),
         writer: reader.name(),
         incarnation: reader.name(),
-        packed: reader.boolean() ? reader.latin1() : undefined,
+        value: reader.boolean() ? reader.bytes() : undefined,
       };
     case 'replacement':
       return {

@@ -3,7 +3,7 @@ import type { Cell, KeyedCell } from './cell.js';
 import { Cells } from './cells.js';
 import type { Limits, Replication } from './options.js';
 import type { RegisterProtocol } from './protocol.js';
-import { registerKeys, type CellRecord } from './records.js';
+import { registerKeys, rememberedCellKey, type CellRecord } from './records.js';
 import { ReplicaSets, showReplicaSet, type ReplicaSet } from './replica-set.js';
 import { isNewer, type Timestamp } from './timestamp.js';
 
@@ -34,7 +34,7 @@ export class Registers {
   }
 
   recoverCell(key: string, cell: CellRecord): void {
-    this.#cells.keep(key, cell.set, cell, cell.packed);
+    this.#cells.keep(key, cell.set, cell);
   }
 
   /** Every set and cell was told. Throws `SynodError` `config` if a register was replicated otherwise before. */
@@ -82,9 +82,9 @@ export class Registers {
       effects.put(registerKeys.set(set.number), { kind: 'set', writer: set.writer, replicas: set.replicas });
     }
     const { counter, writer, incarnation, value } = cell;
-    const packed = this.#cells.keep(key, set.number, cell, value);
-    const held: CellRecord = { kind: 'cell', set: set.number, counter, writer, incarnation, packed };
-    effects.put(registerKeys.cell(key), held);
+    const place = this.#cells.keep(key, set.number, cell);
+    const record: CellRecord = { kind: 'cell', set: set.number, counter, writer, incarnation, value };
+    effects.put(rememberedCellKey(key, place), record);
   }
 
   /** Cells from a position on, of registers that `wanted` has a replica of. */

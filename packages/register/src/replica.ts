@@ -94,5 +94,7 @@ export class Replica {
 }
 
 function withoutValue(timestamp: Timestamp | undefined): Cell | undefined {
-  return timestamp && { ...timestamp, value: undefined };
+  if (!timestamp) return undefined;
+  const { counter, writer, incarnation } = timestamp; // to spread it and add a field takes ten times as long
+  return { counter, writer, incarnation, value: undefined };
 }

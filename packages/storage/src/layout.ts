@@ -12,7 +12,7 @@
  * Keys are ASCII, so that LevelDB's byte order is the code unit order that the kernel promises. The journal lies in
  * files of its own (journal/).
  */
-export const LAYOUT = 3;
+export const LAYOUT = 4;
 
 export const IDENTITY_KEY = 'm:identity';
 export const CHECKPOINT_KEY = 'm:checkpoint';

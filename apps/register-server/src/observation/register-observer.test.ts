@@ -43,7 +43,7 @@ const known = (peer: string) => [registerKeys.known(peer), { kind: 'known' }] as
 const cell = (key: string) =>
   [
     registerKeys.cell(key),
-    { kind: 'cell', set: 1, counter: 1, writer: 'S1', incarnation: '1', packed: undefined },
+    { kind: 'cell', set: 1, counter: 1, writer: 'S1', incarnation: '1', value: undefined },
   ] as const;
 
 /** What was told, once all that was asked is answered. */

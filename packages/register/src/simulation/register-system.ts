@@ -209,8 +209,10 @@ function describe(disk: ReadonlyMap<string, Uint8Array>): string[] {
   for (const [key, bytes] of records.sort(([a], [b]) => (a < b ? -1 : 1))) {
     const record = registerRecordCodec.decode(key, bytes);
     if (record.kind === 'cell') {
-      const { counter, writer, packed } = record;
-      lines.push(`${nameInKey(key)} = ${packed ?? 'deleted'} (${counter} ${writer})`);
+      const { counter, writer, value } = record;
+      lines.push(
+        `${nameInKey(key)} = ${value ? Buffer.from(value).toString('latin1') : 'deleted'} (${counter} ${writer})`,
+      );
     } else if (key === registerKeys.node && record.kind === 'node' && record.standing !== 'member')
       lines.push(record.standing === 'waiting' ? 'waits to be accepted' : 'copies what it must hold');
   }

@@ -1,5 +1,5 @@
 import { invariant } from '@synod/kernel';
-import { pack, unpack, type Cell, type KeyedCell } from '../cell.js';
+import type { Cell, KeyedCell } from '../cell.js';
 import { noMark, type Mark, type Replacement } from '../configuration.js';
 import type { Incarnation } from '../incarnation.js';
 import type { Item, Peer, RegisterMessage, RequestId, ValueItem } from '../messages.js';
@@ -97,16 +97,16 @@ export function showRecord(key: string, record: RegisterRecord | undefined): str
     case 'replacement':
       return `persist ${showReplacement({ node: name, ...record })}`;
     case 'cell':
-      return `persist ${name} ${showCell({ ...record, value: record.packed === undefined ? undefined : unpack(record.packed) })}`;
+      return `persist ${name} ${showCell(record)}`;
   }
 }
 
 export function bytes(text: string): Uint8Array {
-  return unpack(text);
+  return Buffer.from(text, 'latin1');
 }
 
 export function text(value: Uint8Array | undefined): string {
-  return value ? pack(value) : 'nothing';
+  return value ? Buffer.from(value).toString('latin1') : 'nothing';
 }
 
 export function showReplacement({ node, version, disk, address, done }: Replacement): string {

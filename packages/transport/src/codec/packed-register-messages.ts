@@ -100,7 +100,7 @@ function readRest(type: number, incarnation: Incarnation, reader: PackedReader, 
         items: readItems(reader, readingWrites(bytes)),
       };
     case types.ack:
-      return { type: 'ack', incarnation, items: readItems(reader, readItem) };
+      return { type: 'ack', incarnation, items: readItems(reader, () => new Acknowledged(reader, bytes)) };
     default:
       throw new SynodError('invalid_argument', `message has the unknown type ${type}`);
   }
@@ -120,6 +120,24 @@ function writeItem({ number, key }: Item): void {
 
 function readItem(reader: PackedReader): Item {
   return { number: positive(reader.number(), 'request.number'), key: checkKey(reader.text()) };
+}
+
+/** Who asked knows the register by the number: its key is read only for somebody who watches messages. */
+class Acknowledged implements Item {
+  readonly number: number;
+  readonly #bytes: Buffer;
+  readonly #keyAt: number;
+
+  constructor(reader: PackedReader, bytes: Buffer) {
+    this.number = positive(reader.number(), 'request.number');
+    this.#bytes = bytes;
+    this.#keyAt = reader.at;
+    reader.skip(reader.number());
+  }
+
+  get key(): string {
+    return new PackedReader(this.#bytes, this.#keyAt).text();
+  }
 }
 
 /** Cells that stand beside each other are nearly always of one life of one writer: it is written once. */

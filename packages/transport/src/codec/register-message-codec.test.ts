@@ -73,11 +73,17 @@ const messages: Record<RegisterMessage['type'], fc.Arbitrary<RegisterMessage>> =
 
 const seed = 20_240_601;
 
+/** With the keys of acknowledgements read. */
+function thereAndBack(sent: RegisterMessage): RegisterMessage {
+  const read = registerMessageCodec.decode(registerMessageCodec.encode(sent));
+  return read.type === 'ack' ? { ...read, items: read.items.map(({ number, key }) => ({ number, key })) } : read;
+}
+
 describe('comes back as it was', () => {
   test.each(Object.entries(messages))('%s', (_type, message) => {
     fc.assert(
       fc.property(message, (sent) => {
-        expect(registerMessageCodec.decode(registerMessageCodec.encode(sent))).toEqual(sent);
+        expect(thereAndBack(sent)).toEqual(sent);
       }),
       { seed, numRuns: 500 },
     );
@@ -85,7 +91,7 @@ describe('comes back as it was', () => {
 
   test('a value of no bytes, which is not a tombstone', () => {
     const sent = write({ cell: { ...aCell, value: Buffer.alloc(0) } });
-    expect(registerMessageCodec.decode(registerMessageCodec.encode(sent))).toEqual(sent);
+    expect(thereAndBack(sent)).toEqual(sent);
   });
 
   test('a value that is a part of a larger Uint8Array', () => {
@@ -240,7 +246,7 @@ test('many incarnations, known and forgotten, come back as they were', () => {
     for (let i = 0; i < 200; i++) {
       const incarnation = i.toString(16).padStart(16, i % 2 ? 'a' : '0');
       const sent: RegisterMessage = { type: 'ack', incarnation, items: [{ number: 1, key: 'a' }] };
-      expect(registerMessageCodec.decode(registerMessageCodec.encode(sent))).toEqual(sent);
+      expect(thereAndBack(sent)).toEqual(sent);
     }
   }
 });

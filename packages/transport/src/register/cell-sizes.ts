@@ -34,7 +34,7 @@ export class CellSizes {
 
   #note(key: string, record: RegisterRecord | undefined): void {
     if (record?.kind !== 'cell') return;
-    const bytes = record.packed?.length ?? 0;
+    const bytes = record.value?.length ?? 0;
     if (bytes >= large) this.#bytes.set(nameInKey(key), bytes);
     else if (this.#bytes.size > 0) this.#bytes.delete(nameInKey(key));
   }
