@@ -1,5 +1,6 @@
 // The comparison itself: what it says of runs, and that whoever is installed can be measured.
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +10,7 @@ import { measure, whyMissing } from './versus/contenders.mjs';
 import { documentWith, pictureOf, published, readReport } from './versus/publish.mjs';
 import { rows } from './versus/rows.mjs';
 import { floorTable, markdownTable, median, summarise } from './versus/summary.mjs';
-import { inTurns } from './versus/turns.mjs';
+import { inTurns, onEnoughClusters } from './versus/turns.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
@@ -31,6 +32,22 @@ describe('what is said of pairs of runs', () => {
     expect(summarise(more, pairs).reached).toBe('solid');
     expect(summarise(less, pairs)).toMatchObject({ ratio: 0.2, reached: 'moonshot' });
     expect(summarise({ ...less, solid: 0.1, moonshot: 0.05 }, pairs).reached).toBe('no');
+  });
+
+  test.each([
+    ['far below the aim', [170, 300, 300], 1],
+    ['just below it', [180, 100, 100], 3],
+    ['just above it', [225, 100, 300], 3],
+    ['far above it', [235, 100, 100], 1],
+  ])('whether more clusters are started the first decides, and all count: %s', async (_, figures, started) => {
+    const left = [...figures];
+    const measured = await onEnoughClusters(more, 3, async () => [{ ours: run(left.shift()), theirs: run(100) }]);
+    expect(measured.map(({ ours }) => ours.perSecond)).toEqual(figures.slice(0, started));
+  });
+
+  test('a ratio just short of its aim is not rounded up to it', () => {
+    const summary = summarise(more, [{ ours: run(198), theirs: run(100) }]);
+    expect(markdownTable([{ row: more, summary }])[2]).toMatch(/\*\*1\.98×\*\* .* no \|$/);
   });
 
   test('the median of an even number of figures lies between the middle ones', () => {
@@ -83,6 +100,28 @@ test('what targets ask of the machine stands beside the floor of the same work; 
     '| put-h2load | other | 300/s | 2,000/s | 4× | 60 % | 30 % |',
     '| unary-read | other | 80/s | 60/s | 1× | 133 % | 50 % |',
   ]);
+});
+
+test('a run that was cut short goes on behind the rows that it has, and only by the same command', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-versus-test-'));
+  const json = join(directory, 'run.json');
+  const flags = ['--rows', 'put-1,check', '--pairs', '1', '--seconds', '1', '--warm-up', '0'];
+  const resume = (...more) =>
+    spawnSync(process.execPath, [join(root, 'tools/versus/main.mjs'), ...flags, ...more, '--json', json, '--resume'], {
+      encoding: 'utf8',
+    });
+  try {
+    expect(resume().stderr).toContain('--resume: needs the --json file');
+    const kept = { ...readReport(), command: `npm run versus -- ${flags.join(' ')}`, curves: [] };
+    const [first] = kept.results;
+    writeFileSync(json, JSON.stringify({ ...kept, results: [first] }));
+    expect(resume('--curves').stderr).toContain('is of another command');
+    expect(resume().status).toBe(0);
+    const { results } = JSON.parse(readFileSync(json, 'utf8'));
+    expect(results).toMatchObject([first, { row: { name: 'check' } }]);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
 });
 
 test('rows have names of their own, and whoever is missing is named with what to install', () => {

@@ -1,6 +1,6 @@
 // `npm run versus`: Synod beside what people would use instead, on the same disk, in turns. Prints medians and ratios.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, tmpdir, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -10,10 +10,10 @@ import { pictureOf, publish } from './publish.mjs';
 import { rows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
 import { benchModule } from './synod.mjs';
-import { inTurns } from './turns.mjs';
+import { inTurns, onEnoughClusters } from './turns.mjs';
 
-const help = `node tools/versus/main.mjs [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--servers N]
-                           [--against CHECKOUT] [--data DIR] [--json OUT] [--svg OUT] [--curves] [--publish]
+const help = `node tools/versus/main.mjs [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
+                           [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--curves] [--publish]
 rows: ${rows.map(({ name }) => name).join(' ')}`;
 
 const { values } = readFlags();
@@ -29,7 +29,7 @@ const count = (name) => {
   if (!Number.isInteger(n) || n < (name === 'warm-up' ? 0 : 1)) refuse(`--${name}: a whole number is needed`);
   return n;
 };
-const [pairs, seconds, warmUp] = ['pairs', 'seconds', 'warm-up'].map(count);
+const [pairs, seconds, warmUp, clusters] = ['pairs', 'seconds', 'warm-up', 'clusters'].map(count);
 const data = values.data ?? tmpdir();
 mkdirSync(data, { recursive: true });
 const parent = mkdtempSync(join(data, 'synod-versus-'));
@@ -37,13 +37,8 @@ process.on('exit', () => rmSync(parent, { recursive: true, force: true }));
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
 
 const options = { parent, seconds, warmUp };
-const report = {
-  date: new Date().toISOString(),
-  command: command(),
-  machine: machine(),
-  ...{ pairs, seconds, warmUp, results: [], curves: [] },
-};
-for (const row of chosen) {
+const report = values.resume ? keptReport() : newReport();
+for (const row of chosen.slice(report.results.length)) {
   report.results.push(await compare(row));
   keep(report);
 }
@@ -53,10 +48,25 @@ if (report.results.length > 0) console.log(markdownTable(report.results).join('\
 if (report.curves.length > 0) console.log(curveTable(report.curves).join('\n'));
 if (values.publish) await publish(report);
 
+function newReport() {
+  const date = new Date().toISOString();
+  return { date, command: command(), machine: machine(), pairs, seconds, warmUp, results: [], curves: [] };
+}
+
+/** Of a run that was cut short. Its rows stand as they are: none is measured again. */
+function keptReport() {
+  if (!values.json || !existsSync(values.json)) refuse('--resume: needs the --json file of the run that was cut short');
+  const kept = JSON.parse(readFileSync(values.json, 'utf8'));
+  if (kept.command !== command()) refuse(`--resume: ${values.json} is of another command: ${kept.command}`);
+  return kept;
+}
+
 /** What to type for the same again. */
 function command() {
   const named = ['rows', 'servers', 'against'].filter((name) => values[name] !== undefined);
-  const flags = [...named, 'pairs', 'seconds', 'warm-up'].map((name) => `--${name} ${values[name]}`);
+  const flags = [...named, 'pairs', 'seconds', 'warm-up', ...(clusters > 1 ? ['clusters'] : [])].map(
+    (name) => `--${name} ${values[name]}`,
+  );
   return ['npm run versus --', ...flags, ...(values.curves ? ['--curves'] : [])].join(' ');
 }
 
@@ -73,20 +83,23 @@ async function compare(row) {
     return { row, missing };
   }
   const warmed = { ...options, warmUp: warmUpsOf(row) * warmUp };
-  const measured = await inTurns(row, { ...warmed, pairs }, ({ ours, theirs }, i) => {
+  const told = ({ ours, theirs }, i) => {
     const [a, b] = [ours, theirs].map((run) => run[row.measure].toPrecision(4));
     tell(`${row.name} ${i}/${pairs}: ${a} beside ${b} (${row.measure})`);
-  });
+  };
+  const measured = await onEnoughClusters(row, clusters, () => inTurns(row, { ...warmed, pairs }, told));
   return { row, pairs: measured, summary: summarise(row, measured) };
 }
 
 function readFlags() {
   const text = (value) => ({ type: 'string', ...(value === undefined ? {} : { default: value }) });
-  const flags = { rows: text(), pairs: text('5'), seconds: text('5'), 'warm-up': text('15'), servers: text() };
-  const switches = Object.fromEntries(['curves', 'publish', 'help'].map((name) => [name, { type: 'boolean' }]));
+  const counts = { pairs: text('5'), seconds: text('5'), 'warm-up': text('15'), clusters: text('1') };
+  const switches = Object.fromEntries(
+    ['curves', 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
+  );
   const outputs = { data: text(), json: text(), svg: text(), ...switches };
   try {
-    return parseArgs({ options: { ...flags, against: text(), ...outputs } });
+    return parseArgs({ options: { rows: text(), ...counts, servers: text(), against: text(), ...outputs } });
   } catch (error) {
     return refuse(error.message);
   }

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { format, resolveConfig } from 'prettier';
 import { ratioChart } from './chart.mjs';
 import { curveTable } from './curves.mjs';
-import { floorTable, markdownTable, shownTarget, table } from './summary.mjs';
+import { floorTable, markdownTable, shownRatio, shownTarget, table } from './summary.mjs';
 
 const root = new URL('../../', import.meta.url);
 const path = (file) => fileURLToPath(new URL(file, root));
@@ -65,7 +65,7 @@ function provenance({ date, command, machine, pairs: usual, seconds, warmUp, res
   const { cores, processor, memoryBytes, kernel, node, versions } = machine;
   const others = versions.map(({ name, version }) => `${name} ${version}`).join(', ');
   const counts = results.filter(({ summary }) => summary).map((result) => result.pairs.length);
-  const pairs = [usual, ...new Set(counts.filter((count) => count !== usual))].join(', some rows ');
+  const pairs = [usual, ...new Set(counts.filter((count) => count !== usual))].join(', rows near their aim ');
   return (
     `${date.slice(0, 10)}, \`${command}\`: ${pairs} pairs of runs in turns, ${seconds} s each after ${warmUp} s; ${cores} cores ` +
     `(${processor.trim()}), ${Math.round(memoryBytes / 2 ** 30)} GiB, Linux ${kernel.split('.', 2).join('.')}; Node ${node.slice(1)}, ${others}.`
@@ -77,10 +77,10 @@ function brief(results) {
   const header = ['work', 'against', 'times as much', 'of the pairs', 'aim', 'reached'];
   const lines = results
     .filter(({ row, summary }) => summary && !row.inDetail)
-    .map(({ row, summary: { ratio, lowest, highest, reached } }) => [
+    .map(({ row, summary, summary: { lowest, highest, reached } }) => [
       row.measure === 'perSecond' ? row.work : `${row.work} (less is better)`,
       row.against,
-      `**${ratio.toPrecision(2)}×**`,
+      shownRatio(row, summary),
       `${lowest.toPrecision(2)} … ${highest.toPrecision(2)}`,
       shownTarget(row, row.solid),
       reached && (reached === 'no' ? 'no' : 'yes'),

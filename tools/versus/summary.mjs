@@ -28,9 +28,22 @@ export function summarise(row, pairs) {
   };
 }
 
+/** Two clusters of one build differ by a tenth and more, however often each is measured. */
+const doubt = 1.15;
+
+/** Whether other clusters might well fall on the other side of the aim, whichever side these are on. */
+export function isNearAim({ solid }, { ratio }) {
+  return solid !== undefined && ratio < solid * doubt && ratio > solid / doubt;
+}
+
 const shown = (row, figure) =>
   row.measure === 'perSecond' ? `${Math.round(figure).toLocaleString('en-US')}/s` : `${figure.toFixed(2)} ms`;
 const times = (ratio) => `${ratio.toPrecision(2)}×`;
+
+/** With a digit more where two would not show on which side of the aim it lies. */
+export function shownRatio(row, summary) {
+  return `**${summary.ratio.toPrecision(isNearAim(row, summary) ? 3 : 2)}×**`;
+}
 
 /** A target of a row, or that it has none. */
 export function shownTarget({ measure }, target) {
@@ -44,14 +57,14 @@ export function markdownTable(results) {
   const lines = results.map(({ row, summary, missing }) => {
     const targets = [row.solid, row.moonshot].map((target) => shownTarget(row, target));
     if (missing) return [row.work, row.against, missing, '', '', '', ...targets, ''];
-    const { ours, theirs, ratio, lowest, highest, reached } = summary;
+    const { ours, theirs, lowest, highest, reached } = summary;
     const spread = `${times(lowest)} … ${times(highest)}`;
     return [
       row.work,
       row.against,
       shown(row, ours),
       shown(row, theirs),
-      `**${times(ratio)}**`,
+      shownRatio(row, summary),
       spread,
       ...targets,
       reached,
