@@ -2,7 +2,7 @@ import { Buffer, isUtf8 } from 'node:buffer';
 import { SynodError } from './errors.js';
 import { invariant } from './invariant.js';
 import { texts } from './texts.js';
-import { writeVarint } from './varint.js';
+import { isOneByte, writeVarint } from './varint.js';
 
 /** What a writer has room for at first, bytes. */
 const usual = 256;
@@ -30,9 +30,8 @@ export class ByteWriter {
 
   /** A whole number from 0 to 2^53-1. */
   number(value: number): this {
-    invariant(Number.isSafeInteger(value) && value >= 0, 'a number to write is whole and from 0 to 2^53-1');
-    this.#reserve(8);
-    this.#length = writeVarint(this.#bytes, this.#length, value);
+    if (isOneByte(value) && this.#length < this.#bytes.length) this.#bytes[this.#length++] = value;
+    else this.#varint(value);
     return this;
   }
 
@@ -88,6 +87,12 @@ export class ByteWriter {
     return taken;
   }
 
+  #varint(value: number): void {
+    invariant(Number.isSafeInteger(value) && value >= 0, 'a number to write is whole and from 0 to 2^53-1');
+    this.#reserve(8);
+    this.#length = writeVarint(this.#bytes, this.#length, value);
+  }
+
   /** Names and keys are written here in less time than it takes to ask Node. Whether all of it is ASCII, and so is written. */
   #ascii(value: string): boolean {
     const { length } = value;
@@ -105,7 +110,10 @@ export class ByteWriter {
   }
 
   #reserve(more: number): void {
-    if (this.#length + more <= this.#bytes.length) return;
+    if (this.#length + more > this.#bytes.length) this.#grow(more);
+  }
+
+  #grow(more: number): void {
     const grown = Buffer.allocUnsafe(Math.max(this.#bytes.length * 2, this.#length + more));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { invariant, texts, writeVarint } from '@synod/kernel';
+import { invariant, isOneByte, texts, writeVarint } from '@synod/kernel';
 import { reject } from './wire-checks.js';
 
 /** Node is asked to write, read and copy what is longer: here it would take longer. */
@@ -23,9 +23,8 @@ export class PackedWriter {
 
   /** From 0 to 2^53-1, as a varint. */
   number(value: number): void {
-    invariant(Number.isSafeInteger(value) && value >= 0, 'a number to send is whole and from 0 to 2^53-1');
-    this.#reserve(8);
-    this.#length = writeVarint(this.#bytes, this.#length, value);
+    if (isOneByte(value)) this.byte(value);
+    else this.#varint(value);
   }
 
   /** Its length in bytes, then UTF-8. */
@@ -70,6 +69,12 @@ export class PackedWriter {
     return copyOf(this.#bytes, 0, this.#length);
   }
 
+  #varint(value: number): void {
+    invariant(Number.isSafeInteger(value) && value >= 0, 'a number to send is whole and from 0 to 2^53-1');
+    this.#reserve(8);
+    this.#length = writeVarint(this.#bytes, this.#length, value);
+  }
+
   /** Whether all of it is, and so is written. */
   #ascii(value: string): boolean {
     const bytes = this.#bytes;
@@ -85,7 +90,10 @@ export class PackedWriter {
   }
 
   #reserve(more: number): void {
-    if (this.#length + more <= this.#bytes.length) return;
+    if (this.#length + more > this.#bytes.length) this.#grow(more);
+  }
+
+  #grow(more: number): void {
     const grown = Buffer.allocUnsafeSlow(2 * (this.#length + more));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;

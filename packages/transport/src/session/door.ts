@@ -42,33 +42,15 @@ export abstract class Door<Request, Result, Answer> implements SessionDoor<Reque
     request: Request | undefined,
     done: (result: Result | SynodError | undefined) => void,
   ): (() => void) | undefined {
-    if (this.#inFlight >= this.#limit) {
-      this.#tell(
-        request,
-        done,
-        new SynodError('resource_exhausted', `${this.#limit} operations are under way already`),
-      );
-      return undefined;
-    }
-    this.#inFlight++;
-    const ended = (result: Result | SynodError): void => {
-      this.#inFlight--;
-      this.#tell(request, done, result);
-    };
-    try {
-      if (!request) throw new SynodError('invalid_argument', `${this.asked} is missing`);
-      return this.begin(request, ended);
-    } catch (error) {
-      ended(asSynodError(error));
-      return undefined;
-    }
+    return this.#admit(request, (result) => done(this.#leave(request, result)));
   }
 
   enter(
     request: Request | undefined,
     done: (answer: Answer | undefined, ok: boolean) => void,
   ): (() => void) | undefined {
-    return this.decide(request, (result) => {
+    return this.#admit(request, (ended) => {
+      const result = this.#leave(request, ended);
       done(result === undefined ? undefined : this.write(result), !(result instanceof SynodError));
     });
   }
@@ -106,16 +88,12 @@ export abstract class Door<Request, Result, Answer> implements SessionDoor<Reque
   }
 
   #refuse(request: Request, refusal: SynodError): Promise<never> {
-    return new Promise((_, reject) => this.#tell(request, (told) => told && reject(refusal), refusal));
+    return this.#isMuted(request) ? new Promise(() => {}) : Promise.reject(refusal);
   }
 
   /** Refuses an operation that has arrived, and for which there is no room. */
   refuse(request: Request | undefined, done: (answer: Answer | undefined, ok: boolean) => void): void {
-    this.#tell(
-      request,
-      (result) => done(result === undefined ? undefined : this.write(result), false),
-      tooMuchUnread(),
-    );
+    done(this.#isMuted(request) ? undefined : this.write(tooMuchUnread()), false);
   }
 
   /** What an operation holds from its beginning to its answer, bytes: what it asks, and about what it will answer. */
@@ -123,14 +101,28 @@ export abstract class Door<Request, Result, Answer> implements SessionDoor<Reque
     return this.askedBytes(request);
   }
 
+  /** `ended` is called once, and must have it leave. */
+  #admit(request: Request | undefined, ended: (result: Result | SynodError) => void): (() => void) | undefined {
+    try {
+      if (this.#inFlight++ >= this.#limit)
+        throw new SynodError('resource_exhausted', `${this.#limit} operations are under way already`);
+      if (!request) throw new SynodError('invalid_argument', `${this.asked} is missing`);
+      return this.begin(request, ended);
+    } catch (error) {
+      ended(asSynodError(error));
+      return undefined;
+    }
+  }
+
+  /** Returns what may be told of it. */
+  #leave(request: Request | undefined, result: Result | SynodError): Result | SynodError | undefined {
+    this.#inFlight--;
+    return this.#isMuted(request) ? undefined : result;
+  }
+
   /** Refusals too: whatever a server says about a register, it is not silent about it. */
-  #tell(
-    request: Request | undefined,
-    done: (result: Result | SynodError | undefined) => void,
-    result: Result | SynodError,
-  ): void {
-    const muted = !this.#silence.isEmpty && this.#silence.mutes(request ? this.topicOf(request) : wholeServer);
-    done(muted ? undefined : result);
+  #isMuted(request: Request | undefined): boolean {
+    return !this.#silence.isEmpty && this.#silence.mutes(request ? this.topicOf(request) : wholeServer);
   }
 
   abstract sizeOf(answer: Answer): number;
