@@ -1,5 +1,3 @@
-import { Buffer } from 'node:buffer';
-
 /** Bytes of a slot: the first tells what it holds, and a short value lies in the others. */
 const slotBytes = 32;
 const longestShort = slotBytes - 1;
