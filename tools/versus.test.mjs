@@ -34,6 +34,8 @@ describe('what is said of pairs of runs', () => {
     expect(summarise({ ...less, solid: 0.1, moonshot: 0.05 }, pairs).reached).toBe('no');
   });
 
+  const pairOf = (perSecond) => ({ ours: run(perSecond), theirs: run(100) });
+
   test.each([
     ['far below the aim', [170, 300, 300], 1],
     ['just below it', [180, 100, 100], 3],
@@ -41,12 +43,19 @@ describe('what is said of pairs of runs', () => {
     ['far above it', [235, 100, 100], 1],
   ])('whether more clusters are started the first decides, and all count: %s', async (_, figures, started) => {
     const left = [...figures];
-    const measured = await onEnoughClusters(more, 3, async () => [{ ours: run(left.shift()), theirs: run(100) }]);
+    const measured = await onEnoughClusters(more, { pairs: 1, clusters: 3 }, async () => [pairOf(left.shift())]);
     expect(measured.map(({ ours }) => ours.perSecond)).toEqual(figures.slice(0, started));
   });
 
+  test('pairs on both sides of the aim leave it in doubt, wherever their median is; those that are known stand', async () => {
+    const known = [190, 300, 300].map(pairOf);
+    const later = [100, 100, 100].map(pairOf);
+    const measured = await onEnoughClusters(more, { pairs: 3, clusters: 2 }, async () => later, known);
+    expect(measured).toEqual([...known, ...later]);
+  });
+
   test('a ratio just short of its aim is not rounded up to it', () => {
-    const summary = summarise(more, [{ ours: run(198), theirs: run(100) }]);
+    const summary = summarise(more, [pairOf(198)]);
     expect(markdownTable([{ row: more, summary }])[2]).toMatch(/\*\*1\.98×\*\* .* no \|$/);
   });
 
@@ -105,7 +114,7 @@ test('what targets ask of the machine stands beside the floor of the same work; 
 test('a run that was cut short goes on behind the rows that it has, and only by the same command', () => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-versus-test-'));
   const json = join(directory, 'run.json');
-  const flags = ['--rows', 'put-1,check', '--pairs', '1', '--seconds', '1', '--warm-up', '0'];
+  const flags = ['--rows', 'floor-put-1,check', '--pairs', '1', '--seconds', '1', '--warm-up', '0'];
   const resume = (...more) =>
     spawnSync(process.execPath, [join(root, 'tools/versus/main.mjs'), ...flags, ...more, '--json', json, '--resume'], {
       encoding: 'utf8',
@@ -113,12 +122,12 @@ test('a run that was cut short goes on behind the rows that it has, and only by 
   try {
     expect(resume().stderr).toContain('--resume: needs the --json file');
     const kept = { ...readReport(), command: `npm run versus -- ${flags.join(' ')}`, curves: [] };
-    const [first] = kept.results;
-    writeFileSync(json, JSON.stringify({ ...kept, results: [first] }));
+    const pairs = [{ ours: run(7, 1), theirs: run(1, 1) }];
+    writeFileSync(json, JSON.stringify({ ...kept, results: [{ pairs }] }));
     expect(resume('--curves').stderr).toContain('is of another command');
     expect(resume().status).toBe(0);
     const { results } = JSON.parse(readFileSync(json, 'utf8'));
-    expect(results).toMatchObject([first, { row: { name: 'check' } }]);
+    expect(results).toMatchObject([{ row: { name: 'floor-put-1' }, pairs }, { row: { name: 'check' } }]);
   } finally {
     rmSync(directory, { recursive: true });
   }

@@ -38,11 +38,11 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 
 const options = { parent, seconds, warmUp };
 const report = values.resume ? keptReport() : newReport();
-for (const row of chosen.slice(report.results.length)) {
-  report.results.push(await compare(row));
+for (const [i, row] of chosen.entries()) {
+  report.results[i] = await compare(row, report.results[i]?.pairs);
   keep(report);
 }
-if (values.curves) report.curves = await drawCurves(options, tell);
+if (values.curves && report.curves.length === 0) report.curves = await drawCurves(options, tell);
 keep(report);
 if (report.results.length > 0) console.log(markdownTable(report.results).join('\n'));
 if (report.curves.length > 0) console.log(curveTable(report.curves).join('\n'));
@@ -53,7 +53,7 @@ function newReport() {
   return { date, command: command(), machine: machine(), pairs, seconds, warmUp, results: [], curves: [] };
 }
 
-/** Of a run that was cut short. Its rows stand as they are: none is measured again. */
+/** Of a run that was cut short. Every pair that it has stands. */
 function keptReport() {
   if (!values.json || !existsSync(values.json)) refuse('--resume: needs the --json file of the run that was cut short');
   const kept = JSON.parse(readFileSync(values.json, 'utf8'));
@@ -76,7 +76,8 @@ function keep(report) {
   if (values.svg) writeFileSync(values.svg, pictureOf(report));
 }
 
-async function compare(row) {
+/** `known`: its pairs in a run that goes on. */
+async function compare(row, known) {
   const missing = whyMissing(row.ours) ?? whyMissing(row.theirs);
   if (missing) {
     tell(`${row.name}: left out: ${missing}`);
@@ -87,7 +88,12 @@ async function compare(row) {
     const [a, b] = [ours, theirs].map((run) => run[row.measure].toPrecision(4));
     tell(`${row.name} ${i}/${pairs}: ${a} beside ${b} (${row.measure})`);
   };
-  const measured = await onEnoughClusters(row, clusters, () => inTurns(row, { ...warmed, pairs }, told));
+  const measured = await onEnoughClusters(
+    row,
+    { pairs, clusters },
+    () => inTurns(row, { ...warmed, pairs }, told),
+    known,
+  );
   return { row, pairs: measured, summary: summarise(row, measured) };
 }
 

@@ -65,7 +65,7 @@ function provenance({ date, command, machine, pairs: usual, seconds, warmUp, res
   const { cores, processor, memoryBytes, kernel, node, versions } = machine;
   const others = versions.map(({ name, version }) => `${name} ${version}`).join(', ');
   const counts = results.filter(({ summary }) => summary).map((result) => result.pairs.length);
-  const pairs = [usual, ...new Set(counts.filter((count) => count !== usual))].join(', rows near their aim ');
+  const pairs = [usual, ...new Set(counts.filter((count) => count !== usual))].join(', rows whose aim was in doubt ');
   return (
     `${date.slice(0, 10)}, \`${command}\`: ${pairs} pairs of runs in turns, ${seconds} s each after ${warmUp} s; ${cores} cores ` +
     `(${processor.trim()}), ${Math.round(memoryBytes / 2 ** 30)} GiB, Linux ${kernel.split('.', 2).join('.')}; Node ${node.slice(1)}, ${others}.`

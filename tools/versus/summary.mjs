@@ -31,9 +31,10 @@ export function summarise(row, pairs) {
 /** Two clusters of one build differ by a tenth and more, however often each is measured. */
 const doubt = 1.15;
 
-/** Whether other clusters might well fall on the other side of the aim, whichever side these are on. */
-export function isNearAim({ solid }, { ratio }) {
-  return solid !== undefined && ratio < solid * doubt && ratio > solid / doubt;
+/** Whether other clusters might well fall on the other side of the aim, whichever side these are on: they are near it, or their pairs disagree. */
+export function isInDoubt({ solid }, { ratio, lowest, highest }) {
+  if (solid === undefined) return false;
+  return (ratio < solid * doubt && ratio > solid / doubt) || (lowest < solid && solid < highest);
 }
 
 const shown = (row, figure) =>
@@ -42,7 +43,7 @@ const times = (ratio) => `${ratio.toPrecision(2)}×`;
 
 /** With a digit more where two would not show on which side of the aim it lies. */
 export function shownRatio(row, summary) {
-  return `**${summary.ratio.toPrecision(isNearAim(row, summary) ? 3 : 2)}×**`;
+  return `**${summary.ratio.toPrecision(isInDoubt(row, summary) ? 3 : 2)}×**`;
 }
 
 /** A target of a row, or that it has none. */

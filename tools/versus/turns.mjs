@@ -3,7 +3,7 @@
 import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withContender } from './contenders.mjs';
-import { isNearAim, summarise } from './summary.mjs';
+import { isInDoubt, summarise } from './summary.mjs';
 
 /** Not measured of each turn, seconds: connections and queues fill, which takes longer with thousands under way. */
 const leadInOf = ({ inFlight }) => (inFlight > 1024 ? 1 : 0.25);
@@ -11,14 +11,14 @@ const leadInOf = ({ inFlight }) => (inFlight > 1024 ? 1 : 0.25);
 const stretchSeconds = 2;
 
 /**
- * `measure` starts two clusters and resolves with their pairs. Where these end near the aim, above it or below, it is done `clusters`
- * times in all, whatever the later ones show, and every pair counts.
+ * `measure` starts two clusters and resolves with `pairs` pairs. Where the first two leave the aim in doubt, above it or below, it is done
+ * `clusters` times in all, whatever the later ones show, and every pair counts. `known`: what was measured before.
  */
-export async function onEnoughClusters(row, clusters, measure) {
-  const pairs = await measure();
-  if (!isNearAim(row, summarise(row, pairs))) return pairs;
-  for (let started = 1; started < clusters; started++) pairs.push(...(await measure()));
-  return pairs;
+export async function onEnoughClusters(row, { pairs, clusters }, measure, known = []) {
+  const measured = known.length > 0 ? [...known] : await measure();
+  if (!isInDoubt(row, summarise(row, measured.slice(0, pairs)))) return measured;
+  while (measured.length < clusters * pairs) measured.push(...(await measure()));
+  return measured;
 }
 
 /** Resolves with `pairs` times `{ ours, theirs }`; `told` gets each, and its number. `quietMs`: the longest wait before a turn. */
