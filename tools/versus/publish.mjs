@@ -64,10 +64,10 @@ export async function publish(report) {
 function provenance({ date, command, machine, pairs: usual, seconds, warmUp, results }) {
   const { cores, processor, memoryBytes, kernel, node, versions } = machine;
   const others = versions.map(({ name, version }) => `${name} ${version}`).join(', ');
-  const counts = results.filter(({ summary }) => summary).map((result) => result.pairs.length);
-  const pairs = [usual, ...new Set(counts.filter((count) => count !== usual))].join(', rows whose aim was in doubt ');
+  const most = Math.max(...results.map(({ pairs = [] }) => pairs.length));
+  const inDoubt = most > usual ? ` (${most} where the aim was in doubt)` : '';
   return (
-    `${date.slice(0, 10)}, \`${command}\`: ${pairs} pairs of runs in turns, ${seconds} s each after ${warmUp} s; ${cores} cores ` +
+    `${date.slice(0, 10)}, \`${command}\`: ${usual} pairs of runs in turns${inDoubt}, ${seconds} s each after ${warmUp} s; ${cores} cores ` +
     `(${processor.trim()}), ${Math.round(memoryBytes / 2 ** 30)} GiB, Linux ${kernel.split('.', 2).join('.')}; Node ${node.slice(1)}, ${others}.`
   );
 }
