@@ -6,6 +6,7 @@
 export * from './bytes.js';
 export * from './errors.js';
 export * from './fifo.js';
+export * from './grown.js';
 export * from './invariant.js';
 export * from './is-text.js';
 export * from './key-part.js';

@@ -1,4 +1,4 @@
-import { grown } from './grown.js';
+import { grown } from '@synod/kernel';
 import type { History, Instant, Operation, Outcome } from './operation.js';
 import { demandValid, vouchFor } from './valid-history.js';
 import { noWord, Words, type Word } from './words.js';

@@ -1,4 +1,4 @@
-import { grown } from './grown.js';
+import { grown } from '@synod/kernel';
 import type { Value } from './operation.js';
 import { noWord, Words, type Word } from './words.js';
 

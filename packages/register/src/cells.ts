@@ -1,6 +1,7 @@
+import { grown } from '@synod/kernel';
 import type { Cell } from './cell.js';
 import type { Timestamp } from './timestamp.js';
-import { doubled, Values } from './values.js';
+import { Values } from './values.js';
 
 /** One life of one writer, and the number of a replica set: what a million cells have in common. */
 interface Origin extends Pick<Timestamp, 'writer' | 'incarnation'> {
@@ -80,8 +81,8 @@ export class Cells {
     const place = this.#keys.push(key) - 1;
     this.#places.set(key, place);
     if (place === this.#counters.length) {
-      this.#counters = doubled(this.#counters);
-      this.#originNumbers = doubled(this.#originNumbers);
+      this.#counters = grown(this.#counters, 2);
+      this.#originNumbers = grown(this.#originNumbers, 2);
     }
     return (this.#lastPlace = place);
   }

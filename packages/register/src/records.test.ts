@@ -93,7 +93,7 @@ describe('records', () => {
 });
 
 test('a key of storage that is remembered is that of its register, whichever others had its place', () => {
-  const asked = fc.tuple(fc.constantFrom('a', 'b', 'ü/~'), fc.constantFrom(0, 1, 16_384, 2 ** 31));
+  const asked = fc.tuple(fc.constantFrom('', 'a', 'b', 'ü/~'), fc.constantFrom(0, 1, 16_384, 2 ** 31));
   fc.assert(
     fc.property(fc.array(asked), (all) => {
       for (const [key, place] of all) expect(rememberedCellKey(key, place)).toBe(registerKeys.cell(key));

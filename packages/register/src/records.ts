@@ -57,7 +57,7 @@ export const registerKeys = {
 };
 
 /** Cells of the same registers are written again and again: their keys, and beside each its key of storage. */
-const remembered = new Array<string>(2 * 16_384).fill('');
+const remembered = new Array<string | undefined>(2 * 16_384).fill(undefined);
 
 /** `registerKeys.cell`, without a look into a hash table. `place`: of the register among those of its node. */
 export function rememberedCellKey(key: string, place: number): string {

@@ -95,6 +95,6 @@ export class Replica {
 
 function withoutValue(timestamp: Timestamp | undefined): Cell | undefined {
   if (!timestamp) return undefined;
-  const { counter, writer, incarnation } = timestamp; // to spread it and add a field takes ten times as long
+  const { counter, writer, incarnation } = timestamp; // to spread it and add a field is slow in V8
   return { counter, writer, incarnation, value: undefined };
 }

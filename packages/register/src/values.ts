@@ -1,3 +1,5 @@
+import { grown } from '@synod/kernel';
+
 /** Bytes of a slot: the first tells what it holds, and a short value lies in the others. */
 const slotBytes = 32;
 const longestShort = slotBytes - 1;
@@ -16,7 +18,7 @@ export class Values {
   /** Copies it. `place`: one that was set before, or the next. `value` undefined: a tombstone. */
   set(place: number, value: Uint8Array | undefined): void {
     const at = place * slotBytes;
-    if (at === this.#slots.length) this.#slots = doubled(this.#slots);
+    if (at === this.#slots.length) this.#slots = grown(this.#slots, 2);
     const slots = this.#slots;
     if (slots[at] === long) this.#long[place] = undefined;
     if (value === undefined) {
@@ -42,13 +44,6 @@ export class Values {
     for (let i = 0; i < length; i++) value[i] = slots[at + 1 + i]!;
     return value;
   }
-}
-
-/** A column with room for twice as many, and what this one holds. */
-export function doubled<Column extends Float64Array | Uint32Array | Uint8Array>(column: Column): Column {
-  const grown = new (column.constructor as new (length: number) => Column)(2 * column.length);
-  grown.set(column);
-  return grown;
 }
 
 /** V8 keeps arrays up to this length within its heap, and moves one out, slowly, when its memory is asked for. */

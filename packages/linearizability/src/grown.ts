@@ -1,6 +1,0 @@
-/** A copy four times as long, the rest zeros. Memory costs when it is first written to: so copies do, and room does not. */
-export function grown<Numbers extends Uint8Array | Int32Array | Uint32Array | Float64Array>(numbers: Numbers): Numbers {
-  const longer = new (numbers.constructor as new (length: number) => Numbers)(4 * numbers.length);
-  longer.set(numbers);
-  return longer;
-}
