@@ -76,7 +76,7 @@ function linksOf<P extends ServedProtocol>(
     codec,
     audible: (message) => (silence.isEmpty ? message : audiblePart(message, (topic) => silence.mutes(topic))),
     replaced,
-    report: ({ level, kind, peer, message }) => events.add(level, kind, message, { peer }),
+    report: ({ level, kind, message, ...fields }) => events.add(level, kind, message, fields),
   });
   if (which === 'none') links.setLinks([]);
   return links;

@@ -80,7 +80,7 @@ test('the first event tells what was recovered; a stop closes what the applicati
   await server.stop();
   expect(await server.ended).toBeUndefined();
   expect(closed).toBe(1);
-  expect(await kinds()).toEqual(['server-started', 'server-stopping', 'server-stopped']);
+  expect(await kinds()).toEqual(['link-unreachable', 'server-started', 'server-stopping', 'server-stopped']);
 });
 
 test('peers are linked, their messages are measured as calls, and the application is shown what is released', async () => {

@@ -102,9 +102,9 @@ async function listen<P extends ServedProtocol>(
 
 function openPage<P extends ServedProtocol>(
   address: string,
-  { metrics, application }: Assembly<P>,
+  { metrics, application, links }: Assembly<P>,
 ): Promise<HealthPage> {
-  return HealthPage.listen(address, { metrics, ready: () => application.ready() });
+  return HealthPage.listen(address, { metrics, ready: () => application.ready(), missing: () => links.missing });
 }
 
 /** Makes the machine of what the store holds, and links it to its peers. */

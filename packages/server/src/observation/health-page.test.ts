@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
@@ -36,6 +37,24 @@ test('the server is healthy when its application says that it takes part', async
   // As those ask who balance servers, or collect from many.
   expect((await get('/health', 'HEAD')).status).toBe(200);
   expect((await get('/health?from=prometheus')).status).toBe(200);
+});
+
+test('the page and the log name the peer that the server waits for', async () => {
+  await counters.close();
+  counters = await Counters.make(2, { admin: true });
+  let isReady = false;
+  await counters.start('S1', {}, (counter) => (counter.ready = () => Promise.resolve(isReady)));
+  const text = async (path: string) => (await get(path)).text();
+  while ((await text('/health')).includes('connecting'));
+  const address = counters.addressOf('S2');
+  const waiting = `waiting for S2 at ${address}: connection refused\n`;
+  expect(await text('/health')).toBe(`not ready\n${waiting}`);
+  isReady = true;
+  expect(await text('/health')).toBe('ready\n');
+  expect(await text('/health?verbose')).toBe(`ready\n${waiting}`);
+  expect(readFileSync(`${counters.dataOf('S1')}/server.log`, 'utf8')).toContain(
+    `"kind":"link-unreachable","peer":"S2","address":"${address}","reason":"connection refused"`,
+  );
 });
 
 test("gRPC's health service says the same", async () => {

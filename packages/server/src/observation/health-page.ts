@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { SynodError } from '@synod/kernel';
 import { PROMETHEUS_CONTENT_TYPE, type Metrics } from '@synod/metrics';
+import type { MissingPeer } from '@synod/transport/server';
 
 /** Who asks for a page asks soon, and is few: others must not take the files that the store needs. */
 const most = { connections: 64, headersMs: 5_000 };
@@ -11,6 +12,8 @@ interface Shown {
   readonly metrics: Metrics;
   /** Whether the server takes part. If it rejects, it does not. */
   readonly ready: () => Promise<boolean>;
+  /** The peers whose links are down. */
+  readonly missing?: () => readonly MissingPeer[];
 }
 
 /** `GET /metrics` for Prometheus, `GET /health` for whoever restarts or balances servers: 200, or 503. */
@@ -22,7 +25,7 @@ export class HealthPage {
   }
 
   /** `address`: `host:port`, an IPv6 host in brackets. Rejects with `SynodError` `config`, naming the address, when it cannot be had. */
-  static async listen(address: string, { metrics, ready }: Shown): Promise<HealthPage> {
+  static async listen(address: string, { metrics, ready, missing = () => [] }: Shown): Promise<HealthPage> {
     const limits = { headersTimeout: most.headersMs, connectionsCheckingInterval: most.headersMs };
     const server = createServer(limits, (request, response) => {
       const isAsked = request.method === 'GET' || request.method === 'HEAD';
@@ -30,10 +33,10 @@ export class HealthPage {
       if (path === '/metrics') {
         void metrics.prometheus().then((text) => answer(response, 200, text, PROMETHEUS_CONTENT_TYPE));
       } else if (path === '/health') {
-        void ready().then(
-          (is) => answer(response, is ? 200 : 503, is ? 'ready\n' : 'not ready\n'),
-          () => answer(response, 503, 'not ready\n'), // it is starting, or stopping
-        );
+        const isVerbose = new URLSearchParams(request.url?.split('?')[1]).has('verbose');
+        void ready()
+          .catch(() => false) // it is starting, or stopping
+          .then((is) => answer(response, is ? 200 : 503, healthText(is, is && !isVerbose ? [] : missing())));
       } else {
         answer(response, 404, 'GET /metrics or /health\n');
       }
@@ -54,6 +57,11 @@ export class HealthPage {
     this.#server.closeAllConnections();
     return new Promise((resolve) => this.#server.close(() => resolve()));
   }
+}
+
+function healthText(isReady: boolean, missing: readonly MissingPeer[]): string {
+  const lines = missing.map(({ peer, address, reason }) => `waiting for ${peer} at ${address}: ${reason}\n`);
+  return `${isReady ? 'ready' : 'not ready'}\n${lines.join('')}`;
 }
 
 function answer(response: ServerResponse, status: number, text: string, type = 'text/plain; charset=utf-8'): void {

@@ -26,7 +26,7 @@ afterEach(() => {
 });
 
 function dial(limits: Partial<LinkLimits>, address = peer.address): void {
-  const events = { changed: () => changes.emit('changed'), refused: () => {} };
+  const events = { changed: () => changes.emit('changed'), refused: () => {}, unreachable: () => {} };
   dialer = new Dialer(address, () => hello, { ...defaultLinkLimits, ...limits }, events);
   dialer.open();
 }

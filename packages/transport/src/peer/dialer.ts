@@ -20,6 +20,8 @@ export interface DialerEvents {
   changed(): void;
   /** The peer will not have this node, and says why; by its code too, if programs are to know. */
   refused(reason: string, code: ErrorCode | undefined): void;
+  /** An attempt ended without a welcome or a refusal. */
+  unreachable(reason: string): void;
 }
 
 /** One stream to a peer, from the dial to its end. */
@@ -61,6 +63,11 @@ export class Dialer {
     this.#limits = limits;
     this.#events = events;
     this.tried = new Promise((resolve) => (this.#tried = resolve));
+  }
+
+  /** Where the peer is dialled, `host:port`. */
+  get address(): string {
+    return this.#address;
   }
 
   /** The incarnation of the peer that the stream leads to; undefined while there is none. */
@@ -171,6 +178,7 @@ export class Dialer {
     const { welcome } = attempt;
     this.#abandon(attempt);
     if (code === status.FAILED_PRECONDITION) this.#events.refused(details, codeIn(metadata));
+    else if (welcome === undefined) this.#events.unreachable(failureReason(code, details));
     this.#tried();
     if (!this.#wanted || this.#attempt !== undefined) return;
     if (this.#again) return this.#dial();
@@ -188,6 +196,16 @@ export class Dialer {
     attempt.client.close();
     if (attempt.welcome !== undefined) this.#events.changed();
   }
+}
+
+/** The usual failures of a dial in a few words, and any other in those of gRPC. */
+function failureReason(code: status, details: string): string {
+  // The dialer cancels an attempt that takes too long.
+  if (details === 'Cancelled on client' || details.includes('ETIMEDOUT')) return 'timed out';
+  if (details.includes('ECONNREFUSED')) return 'connection refused';
+  if (details.startsWith('Name resolution failed')) return 'the name does not resolve';
+  if (code === status.UNIMPLEMENTED) return 'what answers there is not a Synod server';
+  return details.replace(/\.? Resolution note: *$/, '') || status[code];
 }
 
 function channelOptions({ keepaliveMs, keepaliveTimeoutMs }: LinkLimits): ChannelOptions {

@@ -6,6 +6,8 @@ export interface LinkEvent {
   readonly kind:
     | 'link-up'
     | 'link-down'
+    /** The peer cannot be reached. Reported once per outage. */
+    | 'link-unreachable'
     /** The two nodes do not belong together. Told once per reason. */
     | 'link-refused'
     /** The peer sent what can not be read; its stream is closed. */
@@ -15,4 +17,15 @@ export interface LinkEvent {
   readonly peer: NodeId;
   /** One line, for people. */
   readonly message: string;
+  /** Where the peer was dialled and why that failed; set for `link-unreachable` and `link-refused`. */
+  readonly address?: string;
+  readonly reason?: string;
+}
+
+/** A peer whose link is down. */
+export interface MissingPeer {
+  readonly peer: NodeId;
+  /** `host:port` */
+  readonly address: string;
+  readonly reason: string;
 }

@@ -5,6 +5,8 @@ import type { LinkEvent } from './link-event.js';
 export class LinkLog {
   readonly #report: (event: LinkEvent) => void;
   readonly #refusals = new Map<NodeId, string>();
+  /** The latest failure of each peer whose link has not been up since. */
+  readonly #failures = new Map<NodeId, string>();
   readonly #dropping = new Set<NodeId>();
   #dropped = 0;
 
@@ -19,14 +21,30 @@ export class LinkLog {
 
   changed(peer: NodeId, up: boolean): void {
     if (up) this.#refusals.delete(peer);
+    if (up) this.#failures.delete(peer);
     const message = `the link to ${peer} is ${up ? 'up' : 'down'}`;
     this.#report({ level: 'info', kind: up ? 'link-up' : 'link-down', peer, message });
   }
 
-  refused(peer: NodeId, reason: string): void {
+  /** Why the latest dial failed; undefined if none has failed since the link was last up. */
+  failureOf(peer: NodeId): string | undefined {
+    return this.#failures.get(peer);
+  }
+
+  unreachable(peer: NodeId, address: string, reason: string): void {
+    const isReported = this.#failures.has(peer);
+    this.#failures.set(peer, reason);
+    if (isReported) return;
+    const message = `cannot reach ${peer} at ${address}: ${reason}`;
+    this.#report({ level: 'warn', kind: 'link-unreachable', peer, message, address, reason });
+  }
+
+  refused(peer: NodeId, address: string, reason: string): void {
+    this.#failures.set(peer, reason);
     if (this.#refusals.get(peer) === reason) return;
     this.#refusals.set(peer, reason);
-    this.#report({ level: 'error', kind: 'link-refused', peer, message: `${peer} refuses this node: ${reason}` });
+    const message = `${peer} refuses this node: ${reason}`;
+    this.#report({ level: 'error', kind: 'link-refused', peer, message, address, reason });
   }
 
   failed(peer: NodeId, error: Error): void {

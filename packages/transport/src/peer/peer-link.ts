@@ -23,6 +23,11 @@ export class PeerLink {
     this.#changed = changed;
   }
 
+  /** Where the peer is dialled, `host:port`. */
+  get address(): string {
+    return this.#dialer.address;
+  }
+
   /** Both directions stand. */
   get up(): boolean {
     return this.#up;

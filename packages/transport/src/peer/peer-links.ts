@@ -17,7 +17,7 @@ import type { GrpcService } from '../host/grpc-service.js';
 import { Dialer } from './dialer.js';
 import { helloTo, nameless, standingIn, whyNot, type DiskIdentity, type LinkIdentity } from './handshake.js';
 import { InboundStream, type Receiver } from './inbound-stream.js';
-import type { LinkEvent } from './link-event.js';
+import type { LinkEvent, MissingPeer } from './link-event.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
 import { LinkLog } from './link-log.js';
 import { LinkMembers, supersededBy, type LinkMember } from './link-members.js';
@@ -174,6 +174,14 @@ export class PeerLinks<M> implements Transport<M> {
       .sort(compareNatural);
   }
 
+  /** The peers whose links are down, and why, in natural order. */
+  get missing(): MissingPeer[] {
+    return [...this.#links.values()]
+      .filter((link) => !link.up)
+      .map((link) => ({ peer: link.peer, address: link.address, reason: this.#whyDown(link) }))
+      .sort((a, b) => compareNatural(a.peer, b.peer));
+  }
+
   /** The identity of the disk that a peer runs on; undefined while it is out of reach, or where disks have none. */
   diskOf(peer: NodeId): string | undefined {
     return this.#links.get(peer)?.disk || undefined;
@@ -201,10 +209,17 @@ export class PeerLinks<M> implements Transport<M> {
     };
     const dialer = new Dialer(address, hello, this.#limits, {
       changed: () => link.judge(),
-      refused: (reason, code) => this.#refused(peer, reason, code),
+      refused: (reason, code) => this.#refused(link, reason, code),
+      unreachable: (reason) => this.#log.unreachable(peer, link.address, reason),
     });
-    const link = new PeerLink(peer, dialer, (up) => this.#changed(peer, up));
+    const link: PeerLink = new PeerLink(peer, dialer, (up) => this.#changed(peer, up));
     return link;
+  }
+
+  #whyDown({ peer, sends }: PeerLink): string {
+    if (!this.#allowed.has(peer)) return 'the link is switched off on this server';
+    if (sends) return 'it answers, but has not connected to this server';
+    return this.#log.failureOf(peer) ?? 'connecting';
   }
 
   #started(): TransportEvents<M> {
@@ -280,8 +295,8 @@ export class PeerLinks<M> implements Transport<M> {
     this.#events?.link(peer, up);
   }
 
-  #refused(peer: NodeId, reason: string, code: ErrorCode | undefined): void {
-    this.#log.refused(peer, reason);
+  #refused({ peer, address }: PeerLink, reason: string, code: ErrorCode | undefined): void {
+    this.#log.refused(peer, address, reason);
     if (code === 'disk_cut') this.#events?.refused(reason);
     if (code === 'replaced') this.#replaced(reason);
   }
