@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { silenceGrpcLog } from '@synod/transport/server';
 import type { RunningServer } from '../running-server.js';
 import { exitCodeOf, exitCodes } from './exit-codes.js';
 
@@ -11,6 +12,7 @@ const lastWordsMs = 1000;
  * after the name of the program.
  */
 export async function runServer(program: string, start: () => Promise<RunningServer | undefined>): Promise<number> {
+  silenceGrpcLog(); // it would print a failure to bind a second time
   try {
     const started = start();
     endWithProcess(program, started);

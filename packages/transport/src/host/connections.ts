@@ -1,6 +1,7 @@
 import type { Http2Session } from 'node:http2';
-import type { Server as SocketServer, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Server } from '@grpc/grpc-js';
+import { listenersOf } from './grpc-internals.js';
 
 /**
  * The connections of a listening server. grpc-js offers no way to bound them, nor to end one whose other side does not
@@ -16,8 +17,7 @@ export class Connections {
    * the oldest that never had one, or else the oldest; the new one if all have calls. `busy`: those with calls.
    */
   constructor(server: Server, most: number, busy: () => ReadonlySet<Http2Session | undefined>) {
-    const { http2Servers } = server as unknown as { readonly http2Servers: ReadonlyMap<SocketServer, unknown> };
-    for (const listening of http2Servers.keys()) {
+    for (const listening of listenersOf(server)) {
       listening.maxConnections = Math.ceil(1.5 * most); // of many at once some are closed a moment later
       listening.on('session', (session: Http2Session) => {
         this.#sessions.add(session);

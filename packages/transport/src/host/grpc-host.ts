@@ -1,4 +1,4 @@
-import { Server, ServerCredentials, setLogVerbosity, logVerbosity, type handleBidiStreamingCall } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type handleBidiStreamingCall } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import type { Backlog } from '../session/backlog.js';
 import { readFast } from '../stream/fast-path.js';
@@ -6,6 +6,7 @@ import { CallGuard } from './call-guard.js';
 import { watchCalls } from './call-watch.js';
 import { countCalls, refuseForOthers, refuseOtherClusters, widenWindows } from './call-watchers.js';
 import { Connections } from './connections.js';
+import { checkGrpcInternals } from './grpc-internals.js';
 import type { GrpcService } from './grpc-service.js';
 import { Health } from './health.js';
 import { channelOptions, defaultLimits, type GrpcLimits } from './limits.js';
@@ -62,10 +63,9 @@ export class GrpcHost {
     this.setServing(true);
   }
 
-  /** Rejects with `SynodError` `config`, naming the address, when it cannot be had. */
+  /** Rejects with `SynodError` `config`, naming the address, when it cannot be had; also if grpc-js is incompatible. */
   static async listen(options: GrpcHostOptions): Promise<GrpcHost> {
-    // grpc-js would print what `bind` throws as well.
-    setLogVerbosity(logVerbosity.NONE);
+    await checkGrpcInternals();
     const limits = { ...defaultLimits, ...options.limits };
     const host = new GrpcHost(options, limits);
     host.#port = await bind(host.#server, options.address).catch((error: unknown) => {

@@ -10,6 +10,7 @@ export type {
 } from '../admin/admin-backend.js';
 export * from '../admin/admin-service.js';
 export * from '../host/grpc-host.js';
+export { silenceGrpcLog } from '../host/grpc-internals.js';
 export type { GrpcService } from '../host/grpc-service.js';
 export { defaultLimits, type GrpcLimits } from '../host/limits.js';
 export * from '../codec/message-codec.js';
