@@ -60,7 +60,7 @@ async function startEtcd(count, directory) {
     const lookForLeader = async () => (leader = await leaderOf(members)) !== undefined;
     await services[0].until(until(lookForLeader, 'etcd has a leader'));
     await keepToCores(services);
-    kv = new etcdserverpb.KV(leader, grpc.credentials.createInsecure());
+    kv = new etcdserverpb.KV(leader, grpc.credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
     return { kv, leader, stop };
   } catch (error) {
     await stop();
@@ -70,7 +70,9 @@ async function startEtcd(count, directory) {
 
 async function leaderOf(members) {
   for (const { client } of members) {
-    const maintenance = new etcdserverpb.Maintenance(client, grpc.credentials.createInsecure());
+    const maintenance = new etcdserverpb.Maintenance(client, grpc.credentials.createInsecure(), {
+      'grpc.enable_http_proxy': 0,
+    });
     try {
       const { header, leader } = await call(maintenance, 'Status', {});
       if (leader !== 0 && header.member_id === leader) return client;

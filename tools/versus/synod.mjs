@@ -86,7 +86,7 @@ async function startRegisters(count, directory, checkout) {
 
 /** Also gives the keys that h2load reads a value. */
 async function write(address) {
-  const client = new grpcService(address, grpc.credentials.createInsecure());
+  const client = new grpcService(address, grpc.credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
   try {
     for (let i = 0; i < 8; i++) {
       await new Promise((resolve, reject) => {

@@ -39,6 +39,11 @@ export interface ConnectOptions {
    * milliseconds. Default 15,000. Short times take a server that is busy for one that is gone.
    */
   readonly lifeSignMs?: number;
+  /**
+   * Connects through the HTTP proxy that `grpc_proxy`, `https_proxy` or `http_proxy` names, except to hosts in
+   * `no_grpc_proxy` or `no_proxy`. Default: only if the environment variable `SYNOD_USE_PROXY` is `1` or `true`.
+   */
+  readonly useProxy?: boolean;
 }
 
 export interface CallOptions {

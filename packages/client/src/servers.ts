@@ -1,6 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { CallOptions, ConnectionOptions, NodeDescription, ServerAddress } from '@synod/transport/client';
+import {
+  usesProxy,
+  type CallOptions,
+  type ConnectionOptions,
+  type NodeDescription,
+  type ServerAddress,
+} from '@synod/transport/client';
 import type { Deadline } from './deadline.js';
 import type { ConnectOptions } from './options.js';
 import { ServerLink } from './server-link.js';
@@ -33,12 +39,12 @@ export class Servers {
   #closed = false;
 
   /** Throws `SynodError` `invalid_argument`. */
-  constructor({ servers, cluster, lifeSignMs }: ConnectOptions) {
+  constructor({ servers, cluster, lifeSignMs, useProxy }: ConnectOptions) {
     if (servers.length === 0) throw new SynodError('invalid_argument', 'servers: at least one is needed');
     if (lifeSignMs !== undefined && !(lifeSignMs > 0)) {
       throw new SynodError('invalid_argument', `lifeSignMs: more than 0, not ${lifeSignMs}`);
     }
-    this.#options = { cluster, lifeSignMs, unreachable: () => void this.#seek() };
+    this.#options = { cluster, lifeSignMs, useProxy, unreachable: () => void this.#seek() };
     this.#given = servers.map((server) => {
       const named = typeof server === 'string' ? { address: server } : server;
       if (!isAddress(named.address)) {
@@ -146,7 +152,9 @@ export class Servers {
   /** Goes on with a server at the address that the others give, if it is there and not where it was known to be. */
   async #follow(doubted: ServerLink, said: readonly ServerAddress[]): Promise<void> {
     const now = said.find(({ id, address }) => id === doubted.id && address !== doubted.address && isAddress(address));
-    if (!now || this.#byId.get(now.id) !== doubted || !(await takesConnections(now.address, patienceMs))) return;
+    if (!now || this.#byId.get(now.id) !== doubted) return;
+    // A direct connection says nothing about what a proxy can reach.
+    if (!usesProxy(this.#options) && !(await takesConnections(now.address, patienceMs))) return;
     const link = new ServerLink(now, this.#options);
     const isThere = await link.calls.node.describe({ timeoutMs: patienceMs }).then(
       ({ server }) => server === now.id,

@@ -37,7 +37,10 @@ export const phases = { write: 0, read: 1 };
 
 /** Opens a stream to a server, as one of `kinds`. `read` gets each frame that comes back. */
 export function dial(port, kind, read) {
-  const channel = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure(), channelOptions);
+  const channel = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure(), {
+    ...channelOptions,
+    'grpc.enable_http_proxy': 0,
+  });
   const call = channel.makeBidiStreamRequest(frames.path, same, same);
   call.on('error', () => {}); // its end
   call.on('data', read);

@@ -55,7 +55,7 @@ export class ForeignClient {
 
   /** `service`: its full name, such as `synod.token.v1.TokenService`. */
   constructor(service: string, address: string) {
-    this.#client = new (clientOf(service))(address, credentials.createInsecure());
+    this.#client = new (clientOf(service))(address, credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
   }
 
   /** A method with one request and one answer. Rejects with a `CallError`. */

@@ -8,7 +8,7 @@ export type {
   SilenceSubject,
 } from '../admin/admin-backend.js';
 export { AdminConnection } from '../admin/admin-connection.js';
-export type { CallOptions, ConnectionOptions } from '../connection/call-options.js';
+export { usesProxy, type CallOptions, type ConnectionOptions } from '../connection/call-options.js';
 export { LedgerConnection, type LedgerSession } from '../ledger/ledger-connection.js';
 export type { TransferResult } from '../ledger/transfer-wire.js';
 export type { NodeDescription, ServerAddress } from '../node/node-backend.js';

@@ -10,8 +10,18 @@ export interface ConnectionOptions {
   readonly cluster?: string;
   /** A connection with a call that gives no sign of life for so long is given up, milliseconds. Default 15,000. */
   readonly lifeSignMs?: number;
+  /**
+   * Connects through the HTTP proxy that `grpc_proxy`, `https_proxy` or `http_proxy` names, except to hosts in
+   * `no_grpc_proxy` or `no_proxy`. Default: only if the environment variable `SYNOD_USE_PROXY` is `1` or `true`.
+   */
+  readonly useProxy?: boolean;
   /** Told whenever the server can not be connected to for a call, or ends it as `UNAVAILABLE`. */
   readonly unreachable?: () => void;
+}
+
+/** Whether a connection with these options follows the proxy variables. */
+export function usesProxy({ useProxy }: ConnectionOptions): boolean {
+  return useProxy ?? ['1', 'true'].includes(process.env['SYNOD_USE_PROXY'] ?? '');
 }
 
 /** Deadline of calls that name none. */

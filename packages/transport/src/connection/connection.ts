@@ -14,7 +14,7 @@ import { SynodError } from '@synod/kernel';
 import { fromServiceError, senseless } from '../errors/wire-errors.js';
 import { GiveUp } from './give-up.js';
 import { clusterKey, serverKey, writeMeant } from './meant.js';
-import { defaultTimeoutMs, type CallOptions, type ConnectionOptions } from './call-options.js';
+import { defaultTimeoutMs, usesProxy, type CallOptions, type ConnectionOptions } from './call-options.js';
 
 /** What a client asks of its channel. grpc-js would wait up to two minutes before it tries a dead server again. */
 const channelOptions = {
@@ -58,10 +58,15 @@ export class Connection {
   readonly #closed = new AbortController();
   readonly #unreachable: () => void;
 
-  constructor(address: string, { cluster, lifeSignMs = 15_000, unreachable = () => {} }: ConnectionOptions = {}) {
+  constructor(address: string, options: ConnectionOptions = {}) {
+    const { cluster, lifeSignMs = 15_000, unreachable = () => {} } = options;
     this.address = address;
     this.#unreachable = unreachable;
-    this.#client = new Client(address, credentials.createInsecure(), { ...channelOptions, ...keepalive(lifeSignMs) });
+    this.#client = new Client(address, credentials.createInsecure(), {
+      ...channelOptions,
+      ...keepalive(lifeSignMs),
+      'grpc.enable_http_proxy': usesProxy(options) ? 1 : 0,
+    });
     if (cluster !== undefined) writeMeant(this.#metadata, clusterKey, cluster);
   }
 

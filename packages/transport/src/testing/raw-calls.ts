@@ -19,7 +19,7 @@ export class RawCalls {
   readonly #client: Client;
 
   constructor(address: string) {
-    this.#client = new Client(address, credentials.createInsecure());
+    this.#client = new Client(address, credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
   }
 
   unary<Request, Response>(
