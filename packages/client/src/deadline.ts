@@ -6,6 +6,9 @@ import { pause } from './pause.js';
 /** 24 days. A Node timer takes 2^31 - 1 ms, and gRPC no more of them when it has rounded up to seconds. */
 const maxTimeoutMs = 24 * 24 * 3_600_000;
 
+/** A change is not sent again with less time than this left, or less than a quarter of a short timeout. */
+const lastTryMs = 250;
+
 /** How long one call may take, however many tries it needs. */
 export class Deadline {
   readonly timeoutMs: number;
@@ -43,6 +46,14 @@ export class Deadline {
     } finally {
       over.abort();
     }
+  }
+
+  /**
+   * Whether a refused change that is sent again now can be answered in time; otherwise the deadline would turn a definite
+   * refusal into an unknown outcome. `answerMs`: how long the refusal took.
+   */
+  allowsRetry(now: number, answerMs = 0): boolean {
+    return this.end - now >= Math.max(2 * answerMs, Math.min(lastTryMs, this.timeoutMs / 4));
   }
 
   get passed(): boolean {

@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/kernel';
+import { SynodError, type NodeId } from '@synod/kernel';
 import type { Session, SessionOptions, Submission } from '@synod/transport/client';
 import { Backoff } from './backoff.js';
 import type { Standing } from './standing.js';
@@ -35,13 +35,14 @@ export class LastingSession<Command, Result> {
 
   /**
    * Asks a server that failed something that nobody waits for, from time to time: whether it answers again is found out
-   * at nobody's expense.
+   * at nobody's expense. `replicas`: those of which the command needs a majority.
    */
-  probe(command: Command, now: number): void {
-    if (!this.#standing.takeProbe(now)) return;
+  probe(command: Command, now: number, replicas?: readonly NodeId[]): void {
+    if (!this.#standing.takeProbe(now, replicas)) return;
     this.#probe?.withdraw();
     this.#probe = this.submit(command, (result) => {
       if (isOfServer(result)) this.#standing.answered(performance.now());
+      if (replicas) this.#standing.served(replicas, result, performance.now());
     });
   }
 

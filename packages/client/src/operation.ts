@@ -1,4 +1,4 @@
-import { SynodError, thisMoment } from '@synod/kernel';
+import { SynodError, thisMoment, type NodeId } from '@synod/kernel';
 import { Backoff } from './backoff.js';
 import { choose, type Chooser } from './choose.js';
 import { isSilent } from './hedging.js';
@@ -6,6 +6,7 @@ import { isOfServer } from './lasting-session.js';
 import { isMisdirected, mayTryAgain } from './retry.js';
 import type { Routes } from './routes.js';
 import type { ServerLink } from './server-link.js';
+import { isRefusal } from './standing.js';
 import type { Timed } from './timer-wheel.js';
 import { tooLate } from './too-late.js';
 import type { Circumstances } from './traffic.js';
@@ -15,6 +16,10 @@ import { begin, end, noTries, withdraw, type Tries, type Try } from './tries.js'
 const maxRedirects = 3;
 /** A change that waits this long for a connection goes to another server that may, if there is one. */
 const connectMs = 1_000;
+/** A server without a majority refuses after 2 s; this leaves room for a busy one. */
+const refusalMs = 4_000;
+
+const noReplicas: readonly NodeId[] = [];
 
 /**
  * One operation of a register or token until it is decided or its time is up: where it goes, and whether it goes
@@ -25,6 +30,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   due = 0;
   before: Timed | undefined;
   after: Timed | undefined;
+  replicas: readonly NodeId[] = noReplicas;
   readonly #call: Circumstances<Command, Outcome>;
   readonly #command: Command;
   readonly #number: number;
@@ -45,6 +51,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #problem: SynodError | undefined;
   /** A change was sent and its answer is lost. */
   #mayHaveHappened = false;
+  /** A server has refused this change for now. */
+  #wasRefused = false;
   #settled = false;
 
   /** `number`: among those of its call. */
@@ -85,7 +93,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
 
   passOver(link: ServerLink, now: number): void {
     const { traffic } = this.#call;
-    traffic.session(link).probe(traffic.asRead(this.#command), now);
+    traffic.session(link).probe(traffic.asRead(this.#command), now, this.replicas);
   }
 
   /** `late`: a try of this read that was not answered. */
@@ -98,6 +106,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     if (objection) return this.#settle(objection);
     // What the layout of a moment ago does not have may have come since.
     if (!access) return this.#redirect(traffic.unknown(this.#command), 1);
+    this.replicas = access.readers;
     const nodes = this.#isRead ? access.readers : access.writers;
     const place = choose(nodes, this.#place ?? core.placeIn(nodes), core.servers, this, now);
     const link = core.servers.at(nodes[place] ?? '');
@@ -105,19 +114,38 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     if (link) {
       late?.link.standing.failed(now);
       this.#place = place + 1;
-      this.#send(link, nodes.length, now);
+      this.#send(link, nodes.length, now, this.#mustCheck(link, now));
     } else if (this.#tries.length === 0) {
       this.#redirect(new SynodError('unknown_server', `nobody says where ${nodes.join(' or ')} can be reached`), 1);
     }
   }
 
-  #send(link: ServerLink, candidates: number, now: number): void {
-    const { core, traffic } = this.#call;
+  /**
+   * Whether a read goes ahead of this change: at a server that has no majority, a change that is still unanswered at the
+   * deadline has an unknown outcome, and a read has not. A read that may search for long is only worth it near the deadline.
+   */
+  #mustCheck({ standing }: ServerLink, now: number): boolean {
+    const refusal = this.#isRead ? undefined : standing.refusal(this.replicas);
+    if (!refusal) return false;
+    const { traffic, deadline } = this.#call;
+    if (!traffic.isBrief && (deadline.end - now > refusalMs || now - refusal.at > refusalMs)) return false;
+    this.#problem ??= new SynodError(
+      refusal.error.code,
+      'the server is not ready or has no majority; nothing was sent',
+    );
+    return true;
+  }
+
+  #send(link: ServerLink, candidates: number, now: number, isCheck: boolean): void {
+    const { core, traffic, deadline } = this.#call;
+    if (this.#wasRefused && !this.#mayHaveHappened && !deadline.allowsRetry(now)) return;
     this.#tries = begin(this.#tries, link, now, core.hedging);
     const sent = this.#tries.at(-1)!;
     if (this.#isRead) this.#lookAt = now + core.hedging.patienceMs;
     else this.#lookAt = candidates > 1 ? now + connectMs : 0;
-    sent.submission = traffic.session(link).submit(this.#command, (result) => this.#answered(sent, result, candidates));
+    sent.isCheck = isCheck;
+    const command = isCheck ? traffic.asRead(this.#command) : this.#command;
+    sent.submission = traffic.session(link).submit(command, (result) => this.#answered(sent, result, candidates));
   }
 
   #answered(sent: Try, result: Outcome | SynodError, candidates: number): void {
@@ -126,10 +154,25 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     const now = thisMoment();
     this.#tries = end(this.#tries, sent, core.hedging);
     if (isOfServer(result)) link.standing.answered(now, sent.sentAt);
-    if (!(result instanceof SynodError)) return this.#settle(result);
-    if (isMisdirected(result)) this.#redirect(result, maxRedirects, link);
-    else this.#failed(result, candidates, now);
+    link.standing.served(this.replicas, result, now);
+    if (sent.isCheck) this.#checked(link, result, candidates, now);
+    else if (!(result instanceof SynodError)) return this.#settle(result);
+    else if (isMisdirected(result)) this.#redirect(result, maxRedirects, link);
+    else {
+      if (!this.#isRead && isRefusal(result)) this.#wasRefused = true;
+      this.#failed(result, candidates, now);
+    }
     this.#arm();
+  }
+
+  /** The read ahead of a change has ended. Unless the server is still unable to serve, the change follows. */
+  #checked(link: ServerLink, result: Outcome | SynodError, candidates: number, now: number): void {
+    if (result instanceof SynodError && (isRefusal(result) || !isOfServer(result))) {
+      const code = isRefusal(result) ? result.code : 'unavailable';
+      return this.#failed(new SynodError(code, result.message, { cause: result }), candidates, now);
+    }
+    if (!this.#wasRefused) this.#problem = undefined;
+    this.#send(link, candidates, now, false);
   }
 
   #failed(error: SynodError, candidates: number, now: number): void {
@@ -137,7 +180,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     if (!error.definite) this.#mayHaveHappened = true;
     const asked = { isRead: this.#isRead, repeatable: this.#call.retryIndefinite };
     if (!mayTryAgain(error, asked)) return this.#settle(error);
-    this.#problem = error;
+    // That a server has no majority says more than that the others are down.
+    if (error.code !== 'unavailable' || !error.definite || this.#problem?.code !== 'no_quorum') this.#problem = error;
     this.#failures++;
     // Those that have not been asked since the last pause are asked at once.
     if (this.#failures % candidates > 0) return this.#attempt(now);

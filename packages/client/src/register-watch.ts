@@ -1,4 +1,4 @@
-import { SynodError, type ErrorCode } from '@synod/kernel';
+import { SynodError, type ErrorCode, type NodeId } from '@synod/kernel';
 import { isLaterTag } from '@synod/register';
 import type { RegisterValue } from '@synod/transport/client';
 import { Backoff } from './backoff.js';
@@ -80,6 +80,8 @@ async function* watchAt(
 /** Where a watch goes next. */
 class Replicas implements Chooser {
   readonly busy = [];
+  replicas: readonly NodeId[] = [];
+  #link: ServerLink | undefined;
   readonly #core: ClientCore;
   readonly #key: string;
   #place: number;
@@ -94,21 +96,24 @@ class Replicas implements Chooser {
 
   async next(signal: AbortSignal | undefined): Promise<ServerLink> {
     const { layout, servers } = this.#core;
+    this.#link = undefined;
     const known = this.#outdated ? undefined : layout.routes;
     const routes = known ?? (await layout.learn({ timeoutMs: patienceMs, signal }));
     this.#outdated = false;
     const access = routes.ofKey(this.#key);
     if (!access) throw registerTraffic.unknown({ type: 'read', key: this.#key });
+    this.replicas = access.readers;
     const place = choose(access.readers, this.#place, servers, this, performance.now());
     const link = servers.at(access.readers[place] ?? '');
     if (!link)
       throw new SynodError('unknown_server', `nobody says where ${access.readers.join(' or ')} can be reached`);
     this.#place = place + 1;
+    this.#link = link;
     return link;
   }
 
   passOver(link: ServerLink, now: number): void {
-    registerTraffic.session(link).probe({ type: 'read', key: this.#key }, now);
+    registerTraffic.session(link).probe({ type: 'read', key: this.#key }, now, this.replicas);
   }
 
   /** The server serves it. */
@@ -118,6 +123,7 @@ class Replicas implements Chooser {
 
   /** Whether the watch goes on after this error. */
   mayGoOn(error: SynodError): boolean {
+    this.#link?.standing.served(this.replicas, error, performance.now());
     if (passing.has(error.code)) return true;
     this.#outdated = true;
     return isMisdirected(error) && this.#redirects++ < maxRedirects;

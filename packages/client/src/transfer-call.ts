@@ -1,4 +1,4 @@
-import { SynodError, type ErrorCode } from '@synod/kernel';
+import { SynodError, thisMoment, type ErrorCode } from '@synod/kernel';
 import type { TransferCommand } from '@synod/ledger';
 import type { Submission, TransferResult } from '@synod/transport/client';
 import { Backoff } from './backoff.js';
@@ -7,6 +7,7 @@ import type { Deadline } from './deadline.js';
 import type { Homes } from './homes.js';
 import { isPassing } from './retry.js';
 import type { ServerLink } from './server-link.js';
+import { isRefusal } from './standing.js';
 import type { Timed } from './timer-wheel.js';
 
 /** How often one transfer is sent on to another home. Two servers that name each other would send it for ever. */
@@ -36,6 +37,8 @@ export class TransferCall implements Timed {
   #submission: Submission | undefined;
   /** An earlier try was sent and never answered. */
   #unanswered = false;
+  /** How long the home took to refuse the latest try for now; undefined if it has refused none. */
+  #refusalMs: number | undefined;
   #redirects = 0;
   #lastProblem: SynodError | undefined;
   #settled = false;
@@ -92,9 +95,13 @@ export class TransferCall implements Timed {
 
   #submit(home: ServerLink): void {
     if (this.#settled) return;
+    const sentAt = thisMoment();
+    if (this.#refusalMs !== undefined && !this.#unanswered && !this.#deadline.allowsRetry(sentAt, this.#refusalMs))
+      return;
     this.#home = home;
     this.#submission = home.transfers.submit(this.#command, (result) => {
       this.#submission = undefined;
+      if (isRefusal(result)) this.#refusalMs = thisMoment() - sentAt;
       if (!(result instanceof SynodError)) this.#settle(result);
       else if (result.code === 'wrong_home' && this.#redirects < maxRedirects) this.#redirect(home);
       else this.#failed(result);

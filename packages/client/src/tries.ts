@@ -9,6 +9,8 @@ export interface Try {
   readonly sentAt: number;
   /** It went out while another one of the same operation was under way. */
   readonly isHedge: boolean;
+  /** It is a read sent ahead of a change, to see whether the server has a majority again. */
+  isCheck: boolean;
   submission: Submission | undefined;
 }
 
@@ -20,7 +22,7 @@ export const noTries: Tries = [];
 export function begin(tries: Tries, link: ServerLink, sentAt: number, hedging: Hedging): Tries {
   const isHedge = tries.length > 0;
   if (isHedge) hedging.underWay++;
-  const begun: Try = { link, sentAt, isHedge, submission: undefined };
+  const begun: Try = { link, sentAt, isHedge, isCheck: false, submission: undefined };
   return isHedge ? [...tries, begun] : [begun];
 }
 
@@ -29,8 +31,8 @@ export function end(tries: Tries, ended: Try, hedging: Hedging): Tries {
   return tries.length === 1 ? noTries : tries.filter((one) => one !== ended);
 }
 
-/** Answers whether it may have reached its server. */
-export function withdraw({ submission }: Try): boolean {
+/** Answers whether the operation itself may have reached its server. */
+export function withdraw({ submission, isCheck }: Try): boolean {
   const neverSent = submission?.withdraw() ?? true;
-  return !neverSent;
+  return !neverSent && !isCheck;
 }
