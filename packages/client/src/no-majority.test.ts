@@ -58,6 +58,30 @@ test('without a majority anywhere a write fails definite, wherever its deadline 
   expect(three.map((id) => asked(node(id), 'write'))).toEqual([1, 1, 1]);
 });
 
+test('a change of a token without a majority fails definite, and works when the majority is back', async () => {
+  const tokens = [{ id: 'a', writer: 'S1', replicas: three, initial: undefined }];
+  const { client, node } = await stand({ tokens: { nodes: three, tokens } });
+  const token = client().token('a');
+  await expect(token.create()).rejects.toMatchObject({ code: 'exists' });
+  const heal = cutOff(node('S1'), 200);
+  await expect(token.drop({ timeoutMs: 700 })).rejects.toMatchObject({ code: 'no_quorum', definite: true });
+  heal();
+  expect(await token.drop({ timeoutMs: 3_000 })).toMatchObject({ tag: [1, 'S1'] });
+});
+
+test('watches avoid a node that has refused one of them', async () => {
+  const { client, node } = await stand();
+  const register = client().register('any/a');
+  cutOff(node('S3'));
+  for (let i = 0; i < 9; i++) {
+    const watch = register.watch();
+    await watch.next();
+    await watch.return(undefined);
+  }
+  // One watch, and a probe a second on a slow machine.
+  expect(asked(node('S3'), 'read')).toBeLessThan(3);
+});
+
 test('a write that is sent once the majority is back, and not answered, is unknown', async () => {
   const { client, node } = await stand();
   const register = client().register('one/a');

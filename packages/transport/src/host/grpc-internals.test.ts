@@ -12,7 +12,8 @@ const require = createRequire(import.meta.url);
 
 /** Hides a field of a class from all code but that of grpc-js, as a rename in a later version would. */
 function rename(file: string, name: string, field: string): void {
-  const { prototype } = require(`@grpc/grpc-js/build/src/${file}.js`)[name];
+  const classes = require(`@grpc/grpc-js/build/src/${file}.js`) as Record<string, { prototype: object }>;
+  const { prototype } = classes[name]!;
   const values = new Map<object, unknown>();
   Object.defineProperty(prototype, field, {
     configurable: true,
