@@ -1,0 +1,39 @@
+// node tools/compatibility/make-stores.mjs CHECKOUT NAME
+// Writes stores/NAME: data directories of whole clusters that the built CHECKOUT wrote, and what it read from them.
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { pack, startCluster } from './cluster.mjs';
+import { phases, plain, systems } from './systems.mjs';
+
+const [checkout, name] = process.argv.slice(2);
+if (!name) throw new Error('usage: make-stores.mjs CHECKOUT NAME');
+const target = fileURLToPath(new URL(`stores/${name}`, import.meta.url));
+mkdirSync(target); // fails if it exists: fixtures are never rewritten
+
+for (const [i, [system, { files, write, observe }]] of Object.entries(systems).entries()) {
+  for (const history of ['stopped', 'killed', 'replaced']) {
+    const directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
+    const options = { checkout: resolve(checkout), directory, system, files };
+    // The address of a replacement is stored, so it is fixed: below the ports that `freeAddresses` chooses.
+    const replacedAt = history === 'replaced' ? `127.0.0.1:${9471 + i}` : undefined;
+    let cluster;
+    try {
+      cluster = await startCluster(options);
+      await write(cluster, phases[0]);
+      await cluster.stop(); // writes a checkpoint
+      if (replacedAt) rmSync(join(directory, 'data/S3'), { recursive: true });
+      cluster = await startCluster({ ...options, replacedAt, replace: history === 'replaced' });
+      await write(cluster, phases[1]);
+      const contents = plain(await observe(cluster));
+      await (history === 'killed' ? cluster.kill() : cluster.stop());
+      const file = join(target, `${system}-${history}`);
+      writeFileSync(`${file}.json`, `${JSON.stringify({ system, replacedAt, contents }, null, 2)}\n`);
+      writeFileSync(`${file}.data.gz`, pack(join(directory, 'data')));
+    } finally {
+      await cluster?.kill();
+      rmSync(directory, { recursive: true });
+    }
+  }
+}

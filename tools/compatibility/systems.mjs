@@ -1,0 +1,134 @@
+// For each system: its configuration, what a fixture writes (`write`, once for each phase), and all that can be read
+// back (`observe`). Existing fixtures depend on the configuration and on what `observe` asks: only add to them.
+import { isDeepStrictEqual } from 'node:util';
+import { ids, until } from './cluster.mjs';
+
+/** A checkpoint lies between the two. */
+export const phases = ['first', 'second'];
+
+const accounts = { alice: 'S1', bob: 'S2', carol: 'S3', dave: 'S1' };
+const transfersOf = (phase) => [
+  [{ id: `${phase}-committed`, from: 'carol', to: 'bob', amount: 11n }, { durability: 'committed' }],
+  [{ id: `${phase}-refused`, from: 'bob', to: 'alice', amount: 300n }, { short: 'reject' }],
+  [{ id: `${phase}-pending`, from: 'dave', to: 'carol', amount: 101n }, {}],
+  [{ id: `${phase}-local`, from: 'alice', to: 'bob', amount: 7n }, {}],
+  [{ id: `${phase}-local`, from: 'bob', to: 'carol', amount: 3n }, {}],
+];
+const keysOf = (phase) => ['text', 'bytes', 'empty', 'deleted'].map((name) => `owned/${phase}-${name}`);
+const tokens = phases.flatMap((phase) => [`${phase}-kept`, `${phase}-dropped`]);
+
+export const systems = {
+  ledger: {
+    files: (servers) => ({
+      'cluster.yaml': {
+        cluster: 'fixture',
+        servers,
+        ledger: { accounts: Object.entries(accounts).map(([id, home]) => ({ id, home })) },
+      },
+    }),
+    async write({ client: { ledger } }, phase) {
+      for (const [transfer, options] of transfersOf(phase)) await ledger.transfer(transfer, options);
+    },
+    async observe({ client: { ledger } }) {
+      const blocks = await agreed((id) => collect(ledger.blocks(id)));
+      const repeats = [];
+      for (const [transfer] of phases.flatMap(transfersOf)) {
+        repeats.push(await ledger.transfer(transfer));
+      }
+      return {
+        blocks,
+        repeats,
+        logs: await each(ids, (id) => ledger.log(id)),
+        balanceMaps: await each(ids, (id) => ledger.balanceMap(id)),
+        balances: await each(Object.keys(accounts), (account) => ledger.balance(account)),
+      };
+    },
+  },
+  registers: {
+    files: (servers) => ({
+      'cluster.yaml': {
+        cluster: 'fixture',
+        servers,
+        registers: [
+          { key: 'owned/*', writer: 'S1', readers: ids },
+          { key: 'shared', writer: 'any', readers: ids },
+        ],
+        tokens: 'tokens.yaml',
+      },
+      'tokens.yaml': tokens.map((token) => ({
+        token,
+        writer: servers[2].address,
+        readers: servers.slice(0, 2).map(({ address }) => address),
+      })),
+    }),
+    async write({ client }, phase) {
+      const [text, bytes, empty, deleted] = keysOf(phase).map((key) => client.register(key));
+      await text.write('overwritten');
+      await text.write(`größe ${phase}`);
+      await bytes.write(Uint8Array.of(0, 255, 128, 10));
+      await empty.write('');
+      await deleted.write('deleted');
+      await deleted.delete();
+      await client.register('shared').write(phase);
+      for (const token of [client.token(`${phase}-kept`), client.token(`${phase}-dropped`)]) {
+        await token.write({ name: phase, domain: { low: 5n, mid: 14n, high: 25n } });
+      }
+      await client.token(`${phase}-dropped`).drop();
+    },
+    observe: async ({ client }) => ({
+      // Before any read, which would repair a replica that has lost something.
+      cells: await agreed(async (id) =>
+        Object.fromEntries((await collect(client.registers.cells(id))).map(({ key, cell }) => [key, cell])),
+      ),
+      registers: await each([...phases.flatMap(keysOf), 'shared'], (key) => client.register(key).read()),
+      tokens: await each(tokens, (id) =>
+        client
+          .token(id)
+          .read()
+          .catch(({ code }) => code),
+      ),
+    }),
+  },
+  replica: {
+    files: (servers) => ({ 'cluster.yaml': { cluster: 'fixture', servers } }),
+    async write({ call }, phase) {
+      for (const id of ids) await call(id, 'submit', { phase, at: id, nested: [1.5, null, 'größe'] });
+      await call('S1', 'submit', { refuse: `${phase} refusal` });
+      await call('S2', 'submit', phase);
+    },
+    observe: async ({ call }) => ({ applied: await agreed((id) => call(id, 'applied')) }),
+  },
+};
+
+/** `value` as JSON holds it: bytes in hex, big integers as text. @param {unknown} value */
+export function plain(value) {
+  return JSON.parse(
+    JSON.stringify(value, function (key, converted) {
+      const own = this[key];
+      if (ArrayBuffer.isView(own)) return Buffer.from(own).toString('hex');
+      return typeof own === 'bigint' ? String(own) : converted;
+    }),
+  );
+}
+
+/** What `read` returns for every server, once it is the same for all. */
+async function agreed(read) {
+  let found;
+  await until('the servers agree', async () => {
+    found = Object.values(plain(await each(ids, read)));
+    return found.every((one) => isDeepStrictEqual(one, found[0]));
+  });
+  return found[0];
+}
+
+async function each(keys, read) {
+  const found = {};
+  for (const key of keys) found[key] = await read(key);
+  return found;
+}
+
+async function collect(items) {
+  const all = [];
+  for await (const item of await items) all.push(item);
+  return all;
+}
