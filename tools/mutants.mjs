@@ -1,7 +1,7 @@
 // Mutants: known mistakes, put into a copy of the source one by one; the named test must fail on each. That it passes
 // without is what the other tests of the package show. A package that has some calls `testMutants` in its
 // `mutants.test.mjs`.
-import { fork } from 'node:child_process';
+import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -11,11 +11,24 @@ import { jestArguments, jestEnvironment, nodeFlags } from './jest-command.mjs';
 import { mutationOption, replaceOnce } from './mutation.mjs';
 
 const program = fileURLToPath(new URL('./mutant-runner.mjs', import.meta.url));
+const typeChecker = fileURLToPath(new URL('./mutant-types.mjs', import.meta.url));
 
 /** A mutant that makes its test run for ever is not killed by an assertion, and so not killed. */
 const longestRunMs = 110_000;
 const patienceMs = longestRunMs + 10_000;
 const isSoak = process.env.npm_lifecycle_event === 'soak';
+
+/**
+ * The type errors that mutants bring into their files, each after the name of its mutant.
+ *
+ * @param {string} folder
+ * @param {object[]} mutants
+ * @returns {string[]}
+ */
+export function typeErrorsOf(folder, mutants) {
+  const input = JSON.stringify({ folder, mutants });
+  return execFileSync(process.execPath, [typeChecker], { input, encoding: 'utf8' }).split('\n').filter(Boolean);
+}
 
 /**
  * Registers one test per mutant of the package in `folder`.
@@ -31,6 +44,8 @@ export function testMutants(folder, mutants) {
   afterAll(async () => {
     if (runner?.kill('SIGKILL')) await once(runner, 'exit');
   });
+
+  test('every mutant type-checks', () => expect(typeErrorsOf(folder, mutants)).toEqual([]));
 
   describe.each(tried)('$name', ({ file, find, replace, killedBy }) => {
     test(

@@ -1,4 +1,6 @@
 import { expect, test } from '@jest/globals';
+import { makeWorkspace } from './fixture.mjs';
+import { typeErrorsOf } from './mutants.mjs';
 import { mutated, mutationOption, replaceOnce } from './mutation.mjs';
 import transform from './transform.mjs';
 
@@ -30,4 +32,21 @@ test("Jest's cache never gives out the source of another mutation", () => {
   const key = (it) => transformer.getCacheKey(source, mutation.file, it);
   expect(key(mutating)).not.toBe(key(details));
   expect(transformer.process(source, mutation.file, mutating).code).toContain('a - b');
+});
+
+test('a mutant that calls a missing method has a type error; one that leaves code unused has none', () => {
+  const { root, dispose } = makeWorkspace({
+    'package.json': { type: 'module' },
+    'counter.ts': `import { show } from './show.js';
+      export class Counter { #count = 0; add(step: number) { this.#count += step; show(this); } }`,
+    'show.ts': "import type { Counter } from './counter.js'; export const show = (counter: Counter) => {};",
+  });
+  const mutant = (name, replace) => ({ name, file: 'counter.ts', find: 'this.#count += step;', replace });
+  try {
+    expect(typeErrorsOf(root, [mutant('sound', 'return;'), mutant('broken', 'this.reset();')])).toEqual([
+      "broken: Property 'reset' does not exist on type 'Counter'.",
+    ]);
+  } finally {
+    dispose();
+  }
 });

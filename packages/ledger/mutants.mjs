@@ -213,7 +213,7 @@ export const mutants = [
     rule: 'other content under the id is refused',
     file: 'src/machine.ts',
     find: 'if (!sameTransfer(before, transfer)) {',
-    replace: 'if (!before) {',
+    replace: 'if (!sameTransfer(before, before)) {',
     killedBy: { file: atMostOnce, test: 'other content is refused' },
   },
   {
@@ -333,7 +333,7 @@ export const mutants = [
     rule: '`durability: committed` are answered when the block is',
     file: 'src/shortage.ts',
     find: "const committed = wants('committed');",
-    replace: "const committed = [];\n    this.#replies.decided(wants('committed'), outcome, effects);",
+    replace: "const committed: OperationId[] = [];\n    this.#replies.decided(wants('committed'), outcome, effects);",
     killedBy: { file: committed, test: 'each who asks under one id gets what it asked for' },
   },
   {
@@ -381,7 +381,7 @@ export const mutants = [
     rule: 'a snapshot is adopted in one atomic durable write',
     file: 'src/books.ts',
     find: 'return this.#committed(changed, this.queues.accounts(), effects);',
-    replace: 'return this.#committed(new Map(), this.queues.accounts(), effects);',
+    replace: 'return this.#committed([], this.queues.accounts(), effects);',
     killedBy: { file: snapshot, test: 'goes on with the numbers and balances after a restart' },
   },
   {

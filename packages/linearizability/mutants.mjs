@@ -85,7 +85,7 @@ export const mutants = [
     rule: 'writes of a value that is read stay',
     file: 'src/shrink.ts',
     find: "isOutside(i) || (f === 'write' && read.has(value))",
-    replace: "isOutside(i) || (f === 'write' && value === read)",
+    replace: "isOutside(i) || (f === 'write' && !read.has(value))",
     killedBy: { file: agreement, test: 'repeated writes: a counterexample is violated itself, and' },
   },
   {
@@ -125,8 +125,9 @@ export const mutants = [
     name: 'a tag that can not be read left out',
     rule: 'whatever else a line may be is left to JSON, which refuses it',
     file: 'src/event-scanner.ts',
-    find: 'counter === undefined || writer === undefined || ',
-    replace: '',
+    find: 'const counter = hasTag ? this.#whole() : 0;\n    const writer = hasTag ? this.#writer() : noWord;',
+    replace:
+      'const counter = (hasTag && this.#whole()) || 0;\n    const writer = hasTag ? (this.#writer() ?? noWord) : noWord;',
     killedBy: { file: scanner, test: 'with a tag that is none is left to JSON' },
   },
   {

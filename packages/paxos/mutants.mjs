@@ -404,7 +404,7 @@ export const mutants = [
     rule: 'known mistake: a silent minority hanging its clients for ever',
     file: 'src/proposer.ts',
     find: '    this.#context.answers.asked(members, ballot, now);',
-    replace: '    this.#context.answers.asked(members, ballot, now);\n    this.#demand.renew(this.#attempt, now);',
+    replace: '    this.#context.answers.asked(members, ballot, now);\n    this.#demand.heard([], now);',
     killedBy: { file: bounded, test: 'two of five that beat one another' },
   },
   {
@@ -494,7 +494,7 @@ export const mutants = [
     file: 'src/chain.ts',
     find: '    const last = this.#missing && first <= this.#missing.to ? this.#missing.from - 1 : this.#height;\n',
     replace:
-      '    const last = this.#height;\n    if (this.#missing && first >= this.#missing.from && first <= this.#missing.to) return this.pageDown(first, 0);\n',
+      '    const last = this.#height;\n    if (this.#missing && first >= this.#missing.from && first <= this.#missing.to) return this.pageDown(first, { ...limits, pageEntries: 0 });\n',
     killedBy: { file: scenarios, test: '16-overtaken-block' },
   },
   {
@@ -630,7 +630,7 @@ export const mutants = [
     rule: 'a snapshot that names another disk for this server stops it',
     file: 'src/learner.ts',
     find: '    if (replaced) {\n      const error',
-    replace: '    if (!this) {\n      const error',
+    replace: '    if (replaced && Boolean(false)) {\n      const error',
     killedBy: { file: scenarios, test: '22-snapshot-of-replaced' },
   },
   {

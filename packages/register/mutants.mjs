@@ -460,7 +460,7 @@ export const mutants = [
     file: 'src/lane.ts',
     find: '    if (this.#waiting.length === 0) this',
     replace:
-      "    if (this.running?.phase?.message.type === 'read') this.running.operations.push(operation);\n    else if (this.#waiting.length === 0) this",
+      '    if (this.running?.phase && !this.running.phase.imposed) this.running.operations.push(operation);\n    else if (this.#waiting.length === 0) this',
     killedBy: { file: scenarios, test: '05-combining' },
   },
   {
