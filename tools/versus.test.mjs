@@ -133,15 +133,27 @@ test('a run that was cut short goes on behind the rows that it has, and only by 
   }
 });
 
-test('rows have names of their own, and whoever is missing is named with what to install', () => {
+test('rows have names of their own', () => {
   expect(new Set(rows.map(({ name }) => name)).size).toBe(rows.length);
+});
+
+test('missing programs are named with the packages to install, and installed ones are not', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-versus-test-'));
+  const install = (name) => writeFileSync(join(directory, name), '', { mode: 0o755 });
   const path = process.env.PATH;
   try {
-    process.env.PATH = '/nowhere';
-    for (const { theirs } of rows)
-      expect([undefined, expect.stringContaining('apt-get install')]).toContainEqual(whyMissing(theirs));
+    process.env.PATH = directory;
+    for (const { theirs } of rows) expect(whyMissing(theirs) ?? '').not.toMatch(/undefined|install \)/);
+    expect(whyMissing({ system: 'etcd', via: 'h2load' })).toBe(
+      'etcd, setpriv, taskset, h2load: not installed (apt-get install etcd-server util-linux nghttp2-client)',
+    );
+    install('setpriv');
+    expect(whyMissing({ system: 'redis' })).toBe('redis-server: not installed (apt-get install redis-server)');
+    install('redis-server');
+    expect(whyMissing({ system: 'redis' })).toBeUndefined();
   } finally {
     process.env.PATH = path;
+    rmSync(directory, { recursive: true });
   }
 });
 
@@ -188,12 +200,17 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['the floor, committed transfers', { system: 'ledger-floor', servers: 3, inFlight: 16 }],
     ['PostgreSQL', { system: 'postgres', connections: 4 }],
   ];
-  test.each(contenders)('%s', async (_, contender) => {
-    if (whyMissing(contender)) return;
+  for (const [name, contender] of contenders) {
+    const missing = whyMissing(contender);
+    if (missing) test.skip(`${name}: ${missing}`, () => {});
+    else test(name, () => isMeasured(contender));
+  }
+
+  async function isMeasured(contender) {
     const { perSecond, p50, p99 } = await measure(contender, { parent, warmUp: 1, seconds: 1 });
     expect(perSecond).toBeGreaterThan(0);
     expect(p50).toBeGreaterThan(0);
     expect(p99).toBeGreaterThanOrEqual(p50);
     expect(readdirSync(parent)).toEqual([]);
-  });
+  }
 });

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { cleanup, Relay } from '@synod/transport/testing';
 import { connect } from './connect.js';
@@ -122,9 +124,25 @@ describe('lifeSignMs', () => {
   });
 });
 
-test('nothing is connected before the first call', () => {
-  const client = connect({ servers: ['127.0.0.1:1'] });
-  client.register('one/a');
-  client.token('a');
-  client.close();
+test('nothing is connected before the first call', async () => {
+  const { stand: it, client } = await stand();
+  let connections = 0;
+  const listener = createServer((socket) => {
+    connections++;
+    socket.destroy();
+  });
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  const address = `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+  try {
+    const idle = client({ servers: [address] });
+    idle.register('one/a');
+    idle.token('a');
+    // A whole call of another client takes longer than a connection would.
+    await client().describe(it.addresses[0]!);
+    expect(connections).toBe(0);
+    await expect(idle.describe(address)).rejects.toMatchObject({ code: 'unavailable' });
+    expect(connections).toBeGreaterThan(0);
+  } finally {
+    listener.close();
+  }
 });
