@@ -21,12 +21,14 @@ const planned = tasks.filter(({ target }) => target.target !== 'longest'); // wh
 const statuses = new Map((readJson(runFile)?.tasks ?? []).map(({ taskId, status }) => [taskId, status]));
 
 let passed = 0;
+let skipped = 0;
 const failures = [];
 for (const { id, target } of planned) {
   const status = statuses.get(id);
   const tests = target.target === 'test' ? readJson(resultsFile(target.project)) : undefined;
   const failed = failedTests(tests?.testResults ?? []);
   passed += tests?.numPassedTests ?? 0;
+  skipped += tests?.numPendingTests ?? 0;
   failures.push(...failed);
   if (status === undefined) failures.push(`${id} did not run`);
   else if (status !== 0 && failed.length === 0) failures.push(`${id} failed`);
@@ -36,6 +38,7 @@ if (planned.length === 0) failures.push('there was nothing to run');
 else if (exitCode !== 0 && failures.length === 0) failures.push('nx failed');
 
 for (const failure of failures) console.log(`✗ ${failure}`);
+if (skipped > 0) console.log(`${skipped} skipped`);
 console.log(`${passed} passed, ${failures.length} failed`);
 process.exit(failures.length === 0 ? 0 : 1);
 
