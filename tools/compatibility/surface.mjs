@@ -1,0 +1,105 @@
+// node tools/compatibility/surface.mjs [--update] [--checkout DIR] [--report FILE]
+// Prints the lines of surface.txt that the built checkout no longer offers, and fails if there are any.
+// --update also adds what is new to the report. It never removes a line.
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { load } from './cluster.mjs';
+import { readTypes } from './type-paths.mjs';
+
+const header = `# What Synod offers to programs. \`npm run surface\` adds lines; none is ever removed.
+# .member   (0) parameter   () result   new(0) constructor parameter   ="literal"   ? may be left out
+`;
+const here = (path) => fileURLToPath(new URL(path, import.meta.url));
+const { values: flags } = parseArgs({
+  options: {
+    update: { type: 'boolean', default: false },
+    checkout: { type: 'string', default: here('../..') },
+    report: { type: 'string', default: here('surface.txt') },
+  },
+});
+const checkout = resolve(flags.checkout);
+const recorded = (existsSync(flags.report) || !flags.update ? readFileSync(flags.report, 'utf8') : '')
+  .split('\n')
+  .filter((line) => line && !line.startsWith('#'));
+
+/** Lines about entry points, commands and routes. */
+const offered = new Set();
+const entries = [];
+for (const parent of ['packages', 'apps'].map((name) => join(checkout, name)).filter(existsSync)) {
+  for (const folder of readdirSync(parent).map((name) => join(parent, name))) {
+    if (existsSync(join(folder, 'package.json'))) await readPackage(folder);
+  }
+}
+
+/** The type behind each `<entry point> type|value <name>`. A value counts only if it exists at run time. */
+const roots = new Map();
+const types = readTypes(entries.map(({ declarations }) => declarations));
+for (const { entry, declarations, module } of entries) {
+  for (const { name, type, value } of types.exports.get(declarations)) {
+    if (type) roots.set(`${entry} type ${name}`, type);
+    if (value && module[name] !== undefined) roots.set(`${entry} value ${name}`, value);
+  }
+}
+if (offered.has('entry @synod/replica')) await probeRoutes();
+
+if (flags.update) {
+  const lines = new Set([...recorded, ...offered]);
+  for (const [root, type] of roots) {
+    for (const path of ['', ...types.paths(type, root.endsWith('Options'))]) lines.add(root + path);
+  }
+  writeFileSync(flags.report, `${header}${[...lines].sort().join('\n')}\n`);
+}
+const gone = recorded.filter((line) => {
+  const [, root, path] = line.match(/^(\S+ (?:type|value) [\w$]+)(.*)$/) ?? [];
+  return roots.has(root) ? !types.has([roots.get(root)], path) : !offered.has(line);
+});
+for (const line of gone) console.log(`gone: ${line}`);
+process.exitCode = gone.length > 0 ? 1 : 0;
+
+/** @param {string} folder */
+async function readPackage(folder) {
+  const { name, exports = {}, bin = {} } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  for (const [subpath, target] of Object.entries(exports)) {
+    const [entry, file] = [name + subpath.slice(1), join(folder, target.default ?? target)];
+    if (!existsSync(file)) continue;
+    offered.add(`entry ${entry}`);
+    if (!target.types) continue;
+    entries.push({ entry, declarations: join(folder, target.types), module: await import(pathToFileURL(file).href) });
+  }
+  for (const [command, file] of Object.entries(bin)) {
+    offered.add(`bin ${name} ${command}`);
+    const args = ['--import', import.meta.resolve('./print-commands.mjs'), join(folder, file), '--help'];
+    for (const line of JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' }))) {
+      offered.add(`command ${command}${line}`);
+    }
+  }
+}
+
+/** Asks a running server for every recorded route, and for every path that the code of `@synod/server` names. */
+async function probeRoutes() {
+  const code = join(checkout, 'packages/server/dist');
+  const named = readdirSync(code, { recursive: true })
+    .filter((file) => file.endsWith('.js'))
+    .flatMap((file) => readFileSync(join(code, file), 'utf8').match(/(?<=')\/[a-z][\w/-]*(?=')/g) ?? []);
+  const paths = new Set([...named, ...recorded.flatMap((line) => line.match(/^route \w+ (.*)/)?.[1] ?? [])]);
+  const [address, admin] = await (await load(checkout, 'cluster')).freeAddresses(2);
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-surface-'));
+  const { startReplica } = await load(checkout, 'replica');
+  const servers = [{ id: 'S1', address, admin }];
+  const replica = await startReplica({ cluster: 'surface', servers, id: 'S1', dataDirectory, apply: () => {} });
+  try {
+    await replica.sync();
+    for (const path of paths) {
+      for (const method of ['GET', 'HEAD']) {
+        if ((await fetch(`http://${admin}${path}`, { method })).ok) offered.add(`route ${method} ${path}`);
+      }
+    }
+  } finally {
+    await replica.stop();
+    rmSync(dataDirectory, { recursive: true });
+  }
+}

@@ -1,0 +1,96 @@
+// What a program can reach from an exported name, as paths: `.member`, `(0)` for a parameter, `()` for a result,
+// `new(0)` for a parameter of the constructor, `="text"` for a literal, and `?` for an argument that may be left out.
+// Paths hold no file and no declared name, so moves, re-exports, aliases and inheritance leave them as they are.
+import ts from 'typescript';
+
+const maxDepth = 5;
+const isLibrary = (symbol) =>
+  symbol?.declarations?.every((node) => node.getSourceFile().fileName.includes('/node_modules/')) ?? false;
+
+/** @param {string[]} files the declaration files of all entry points */
+export function readTypes(files) {
+  const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, strict: true, types: ['node'] });
+  const checker = program.getTypeChecker();
+
+  /** The exports of each file: name, the type that the name means, and the type of the value that it means. */
+  const exports = new Map();
+  for (const file of files) {
+    const module = checker.getSymbolAtLocation(program.getSourceFile(file));
+    const list = checker.getExportsOfModule(module).map((exported) => {
+      const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+      return {
+        name: exported.name,
+        type: symbol.flags & ts.SymbolFlags.Type ? checker.getDeclaredTypeOfSymbol(symbol) : undefined,
+        value: symbol.flags & ts.SymbolFlags.Value ? checker.getTypeOfSymbol(symbol) : undefined,
+      };
+    });
+    exports.set(file, list);
+  }
+  const exported = new Set([...exports.values()].flat().flatMap(({ type }) => type?.aliasSymbol ?? type?.symbol ?? []));
+
+  /** Exported types have lines of their own. Options are repeated, to record which function takes them. */
+  function isListedElsewhere(type) {
+    const symbol = type.aliasSymbol ?? type.symbol;
+    return exported.has(symbol) && !symbol.name.endsWith('Options');
+  }
+
+  /** The steps that lead on from `types`, each with the types behind it. Unions, arrays and promises take no step. */
+  function steps(types, skip = () => false) {
+    const found = new Map();
+    const add = (step, ...behind) => found.set(step, [...(found.get(step) ?? []), ...behind]);
+    const seen = new Set();
+    const visit = (type) => {
+      if (seen.has(type) || skip(type)) return;
+      seen.add(type);
+      if (type.isUnion()) return type.types.forEach(visit);
+      if (type.isStringLiteral()) return add(`=${JSON.stringify(type.value)}`);
+      if (!(type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection))) return;
+      if (type.objectFlags & ts.ObjectFlags.Reference && (checker.isTupleType(type) || isLibrary(type.symbol))) {
+        return checker.getTypeArguments(type).forEach(visit);
+      }
+      for (const { type: element } of checker.getIndexInfosOfType(type)) visit(element);
+      for (const member of checker.getPropertiesOfType(type)) {
+        const flags = member.valueDeclaration ? ts.getCombinedModifierFlags(member.valueDeclaration) : 0;
+        if (flags & ts.ModifierFlags.Private || /^(#|prototype$)/.test(member.name) || isLibrary(member)) continue;
+        const step = `.${member.name.replace(/^__@(\w+)@\d+$/, '[$1]')}`;
+        add(step, checker.getTypeOfSymbol(member));
+        if (member.flags & ts.SymbolFlags.Optional) add(`${step}?`);
+      }
+      const signatures = { '': type.getCallSignatures(), ' new': type.getConstructSignatures() };
+      for (const [kind, overloads] of Object.entries(signatures)) {
+        for (const signature of overloads) {
+          add(`${kind}()`, ...(kind ? [] : [signature.getReturnType()]));
+          signature.parameters.forEach((parameter, i) => {
+            add(`${kind}(${i})`, checker.getTypeOfSymbol(parameter));
+            if (i >= signature.minArgumentCount) add(`${kind}(${i})?`);
+          });
+        }
+      }
+    };
+    types.forEach(visit);
+    return found;
+  }
+
+  /** The paths to record for `root`. `isInput`: programs write such values, so it matters what they may leave out. */
+  function paths(root, isInput) {
+    if (root.isStringLiteral()) return [];
+    const from = (types, above, input) => {
+      const skip = (type) => above.length > 0 && (above.flat().includes(type) || isListedElsewhere(type));
+      return [...steps(types, skip)].flatMap(([step, behind]) => {
+        const isParameter = /\(\d+\)/.test(step);
+        if (step.endsWith('?') && !input && !isParameter) return [];
+        const further = above.length < maxDepth ? from(behind, [...above, types], input || isParameter) : [];
+        return further.length > 0 ? further.map((path) => step + path) : [step];
+      });
+    };
+    return from([root], [], isInput);
+  }
+
+  /** Whether `path` leads on from `types`, whichever types it passes today. */
+  function has(types, path) {
+    if (path === '') return true;
+    return [...steps(types)].some(([step, behind]) => path.startsWith(step) && has(behind, path.slice(step.length)));
+  }
+
+  return { exports, paths, has };
+}
