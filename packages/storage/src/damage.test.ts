@@ -286,6 +286,33 @@ describe('on the disk', () => {
     await expect(store.open()).rejects.toEqual(corrupt('though one follows'));
   });
 
+  test('a wiped header in the middle of the log hides later checkpoints, which the journal exposes', async () => {
+    const storage = await store.open();
+    const directory = await store.directory();
+    const file = `${directory}/${(await readdir(directory)).find((name) => name.endsWith('.log'))!}`;
+    const { length } = await readFile(file);
+    for (let i = 0; i < 4; i++) {
+      await put(storage, { [`key${i}`]: 'value' });
+      await storage.checkpoint();
+    }
+    await storage.close();
+    await writeFile(file, (await readFile(file)).fill(0, length, length + 7));
+    await expect(store.open()).rejects.toEqual(corrupt('continues entry'));
+  });
+
+  test("a torn checkpoint of values that hold the store's own log and journal loses nothing", async () => {
+    const storage = await store.open();
+    const directory = await store.directory();
+    const file = `${directory}/${(await readdir(directory)).find((name) => name.endsWith('.log'))!}`;
+    await put(storage, { first: '1' });
+    const value = Buffer.concat([await readFile(file), (await readFile(await store.journal())).subarray(0, 8192)]);
+    await new Promise((resolve) => storage.write([{ key: 'k', value }], resolve));
+    await storage.checkpoint();
+    await storage.close();
+    await writeFile(file, (await readFile(file)).subarray(0, 4096));
+    expect(Buffer.from((await store.open()).get('k')!)).toEqual(value);
+  });
+
   test('a lost CURRENT file is damage, not an empty store', async () => {
     const directory = await store.directory();
     await rm(`${directory}/CURRENT`);

@@ -41,12 +41,12 @@ describe('Snappy', () => {
 
 describe('a log file', () => {
   /** Appends records as LevelDB's log writer does. */
-  function logOf(...sizes: number[]): Buffer {
+  function logOf(...records: (number | Buffer)[]): Buffer {
     const parts: Buffer[] = [];
     let length = 0;
     const add = (part: Buffer) => void (parts.push(part), (length += part.length));
-    for (const [i, size] of sizes.entries()) {
-      let left = Buffer.alloc(size, i + 1);
+    for (const [i, record] of records.entries()) {
+      let left = typeof record === 'number' ? Buffer.alloc(record, i + 1) : record;
       for (let first = true; first || left.length > 0; first = false) {
         const room = BLOCK - (length % BLOCK);
         if (room < 7) add(Buffer.alloc(room));
@@ -89,6 +89,51 @@ describe('a log file', () => {
     }
     whole[17 + 27]! ^= 0x40;
     expect(readLogFile(whole).tornAt).toBe(17 + 27);
+  });
+
+  test('is damaged whichever bit flips in the header of a record that another one follows', () => {
+    for (const [whole, header] of [
+      [logOf(10, 20, 30), 17],
+      [logOf(2 * BLOCK, 5), BLOCK],
+      [logOf(BLOCK, 5), BLOCK],
+    ] as const) {
+      for (let bit = 0; bit < 7 * 8; bit++) {
+        const bytes = Buffer.from(whole);
+        bytes[header + (bit >> 3)]! ^= 1 << (bit & 7);
+        expect(() => readLogFile(bytes)).toThrow(/though one follows/);
+      }
+    }
+  });
+
+  test('is damaged if a header is wiped out and a later block holds a record', () => {
+    expect(() => readLogFile(logOf(10, BLOCK, 5).fill(0, 0, 512))).toThrow(/though one follows/);
+  });
+
+  describe.each([6_000, BLOCK + 6_000])('whose last record holds %i bytes of whole records', (size) => {
+    const logs = [0, 1, 2, 3, 4, 5, 6, 7].map((offset) =>
+      logOf(500 + offset, Buffer.concat([Buffer.alloc(offset), Buffer.alloc(size, logOf(1))])),
+    );
+
+    test('is torn wherever it is cut', () => {
+      for (const [offset, whole] of logs.entries()) {
+        for (const length of [520, 4096, whole.length - 1]) {
+          expect(readLogFile(whole.subarray(0, length)).tornAt).toBe(507 + offset);
+        }
+      }
+    });
+
+    test('is torn whichever sector was not written, also one with a part of the header', () => {
+      for (const [offset, whole] of logs.entries()) {
+        for (const sector of [0, 512, 1024, whole.length - (whole.length % 512) - 512]) {
+          const bytes = Buffer.from(whole).fill(
+            0,
+            Math.max(sector, 507 + offset),
+            Math.max(sector + 512, 507 + offset),
+          );
+          if (!bytes.equals(whole)) expect(readLogFile(bytes).tornAt).toBe(507 + offset);
+        }
+      }
+    });
   });
 
   test('is damaged if a record has no start, or no end though another one follows', () => {

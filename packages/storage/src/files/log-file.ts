@@ -31,7 +31,7 @@ export function readLogFile(bytes: Uint8Array): LogFile {
   while ((at = headerFrom(at)) < bytes.length) {
     if (fragments.length === 0) recordAt = at;
     const end = endOfFragment(bytes, at);
-    if (end === undefined) return torn(recordFrom(bytes, at + 1));
+    if (end === undefined) return torn(recordFrom(bytes, at));
     const begins = bytes[at + 6]! <= FIRST;
     if (begins && fragments.length > 0) return torn(at);
     if (!begins && fragments.length === 0) return torn(recordFrom(bytes, end));
@@ -54,24 +54,64 @@ function headerFrom(at: number): number {
 
 /** Undefined if there is no whole fragment at `at`. */
 function endOfFragment(bytes: Uint8Array, at: number): number | undefined {
+  const end = statedEnd(bytes, at);
+  return end !== undefined && isType(bytes[at + 6]) && checksumAt(bytes, at) === storedCrc32c(bytes, at + 6, end)
+    ? end
+    : undefined;
+}
+
+/** Where the fragment ends according to its header. Undefined if that is outside its block or the file. */
+function statedEnd(bytes: Uint8Array, at: number): number | undefined {
   const end = at + HEADER + (bytes[at + 4]! | (bytes[at + 5]! << 8));
-  const endOfBlock = Math.min(bytes.length, at - (at % BLOCK) + BLOCK);
-  const type = bytes[at + 6]!;
-  if (at + HEADER > endOfBlock || end > endOfBlock || type < FULL || type > LAST) return undefined;
-  const stored = new DataView(bytes.buffer, bytes.byteOffset + at).getUint32(0, true);
-  return storedCrc32c(bytes, at + 6, end) === stored ? end : undefined;
+  return end <= endOfBlock(bytes, at) ? end : undefined;
+}
+
+function endOfBlock(bytes: Uint8Array, at: number): number {
+  return Math.min(bytes.length, at - (at % BLOCK) + BLOCK);
+}
+
+function checksumAt(bytes: Uint8Array, at: number): number {
+  return new DataView(bytes.buffer, bytes.byteOffset + at).getUint32(0, true);
+}
+
+function isType(type: number | undefined): boolean {
+  return type !== undefined && type >= FULL && type <= LAST;
 }
 
 /**
- * The first place from `from` on where a whole record begins. Any place is tried, because a broken fragment may lie
- * about its length; a FIRST one always fills its block, which spares the checksum of nearly all places that are none.
+ * Where the next whole record begins, from the fragment at `from` on. It looks only where LevelDB has put a header: at the
+ * start of a block and at the end of a fragment. Any other place may be inside a stored value, which can hold any bytes.
+ *
+ * Records behind a destroyed header in the same block are not found. LevelDB drops those too, so the store is left at an
+ * earlier checkpoint, which the journal either continues or exposes as damage (journal/chain.ts).
  */
 function recordFrom(bytes: Uint8Array, from: number): number | undefined {
-  for (let at = from; at + HEADER <= bytes.length; at++) {
-    const type = bytes[at + 6];
-    if (type !== FULL && type !== FIRST) continue;
+  for (let at = from; (at = headerFrom(at)) + HEADER <= bytes.length;) {
     const end = endOfFragment(bytes, at);
-    if (end !== undefined && (type === FULL || end % BLOCK === 0)) return at;
+    if (end !== undefined && bytes[at + 6]! <= FIRST) return at;
+    at = end ?? endOfBrokenFragment(bytes, at) ?? endOfBlock(bytes, at);
   }
   return undefined;
+}
+
+/** Where a fragment that is not whole ends, if enough of its header is left to know. */
+function endOfBrokenFragment(bytes: Uint8Array, at: number): number | undefined {
+  const checksum = checksumAt(bytes, at);
+  if (checksum === 0) return undefined; // its sector was never written, perhaps with half of the length
+  const type = bytes[at + 6];
+  const stated = statedEnd(bytes, at);
+  if (type === FULL || type === LAST) {
+    // The length may be what is damaged: then the checksum fits another end. A value cannot arrange that, because a
+    // checkpoint ends with a salted checksum of the journal.
+    for (let end = at + HEADER; end + HEADER <= endOfBlock(bytes, at); end++) {
+      if (endOfFragment(bytes, end) !== undefined && storedCrc32c(bytes, at + 6, end) === checksum) return end;
+    }
+    return stated;
+  }
+  if (stated === undefined) return undefined;
+  // Other fragments fill their block, unless the type is what is damaged.
+  const fragment = Uint8Array.from(bytes.subarray(at + 6, stated));
+  const fits = (original: number): boolean =>
+    storedCrc32c(fragment.fill(original, 0, 1), 0, fragment.length) === checksum;
+  return fits(FULL) || fits(LAST) ? stated : undefined;
 }
