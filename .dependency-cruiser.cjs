@@ -47,7 +47,7 @@ const mayToSimulate = {
 };
 const secrets = {
   transport: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/',
-  storage: 'node_modules/classic-level/',
+  storage: 'node_modules/(classic-level|fs-native-extensions)/',
 };
 
 const self = basename(process.cwd());

@@ -1,6 +1,8 @@
+import { mkdir } from 'node:fs/promises';
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { ClassicLevel } from 'classic-level';
 import { checkFiles } from './files/check-files.js';
+import { lockDirectory } from './lock.js';
 
 /** Errors of the operating system that say nothing of who asks, or for what. */
 const ofTheDisk = new Set<string | undefined>(['EIO', 'ENOSPC', 'EROFS', 'EDQUOT']);
@@ -17,13 +19,30 @@ const DATABASE_ENCODING = { keyEncoding: 'utf8', valueEncoding: 'view' } as cons
  */
 export async function openDatabase(directory: string, create: boolean): Promise<Database> {
   if (!(await checkFiles(directory)) && !create) throw absent(directory);
+  const unlock = await lock(directory);
   const database: Database = new ClassicLevel(directory, { ...DATABASE_ENCODING, createIfMissing: create });
   try {
     await database.open();
-    return database;
+    return database.once('closed', unlock);
   } catch (error) {
+    unlock();
     throw openError(directory, error);
   }
+}
+
+/** Comes before LevelDB's lock: a second open in one process makes LevelDB drop the lock of the first. */
+async function lock(directory: string): Promise<() => void> {
+  const unlock = await mkdir(directory, { recursive: true })
+    .then(() => lockDirectory(directory))
+    .catch((error: unknown) => {
+      throw openError(directory, error);
+    });
+  if (!unlock) throw locked(directory);
+  return unlock;
+}
+
+function locked(directory: string, cause?: Error): SynodError {
+  return new SynodError('config', `the store in ${directory} is locked: a running process has it open`, { cause });
 }
 
 /** Throws `SynodError` as `openDatabase` does if there is no sound store. Touches nothing, where LevelDB leaves a lock. */
@@ -38,9 +57,7 @@ function absent(directory: string): SynodError {
 /** What it means that a store can not be opened. */
 export function openError(directory: string, error: unknown): SynodError {
   const cause = rootOf(error);
-  if (cause.code === 'LEVEL_LOCKED') {
-    return new SynodError('config', `the store in ${directory} is locked: a running process has it open`, { cause });
-  }
+  if (cause.code === 'LEVEL_LOCKED') return locked(directory, cause);
   if (cause.code === 'LEVEL_CORRUPTION') {
     return new SynodError('corrupt', `the store in ${directory} is damaged: ${cause.message}`, { cause });
   }

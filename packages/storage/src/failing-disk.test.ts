@@ -182,7 +182,7 @@ describe('a disk that can only be read', () => {
       disk.remount('ro');
       await expect(storeOn(disk)).rejects.toMatchObject({
         code: 'storage_failed',
-        message: expect.stringMatching(/^cannot open the store in .*Read-only file system/),
+        message: expect.stringMatching(/^cannot open the store in .*Read-only file system/i),
       });
       disk.remount('rw');
       const again = await storeOn(disk);

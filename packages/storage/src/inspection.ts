@@ -1,11 +1,12 @@
 import { constants } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { KeyRange } from '@synod/kernel';
 import { closingOnError, openDatabase, requireStore } from './database.js';
 import type { StoreIdentity } from './identity.js';
 import { LevelStorage } from './level-storage.js';
+import { LOCK_FILE } from './lock.js';
 import { readIdentity, replay } from './recovery.js';
 
 /**
@@ -24,7 +25,9 @@ export class Inspection {
     await requireStore(directory);
     const copy = await mkdtemp(join(temporary, 'synod-inspection-'));
     try {
-      await cp(directory, copy, { recursive: true, mode: constants.COPYFILE_FICLONE });
+      // Reading LevelDB's lock file would drop its lock, if this process holds it.
+      const filter = (path: string): boolean => path === directory || !['LOCK', LOCK_FILE].includes(basename(path));
+      await cp(directory, copy, { recursive: true, dereference: true, filter, mode: constants.COPYFILE_FICLONE });
       const database = await openDatabase(copy, false);
       return await closingOnError(database, async () => {
         const identity = await readIdentity(database, directory);

@@ -1,0 +1,48 @@
+// eslint-disable-next-line @typescript-eslint/triple-slash-reference -- other packages compile this file from source
+/// <reference path="./fs-native-extensions.d.ts" />
+import { closeSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** An empty file beside LevelDB's `LOCK`. It stays when the lock is released. */
+export const LOCK_FILE = 'LOCK.synod';
+
+/** How some platforms report a lock that someone else holds. */
+const held = new Set<string | undefined>(['EBUSY', 'EACCES']);
+
+/**
+ * Locks the directory of a store. Returns the function that releases the lock, or undefined if someone else holds it.
+ * Throws what `node:fs` throws.
+ *
+ * LevelDB's own lock belongs to the process: closing any descriptor of its file drops it, and within a process only path
+ * strings are compared. This one belongs to a single open file (an OFD lock on Linux, `flock` on macOS, `LockFileEx` on
+ * Windows). The system releases it when the process dies, and child processes do not inherit it.
+ *
+ * Where the addon or the file system has no such lock, it warns and leaves the store to LevelDB's.
+ */
+export async function lockDirectory(directory: string): Promise<(() => void) | undefined> {
+  const descriptor = openSync(join(directory, LOCK_FILE), 'a');
+  try {
+    // Loaded here, because LevelDB has binaries for platforms that this addon lacks. Its 1.6.0 crashes Node 20.
+    const { default: locks } = await import('fs-native-extensions');
+    if (locks.tryLock(descriptor)) {
+      return () => {
+        try {
+          locks.unlock(descriptor); // a child between fork and exec shares the open file, and would keep the lock
+        } finally {
+          closeSync(descriptor);
+        }
+      };
+    }
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (!held.has(code)) {
+      const risk = 'do not copy its files or open it twice in this process';
+      process.emitWarning(`the store in ${directory} has only LevelDB's lock (${message.split('\n')[0]}): ${risk}`, {
+        code: 'SYNOD_WEAK_LOCK',
+      });
+      return () => closeSync(descriptor);
+    }
+  }
+  closeSync(descriptor);
+  return undefined;
+}
