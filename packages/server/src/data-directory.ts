@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SynodError } from '@synod/kernel';
-import { LevelStorage, type StoreIdentity } from '@synod/storage';
+import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
 import { ensureWritable } from './writable.js';
 
 const storeIn = (directory: string): string => join(directory, 'store');
@@ -36,11 +36,13 @@ export async function openStore(
   directory: string,
   owner: Pick<StoreIdentity, 'cluster' | 'node'>,
   made: StoreConfiguration,
+  diskIo?: DiskIo,
 ): Promise<LevelStorage> {
   const location = storeIn(directory);
   try {
     if (!existsSync(directory)) await ensureWritable('the data directory', directory);
-    const storage = await LevelStorage.open({ directory: location, identity: { ...owner, format: made.format } });
+    const identity = { ...owner, format: made.format };
+    const storage = await LevelStorage.open({ directory: location, identity, diskIo });
     try {
       await requireConfiguration(storage, location, made);
       return storage;

@@ -1,5 +1,6 @@
 import type { Cluster, ClusterServer } from '@synod/cluster';
 import { SynodError, type NodeId } from '@synod/kernel';
+import { diskIoModes, type DiskIo } from '@synod/storage';
 import type { LogLevel } from './observation/log.js';
 
 /** How a server runs, whatever it serves. */
@@ -20,6 +21,12 @@ export interface RunOptions {
   readonly logLevel?: LogLevel;
   /** Whether the log goes to standard output as well. Default false. */
   readonly console?: boolean;
+  /**
+   * Which disk IO may run on the event loop while the server serves. `auto`: all of it, syncs only while the disk is
+   * quick. `async-writes`: only reads; a SIGKILL may then lose the last lines of the log. `async`: none; the store is
+   * also held in memory. Default `auto`.
+   */
+  readonly diskIo?: DiskIo;
 }
 
 export interface ServerOptions extends RunOptions {
@@ -41,6 +48,10 @@ export function checkOptions(options: ServerOptions): ClusterServer {
     throw wrong('id', `there is no server ${JSON.stringify(id)} in cluster ${cluster.id}: write ${names.join(', ')}`);
   }
   if (!dataDirectory) throw wrong('data directory', 'is empty: write its path');
+  const { diskIo = 'auto' } = options;
+  if (!diskIoModes.includes(diskIo)) {
+    throw wrong('diskIo', `one of ${diskIoModes.join(', ')}, not ${JSON.stringify(diskIo)}`);
+  }
   if (listen !== undefined) checkListen(listen, names.length);
   if (admin !== undefined) checkAddress('admin', admin);
   if (failpoints.length > 0 && !allowFaults)

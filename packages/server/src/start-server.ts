@@ -61,15 +61,15 @@ async function open<P extends ServedProtocol>(
   ends: Ends,
   opened: Opened,
 ): Promise<RunningServer> {
-  const { cluster, id, dataDirectory, logLevel, console } = options;
+  const { cluster, id, dataDirectory, logLevel, console, diskIo = 'auto' } = options;
   const own = checkOptions(options);
   const assembly = assemble(options, build, ends, opened);
   const { application, events } = assembly;
   const host = opened.keep(await listen(options, own, assembly));
   const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, assembly));
   const owner = { cluster: cluster.id, node: id };
-  const storage = opened.keep(await openStore(dataDirectory, owner, application.store));
-  const log = opened.keep(openLog({ file: logIn(dataDirectory), level: logLevel, console }));
+  const storage = opened.keep(await openStore(dataDirectory, owner, application.store, diskIo));
+  const log = opened.keep(openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto' }));
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
   const server = new RunningServer({ ...assembly, host, page, storage, loop });
   events.writeTo(log);

@@ -10,4 +10,10 @@
 export { tablesInUse } from './files/check-files.js';
 export type { StoreIdentity } from './identity.js';
 export { Inspection } from './inspection.js';
-export { LevelStorage, type CheckpointLimits, type LevelStorageOptions } from './level-storage.js';
+export {
+  diskIoModes,
+  LevelStorage,
+  type CheckpointLimits,
+  type DiskIo,
+  type LevelStorageOptions,
+} from './level-storage.js';

@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { storageSuite } from '@synod/kernel/testing';
-import { SyncedFile } from './journal/synced-file.js';
 import { content, put, read, TemporaryStore } from './testing/temporary-store.js';
 
 storageSuite({ name: 'LevelStorage', test, place: () => new TemporaryStore(), survives: 'crash' });
@@ -17,13 +16,9 @@ storageSuite({
 
 // Each disk of the others is quick, most likely: it is waited for.
 storageSuite({
-  name: 'LevelStorage on a slow disk',
+  name: 'LevelStorage with all disk IO off the event loop',
   test,
-  place: () =>
-    new TemporaryStore(
-      { checkpointOperations: 40 },
-      (path, options) => new SyncedFile(path, { ...options, quickMs: 0 }),
-    ),
+  place: () => new TemporaryStore({ checkpointOperations: 40, diskIo: 'async' }),
   survives: 'crash',
   seed: 3,
 });

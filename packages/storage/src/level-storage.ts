@@ -7,6 +7,7 @@ import { closingOnError, openDatabase, type Database } from './database.js';
 import { Gaps } from './gaps.js';
 import { requireNames, type StoreIdentity } from './identity.js';
 import type { Journal, OpenFile } from './journal/journal.js';
+import { SyncedFile } from './journal/synced-file.js';
 import { PagedEntries } from './pages.js';
 import { recover, type RecoveredStore } from './recovery.js';
 import { firstKeyFrom, readTable, scanTable } from './table.js';
@@ -26,12 +27,26 @@ export interface CheckpointLimits {
   readonly checkpointOperations?: number;
 }
 
+/** The values of `diskIo`, see {@link DiskIo}. */
+export const diskIoModes = ['auto', 'async-writes', 'async'] as const;
+
+/**
+ * Which disk IO an open store may do on the event loop.
+ *
+ * - `auto`: reads, writes, and syncs for as long as the disk is quick. The lowest latency.
+ * - `async-writes`: only reads of values that are not cached.
+ * - `async`: none. `get` is synchronous, so the store keeps a copy of all its values in memory.
+ */
+export type DiskIo = (typeof diskIoModes)[number];
+
 export interface LevelStorageOptions extends CheckpointLimits {
   readonly directory: string;
   /** Whose store it is: written into a new store, demanded of an existing one. */
   readonly identity: StoreIdentity;
   /** Makes the store if it is absent. Default true. */
   readonly create?: boolean;
+  /** Which disk IO may run on the event loop. Default `auto`. */
+  readonly diskIo?: DiskIo;
 }
 
 /**
@@ -55,6 +70,8 @@ export class LevelStorage implements Storage {
   #changes: Changes = new Map();
   /** What the checkpoint under way moves into the table. Nothing touches it any more. */
   #frozen: Changes | undefined;
+  /** With `diskIo: 'async'`: all that the table holds. */
+  #tableCopy: Map<string, Uint8Array> | undefined;
   #checkpointing: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
@@ -63,9 +80,16 @@ export class LevelStorage implements Storage {
    * or someone else's, `corrupt` if it contradicts itself, `storage_failed` if the disk does not answer.
    */
   static async open(options: LevelStorageOptions): Promise<LevelStorage> {
-    const { directory, identity, create = true } = options;
+    const { directory, identity, create = true, diskIo = 'auto' } = options;
     requireNames(directory, identity);
-    return LevelStorage.on(await openDatabase(directory, create), identity, options);
+    if (!diskIoModes.includes(diskIo)) {
+      throw new SynodError('config', `diskIo: one of ${diskIoModes.join(', ')}, not ${JSON.stringify(diskIo)}`);
+    }
+    const offLoop: OpenFile = (path, file) => new SyncedFile(path, { ...file, quickMs: 0 });
+    const database = await openDatabase(directory, create);
+    const storage = await LevelStorage.on(database, identity, options, diskIo === 'auto' ? undefined : offLoop);
+    if (diskIo === 'async') await storage.#copyTable();
+    return storage;
   }
 
   /**
@@ -140,7 +164,25 @@ export class LevelStorage implements Storage {
     return this.#closed;
   }
 
+  /** Closes the store if that fails. */
+  async #copyTable(): Promise<void> {
+    const copy = new Map<string, Uint8Array>();
+    try {
+      for await (const page of scanTable(this.#database, { from: '', to: '\u{10ffff}' })) {
+        for (const [key, value] of page) copy.set(key, value);
+      }
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+    this.#tableCopy = copy;
+  }
+
   #read(key: string): Uint8Array | undefined {
+    if (!this.#closed && this.#tableCopy) {
+      const value = this.#tableCopy.get(key);
+      return value && new Uint8Array(value);
+    }
     if (!this.#closed && this.#gaps.cover(key)) return undefined;
     const value = readTable(this.#database, key);
     if (value === undefined) this.#gaps.missed(key);
@@ -174,6 +216,7 @@ export class LevelStorage implements Storage {
         Math.max(FEWEST_PER_TURN, this.#changes.size * SHARE_PER_TURN),
       );
       await write();
+      if (this.#tableCopy) updateCopy(this.#tableCopy, frozen);
     } catch (error) {
       for (const [key, change] of this.#changes) frozen.set(key, change);
       this.#changes = frozen;
@@ -187,6 +230,14 @@ export class LevelStorage implements Storage {
 
   #closedError(): SynodError {
     return new SynodError('unavailable', `the store in ${this.#database.location} is closed`);
+  }
+}
+
+/** Copies each value: it may be a view that keeps the memory of a whole group of writes alive. */
+function updateCopy(copy: Map<string, Uint8Array>, changes: Changes): void {
+  for (const [key, change] of changes) {
+    if (change === null) copy.delete(key);
+    else copy.set(key, new Uint8Array(change));
   }
 }
 

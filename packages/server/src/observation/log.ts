@@ -1,3 +1,4 @@
+import { openSync } from 'node:fs';
 import { pino, type DestinationStream, type Logger } from 'pino';
 import { DataDirectoryError } from '../data-directory.js';
 
@@ -11,6 +12,8 @@ export interface LogOptions {
   readonly level?: LogLevel;
   /** Whether standard output gets the same lines. Default false. */
   readonly console?: boolean;
+  /** False: the file is written off the event loop, and a SIGKILL may lose its last lines. Default true. */
+  readonly sync?: boolean;
 }
 
 export interface Log {
@@ -27,8 +30,8 @@ const mostWaiting = 1 << 20;
  * next one that finds room: that the store has none ends a server, not that its log has none. Throws `DataDirectoryError`
  * if the file can not be written.
  */
-export function openLog({ file, level = 'info', console = false }: LogOptions): Log {
-  const destination = openFile(file);
+export function openLog({ file, level = 'info', console = false, sync = true }: LogOptions): Log {
+  const destination = openFile(file, sync);
   const destinations = console ? [destination, standardOutput()] : [destination];
   const logger = pino(
     {
@@ -42,9 +45,11 @@ export function openLog({ file, level = 'info', console = false }: LogOptions): 
   return { logger, close: () => destination.end() };
 }
 
-function openFile(file: string): ReturnType<typeof pino.destination> {
+function openFile(file: string, sync: boolean): ReturnType<typeof pino.destination> {
   try {
-    return pino.destination({ dest: file, sync: true, maxLength: mostWaiting }).on('error', () => {});
+    return pino
+      .destination({ dest: sync ? file : openSync(file, 'a'), sync, maxLength: mostWaiting })
+      .on('error', () => {});
   } catch (cause) {
     throw new DataDirectoryError('config', `cannot write the log ${file}: ${(cause as Error).message}`, { cause });
   }

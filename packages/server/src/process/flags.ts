@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { SynodError } from '@synod/kernel';
+import { diskIoModes, type DiskIo } from '@synod/storage';
 import { Command, CommanderError, Option } from 'commander';
 import { logLevels, type LogLevel } from '../observation/log.js';
 import type { RunOptions } from '../options.js';
@@ -15,6 +16,7 @@ export interface ServerFlags {
   readonly links: 'all' | 'none';
   readonly logLevel: LogLevel;
   readonly quiet: boolean;
+  readonly diskIo?: DiskIo;
 }
 
 /** The command of one application. */
@@ -45,8 +47,18 @@ export function parseFlags<Own>(argv: readonly string[], command: ServerCommand)
 
 /** The options that the flags of all servers stand for. */
 export function runOptions(flags: ServerFlags): RunOptions {
-  const { data, listen, admin, allowFaults, failpoint, links, logLevel, quiet } = flags;
-  return { dataDirectory: data, listen, admin, allowFaults, failpoints: failpoint, links, logLevel, console: !quiet };
+  const { data, listen, admin, allowFaults, failpoint, links, logLevel, quiet, diskIo } = flags;
+  return {
+    dataDirectory: data,
+    listen,
+    admin,
+    allowFaults,
+    failpoints: failpoint,
+    links,
+    logLevel,
+    console: !quiet,
+    diskIo,
+  };
 }
 
 function parserOf({ name, description, configuration, manifest, own }: ServerCommand): Command {
@@ -67,6 +79,7 @@ function parserOf({ name, description, configuration, manifest, own }: ServerCom
     .option('--failpoint <name[:hits]>', 'arm a failpoint from the start; can be repeated', gather, [])
     .addOption(new Option('--links <which>', 'peers to be linked to at first').choices(['all', 'none']).default('all'))
     .addOption(new Option('--log-level <level>', 'what is logged').choices(logLevels).default('info'))
+    .addOption(new Option('--disk-io <mode>', 'keep writes, or all disk IO, off the event loop').choices(diskIoModes))
     .option('--quiet', 'log to the file alone, not to standard output', false)
     .allowExcessArguments(false)
     .exitOverride()

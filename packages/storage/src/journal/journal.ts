@@ -1,7 +1,8 @@
-import { closeSync, existsSync, fsyncSync, openSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StorageWrite } from '@synod/kernel';
 import { Damage, inFile } from '../files/damage.js';
+import { syncPath } from '../sync-path.js';
 import { chainBehind, type Chain } from './chain.js';
 import { encodeEntry, JOURNAL_START, type JournalPosition } from './entry.js';
 import { JournalFile } from './journal-file.js';
@@ -37,7 +38,7 @@ export class Journal {
     }
     const journal = Journal.#over(directory, (path) => open(path, { create: true }));
     for (const file of journal.#files) await file.clear(JOURNAL_START);
-    syncFolder(directory);
+    await syncPath(directory);
     return journal;
   }
 
@@ -103,16 +104,5 @@ function holdsEntries(file: SyncedFile): boolean {
     return !journal.isBlank && journal.read().frames.length > 0;
   } finally {
     file.close();
-  }
-}
-
-/** So that the names of new files last. Windows has no such thing. */
-function syncFolder(directory: string): void {
-  if (process.platform === 'win32') return;
-  const folder = openSync(directory, 'r');
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
   }
 }

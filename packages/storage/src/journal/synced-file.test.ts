@@ -1,8 +1,9 @@
 import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { SyncedFile } from './synced-file.js';
 
 let directory: string;
@@ -94,14 +95,45 @@ test('one file by itself waits for its disk at once, several wait at the same ti
   two!.close();
 });
 
-test('a disk is slow when two writes in a row were, and is tried again after a while', async () => {
-  // Every disk is slower than this.
-  const file = new SyncedFile(path, { create: true, quickMs: 1e-4 });
-  expect([await waitsHere(file), await waitsHere(file)]).toEqual([true, true]);
-  expect(await waitsHere(file)).toBe(false);
-  while (!(await waitsHere(file)));
-  expect(await waitsHere(file)).toBe(false);
-  file.close();
+describe('on a disk whose syncs take the given times', () => {
+  afterEach(() => void jest.restoreAllMocks());
+
+  /** Numbers of the writes that blocked the event loop. Time passes only in a sync, while the loop is blocked or idle. */
+  async function blocking(writes: number, msOf: (write: number) => number): Promise<number[]> {
+    let [now, ms, readings] = [0, 0, 0];
+    jest.spyOn(performance, 'now').mockImplementation(() => (readings++ === 0 ? now : now + ms));
+    const idle = {
+      get idleTime() {
+        return readings++ === 1 ? now : now + ms;
+      },
+    };
+    Object.defineProperty(performance, 'nodeTiming', { configurable: true, value: idle });
+    const file = new SyncedFile(path, { create: true });
+    const blocked: number[] = [];
+    try {
+      for (let write = 0; write < writes; write++, now += ms) {
+        [ms, readings] = [msOf(write), 0];
+        await file.write(Buffer.from('a'), 0);
+        if (readings === 2) blocked.push(write); // off the loop the idle time is read twice
+      }
+    } finally {
+      Reflect.deleteProperty(performance, 'nodeTiming');
+      file.close();
+    }
+    return blocked;
+  }
+
+  test.each([2, 100])('only the first slow one blocks if one in %i is slow', async (period) => {
+    expect(await blocking(300, (write) => (write % period === 1 ? 40 : 0.1))).toEqual([0, 1]);
+  });
+
+  test('a slow average keeps them off the event loop, although none stalls', async () => {
+    expect(await blocking(30, (write) => (write % 2 === 0 ? 8 : 0.1))).toEqual([0, 1, 2, 3, 4, 5, 6]);
+  });
+
+  test('they return to the event loop when the disk has been quick for long', async () => {
+    expect(await blocking(253, (write) => (write === 0 ? 12 : 0.1))).toEqual([0, 251, 252]);
+  });
 });
 
 test('one that is absent, and not to be made, is an error', () => {

@@ -1,4 +1,16 @@
-import { closeSync, fdatasync, fdatasyncSync, fstatSync, openSync, readSync, statSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  fdatasync,
+  fdatasyncSync,
+  fstatSync,
+  openSync,
+  readSync,
+  statSync,
+  write,
+  writeSync,
+  type Stats,
+} from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -8,13 +20,12 @@ import { promisify } from 'node:util';
  * to hear of its end takes as long as the work itself. Nothing else is done meanwhile, so a slower one is not.
  */
 const defaultQuickMs = 2;
-/** How much of that average the last write makes that was waited for at once. */
+/** The weight of the last write in that average. */
 const share = 0.1;
-/**
- * What each write that is waited for elsewhere leaves of it, so that a disk which was slow for a moment is tried again. How long
- * such a write takes says little of the disk: to hear of its end it waits for whatever else this thread does.
- */
-const remembered = 0.99;
+/** A single write that takes this many times as long makes the disk slow, whatever the average is. */
+const stallFactor = 5;
+/** A slow disk is trusted with the event loop again after this many writes without a sign of slowness. */
+const probationWrites = 250;
 
 /** So often it is seen whether others get their turn, and so long writes may then still follow one another, milliseconds. */
 const turnMs = 5;
@@ -23,6 +34,7 @@ const turnMs = 5;
 const lookMs = 100;
 
 const syncElsewhere = promisify(fdatasync);
+const writeElsewhere = promisify(write);
 
 /**
  * The descriptor of the file that this thread wrote to last. Where several stores take turns, as replicas within one process do, one that waited
@@ -33,7 +45,7 @@ let lastWritten: number | undefined;
 export interface SyncedFileOptions {
   /** Makes it, with nothing in it. Default false. */
   readonly create?: boolean;
-  /** Up to where a disk is quick, milliseconds. 0: none is; infinity: each. Default 2. */
+  /** Up to where a disk is quick, milliseconds. 0: none is, and `write` never blocks; infinity: each. Default 2. */
   readonly quickMs?: number;
 }
 
@@ -43,10 +55,11 @@ export class SyncedFile {
   readonly #descriptor: number;
   readonly #quickMs: number;
   #size: number;
-  /** What a write that is waited for at once takes, milliseconds. */
+  readonly #identity: Stats;
+  /** What a write takes, milliseconds. */
   #mean = 0;
-  /** What the last of them took. */
-  #tookMs = 0;
+  /** How many more writes stay off the event loop because the disk was slow. */
+  #probation = 0;
   /** When it last began to watch for the end of a turn of the event loop, and whether that has come. */
   #watchedAt = -Infinity;
   #turnEnded = true;
@@ -57,7 +70,8 @@ export class SyncedFile {
     this.#path = path;
     this.#descriptor = openSync(path, create ? 'w+' : 'r+');
     this.#quickMs = quickMs;
-    this.#size = fstatSync(this.#descriptor).size;
+    this.#identity = fstatSync(this.#descriptor);
+    this.#size = this.#identity.size;
   }
 
   get size(): number {
@@ -81,30 +95,46 @@ export class SyncedFile {
    */
   async write(bytes: Uint8Array, at: number): Promise<void> {
     const start = performance.now();
-    if (start - this.#lookedAt >= lookMs) this.#look(start);
+    const looks = start - this.#lookedAt >= lookMs;
+    if (looks) this.#lookedAt = start;
+    if (this.#quickMs === 0) return this.#writeOffLoop(bytes, at, looks);
+    if (looks) this.#requireInPlace(statSync(this.#path, { throwIfNoEntry: false }));
     for (let done = 0; done < bytes.length;) {
       done += writeSync(this.#descriptor, bytes, done, bytes.length - done, at + done);
     }
     this.#size = Math.max(this.#size, at + bytes.length);
     const isAlone = lastWritten === undefined || lastWritten === this.#descriptor;
     lastWritten = this.#descriptor;
-    const waitsHere = isAlone && this.#mean < this.#quickMs;
-    if (!waitsHere) {
-      this.#mean *= remembered;
-      return syncElsewhere(this.#descriptor);
+    if (!isAlone || this.#probation > 0) {
+      // The elapsed time would include whatever else this thread does. The time it spends idle is the disk's alone.
+      const idleBefore = performance.nodeTiming.idleTime;
+      await syncElsewhere(this.#descriptor);
+      return this.#judge(performance.nodeTiming.idleTime - idleBefore);
     }
     fdatasyncSync(this.#descriptor);
     const end = performance.now();
-    // The shorter of two in a row: one alone may have waited for a core, and not for the disk.
-    this.#mean += share * (Math.min(end - start, this.#tookMs) - this.#mean);
-    this.#tookMs = end - start;
+    this.#judge(end - start);
     if (this.#keepsOthersWaiting(end)) await endOfTurn();
   }
 
-  #look(now: number): void {
-    this.#lookedAt = now;
-    const place = statSync(this.#path, { throwIfNoEntry: false });
-    const { ino, dev } = fstatSync(this.#descriptor);
+  async #writeOffLoop(bytes: Uint8Array, at: number, looks: boolean): Promise<void> {
+    if (looks) this.#requireInPlace(await stat(this.#path).catch(unlessAbsent));
+    for (let done = 0; done < bytes.length;) {
+      done += (await writeElsewhere(this.#descriptor, bytes, done, bytes.length - done, at + done)).bytesWritten;
+    }
+    this.#size = Math.max(this.#size, at + bytes.length);
+    await syncElsewhere(this.#descriptor);
+  }
+
+  #judge(tookMs: number): void {
+    this.#mean += share * (tookMs - this.#mean);
+    const isSlow = this.#mean >= this.#quickMs || tookMs >= stallFactor * this.#quickMs;
+    this.#probation = isSlow ? probationWrites : Math.max(0, this.#probation - 1);
+  }
+
+  /** `place`: what the path names now. */
+  #requireInPlace(place: Stats | undefined): void {
+    const { ino, dev } = this.#identity;
     if (place?.ino === ino && place.dev === dev) return;
     throw new Error(`${this.#path} was ${place ? 'replaced' : 'removed'} while it was in use`);
   }
@@ -123,4 +153,9 @@ export class SyncedFile {
     if (lastWritten === this.#descriptor) lastWritten = undefined;
     closeSync(this.#descriptor);
   }
+}
+
+function unlessAbsent(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error;
+  return undefined;
 }

@@ -1,0 +1,35 @@
+import { open, realpath, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+
+/** An ancestor that this process may not read, or that cannot be synced, is not one that it has created. */
+const foreign = new Set<string | undefined>(['EACCES', 'EPERM', 'EINVAL', 'EROFS']);
+
+/**
+ * Makes the names in a directory durable, and the path to it: syncs it and all its ancestors on the same file system.
+ * Any of them may be new, created by the caller or by a process that died before it could sync. Windows has no such
+ * call. Rejects with what `node:fs` throws.
+ */
+export async function syncPath(directory: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  let path = await realpath(directory);
+  const { dev } = await stat(path);
+  await syncDirectory(path);
+  while (path !== dirname(path)) {
+    path = dirname(path);
+    try {
+      if ((await stat(path)).dev !== dev) return;
+      await syncDirectory(path);
+    } catch (error) {
+      if (!foreign.has((error as NodeJS.ErrnoException).code)) throw error;
+    }
+  }
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  const handle = await open(path, 'r');
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
