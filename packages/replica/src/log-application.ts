@@ -1,10 +1,9 @@
 import { hash as digest } from 'node:crypto';
-import { messageCodec, replicatedLog, type Block, type LogProtocol, type ValueCodec } from '@synod/paxos';
+import { messageCodec, replicatedLog, type ValueCodec } from '@synod/paxos';
 import { Door, systemRandom, type Application, type Instruments } from '@synod/server';
+import type { Follower } from './follower.js';
 import type { ReplicaOptions } from './options.js';
-
-/** Commands are JSON; the log carries their text. */
-export type Log = LogProtocol<string>;
+import type { Log, OutcomeRecords } from './outcome-records.js';
 
 const textCodec: ValueCodec<string> = {
   write: (writer, text) => void writer.text(text),
@@ -16,15 +15,28 @@ interface LogOptions extends Pick<ReplicaOptions<never, never>, 'cluster' | 'ser
   readonly patienceMs: number;
 }
 
-/** All that makes a server one of a replicated log. `onBlock`: gets what is committed while it runs. */
+/** All that makes a server one of a replicated log. `follower` gets what is committed while it runs. */
 export function logApplication(
   { cluster, servers, id, replacement, patienceMs }: LogOptions,
   { members, ...instruments }: Instruments,
-  onBlock: (block: Block<string>) => void,
+  follower: Pick<Follower<never, never>, 'arrive' | 'applyArrived'>,
+  records: OutcomeRecords,
 ): Application<Log> {
   const names = servers.map((server) => server.id);
   const configuration = names.join(' ');
   const door = new Door<Log>({ members, ...instruments });
+  const log = replicatedLog({
+    self: id,
+    members: names,
+    genesis: digest('sha256', `${cluster} ${configuration}`, 'hex'),
+    codec: textCodec,
+    random: systemRandom,
+    timing: { noQuorumMs: patienceMs },
+    replacement,
+    onBlock: (block) => follower.arrive(block),
+    onDisk: (disk) => members.setDisk(disk),
+    onMember: (server, { height, disk, address }) => members.setMember(server, { since: height, disk, address }),
+  });
   return {
     fingerprint: configuration,
     store: {
@@ -35,18 +47,7 @@ export function logApplication(
         'Restore the data directory as it was when the server last ran, or replace the server: it does not start with ' +
         'an empty one.',
     },
-    definition: replicatedLog({
-      self: id,
-      members: names,
-      genesis: digest('sha256', `${cluster} ${configuration}`, 'hex'),
-      codec: textCodec,
-      random: systemRandom,
-      timing: { noQuorumMs: patienceMs },
-      replacement,
-      onBlock,
-      onDisk: (disk) => members.setDisk(disk),
-      onMember: (server, { height, disk, address }) => members.setMember(server, { since: height, disk, address }),
-    }),
+    definition: records.attach(log, () => follower.applyArrived()),
     codec: messageCodec(textCodec),
     subjectOf: ({ height }) => `height ${height}`,
     failpointTypes: [],

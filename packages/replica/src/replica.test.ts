@@ -183,6 +183,8 @@ test.each([
   [{ after: -1 }, 'after: a height is a whole number from 0, not -1'],
   [{ patienceMs: Number.NaN }, 'patienceMs: milliseconds, from 2000 on, not NaN'],
   [{ patienceMs: '5000' as unknown as number }, 'patienceMs: milliseconds, from 2000 on, not "5000"'],
+  [{ diskIo: 'fast' as 'auto' }, 'diskIo: one of auto, async-writes, async, not "fast"'],
+  [{ acceptChangedOutcomes: 'no' as unknown as boolean }, 'acceptChangedOutcomes: true or false, not "no"'],
   [{ apply: undefined }, 'apply: a function, not undefined'],
   [{ servers: [] }, 'options of the replica: servers: is empty, for example [{id: S1, address: 127.0.0.1:7001}]'],
   [

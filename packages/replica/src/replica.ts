@@ -1,7 +1,7 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { Door, RunningServer } from '@synod/server';
 import type { Follower } from './follower.js';
-import type { Log } from './log-application.js';
+import type { Log } from './outcome-records.js';
 
 export interface ReplicaParts<Command, Result> {
   readonly server: RunningServer;

@@ -2,8 +2,9 @@ import { checkCluster } from '@synod/cluster';
 import { SynodError, type ServerEvent } from '@synod/kernel';
 import { startServer, type Door, type Instruments } from '@synod/server';
 import { Follower } from './follower.js';
-import { logApplication, type Log } from './log-application.js';
+import { logApplication } from './log-application.js';
 import type { ReplicaOptions } from './options.js';
+import { OutcomeRecords, type Log } from './outcome-records.js';
 import { Replica } from './replica.js';
 import { Thrown } from './thrown.js';
 
@@ -14,8 +15,9 @@ const refusalsAmong = 1_000;
 const leastPatienceMs = 2_000;
 
 /**
- * Starts one server of a replicated state machine. Resolves when it serves and its state holds what is on its disk; the
- * others need not run yet. Rejects with `SynodError`: `config` if an option is wrong or an address can not be had,
+ * Starts one server of a replicated state machine. Resolves when it serves and its state holds what was on its disk; the
+ * others need not run yet. Rejects with `SynodError`: `config` if an option is wrong, an address cannot be had, or a
+ * command ends differently on replay (returns or throws) than it first did;
  * `DataDirectoryError` if the data directory can not be this server's, `disk_cut` if it holds less than a peer remembers.
  */
 export async function startReplica<Command, Result>(
@@ -30,18 +32,27 @@ export async function startReplica<Command, Result>(
     const given = typeof patienceMs === 'number' ? patienceMs : JSON.stringify(patienceMs);
     throw new SynodError('config', `patienceMs: milliseconds, from ${leastPatienceMs} on, not ${given}`);
   }
+  const { acceptChangedOutcomes = false } = options;
+  if (typeof acceptChangedOutcomes !== 'boolean') {
+    throw new SynodError(
+      'config',
+      `acceptChangedOutcomes: true or false, not ${JSON.stringify(acceptChangedOutcomes)}`,
+    );
+  }
   const cluster = checkCluster({ cluster: name, servers: options.servers }, 'options of the replica');
   let door!: Door<Log>;
   let events!: Instruments['events'];
-  let thrown!: Thrown;
-  const follower = new Follower(options, (height, error) => thrown.tell(height, error));
+  const records = new OutcomeRecords();
+  const follower = new Follower(options, records, new Thrown(() => events));
   const server = await startServer({ ...options, cluster }, (instruments) => {
-    const application = logApplication({ ...options, servers: cluster.servers, patienceMs }, instruments, (block) =>
-      follower.follow(block),
+    const application = logApplication(
+      { ...options, servers: cluster.servers, patienceMs },
+      instruments,
+      follower,
+      records,
     );
     door = application.door;
     events = instruments.events;
-    thrown = new Thrown(events);
     return application;
   });
   try {
@@ -58,16 +69,20 @@ export async function startReplica<Command, Result>(
   return new Replica({ server, door, follower, advice });
 }
 
-/** What earlier lives committed is read, not told again. What is committed meanwhile is read with it, or told at once. */
+/** Replays the blocks that were on disk at the start. Each read also writes the outcomes recorded since the one before. */
 async function readBack(
   door: Door<Log>,
-  follower: Pick<Follower<never, never>, 'height' | 'follow' | 'caughtUp'>,
+  follower: Pick<Follower<never, never>, 'height' | 'isReplay' | 'replay' | 'caughtUp'>,
 ): Promise<void> {
   for (;;) {
     const { blocks } = await door.ask({ type: 'read', from: follower.height + 1 }, 'blocks');
-    if (blocks.length === 0) return follower.caughtUp();
-    for (const block of blocks) follower.follow(block);
+    const stored = blocks.filter((block) => follower.isReplay(block));
+    if (stored.length === 0) break;
+    for (const block of stored) follower.replay(block);
   }
+  follower.caughtUp();
+  // Any step applies the blocks that arrived meanwhile. This one comes in a later turn, after the start has resolved.
+  door.invoke({ type: 'status' }, () => {});
 }
 
 /** Of each peer the last one, unless it has welcomed this server since. */

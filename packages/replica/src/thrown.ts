@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import type { Instruments } from '@synod/server';
 
 /** At most one line in this time. */
@@ -8,11 +9,13 @@ const quietMs = 1_000;
  * others do not has another state than they, and nobody else would notice.
  */
 export class Thrown {
-  readonly #events: Instruments['events'];
+  readonly #events: () => Instruments['events'];
+  /** Kinds of warnings that are logged once for each start. */
+  readonly #warned = new Set<string>();
   #saidAt = -Infinity;
   #unsaid = 0;
 
-  constructor(events: Instruments['events']) {
+  constructor(events: () => Instruments['events']) {
     this.#events = events;
   }
 
@@ -20,9 +23,31 @@ export class Thrown {
     const now = performance.now();
     if (now - this.#saidAt < quietMs) return void this.#unsaid++;
     const before = this.#unsaid === 0 ? '' : `, and ${this.#unsaid} times since the last line`;
-    const why = error instanceof Error ? error.message : String(error);
-    const message = `apply threw for a command of block ${height}${before}: ${why}`;
-    this.#events.add('warn', 'apply-threw', message, { height: String(height) });
+    const message = `apply threw for a command of block ${height}${before}: ${messageOf(error)}`;
+    this.#events().add('warn', 'apply-threw', message, { height: String(height) });
     [this.#saidAt, this.#unsaid] = [now, 0];
   }
+
+  /** A command threw on replay, and no first outcome is on record. */
+  unverified(height: number, error: unknown): void {
+    const message = `apply threw on replay of block ${height}, whose first outcome is unknown: ${messageOf(error)}`;
+    this.#warnOnce('replay-unverified', height, message);
+  }
+
+  /** A changed outcome was accepted. */
+  changed(height: number, { message }: Error): void {
+    this.#warnOnce('replay-changed', height, `accepted, like any that follow: ${message}`);
+  }
+
+  #warnOnce(kind: string, height: number, message: string): void {
+    if (this.#warned.has(kind)) return;
+    this.#warned.add(kind);
+    this.#events().add('warn', kind, message, { height: String(height) });
+  }
+}
+
+/** Describes whatever was thrown. */
+export function messageOf(error: unknown): string {
+  if (error instanceof Error) return String(error.message);
+  return typeof error === 'string' ? error : inspect(error, { breakLength: Infinity });
 }
