@@ -8,6 +8,7 @@ export const program = 'synod-paxos-server';
 export interface Arguments extends ServerFlags {
   readonly id: string;
   readonly queueRounds: 'automatic' | 'on-request';
+  readonly commitIntervalMs?: number;
   readonly snapshotEntries: number;
   readonly replacement: boolean;
 }
@@ -24,6 +25,10 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
       new Option('--queue-rounds <when>', 'who starts rounds for pending transfers')
         .choices(['automatic', 'on-request'])
         .default('automatic'),
+      new Option(
+        '--commit-interval-ms <ms>',
+        'start a round this long after a local transfer; default: never',
+      ).argParser(wholeNumber),
       new Option('--snapshot-entries <number>', 'who lacks more is sent a snapshot')
         .argParser(wholeNumber)
         .default(defaultLimits.snapshotEntries),

@@ -27,6 +27,14 @@ test('transfers that are covered are executed locally, without a block', async (
   expect(own).toEqual([{ account: 'S1', home: 'S1', committed: 100n, spendable: 0n, pending: 0 }]);
 });
 
+test('with a commit interval the receiver sees a local transfer although nobody is short', async () => {
+  await Promise.all(['S1', 'S2', 'S3'].map((id) => workspace.start(id, { commitIntervalMs: 20 })));
+  await workspace.untilUp('S1', 'S2', 'S3');
+  expect(brief(await workspace.transfer('S1', 'S2', 60n))).toBe('S1-S2-60 local 1');
+  const { own } = await workspace.until('S2', ({ status }) => status.height === 1);
+  expect(own).toMatchObject([{ spendable: 160n }]);
+});
+
 test('a short server leads a round whose block all servers append', async () => {
   await startAll();
   await workspace.transfer('S1', 'S2', 60n);

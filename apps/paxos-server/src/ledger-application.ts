@@ -11,7 +11,14 @@ import { storeConfiguration } from './store-configuration.js';
 
 /** All that makes a server one of the ledger. */
 export function ledgerApplication(
-  { cluster, id, queueRounds, replacement, snapshotEntries = defaultLimits.snapshotEntries }: PaxosServerOptions,
+  {
+    cluster,
+    id,
+    queueRounds,
+    commitIntervalMs,
+    replacement,
+    snapshotEntries = defaultLimits.snapshotEntries,
+  }: PaxosServerOptions,
   instruments: Instruments,
 ): Application<LedgerProtocol> {
   const { metrics, events, members, silence, backlog } = instruments;
@@ -28,6 +35,7 @@ export function ledgerApplication(
       genesis,
       random: systemRandom,
       queueRounds,
+      commitIntervalMs,
       limits: { snapshotEntries },
       replacement,
       onDisk: (disk) => members.setDisk(disk),

@@ -10,8 +10,8 @@ export function main(argv: readonly string[]): Promise<number> {
     const flags = parseArguments(argv);
     if (!flags) return undefined;
     tuneV8();
-    const { config, id, queueRounds, replacement, snapshotEntries } = flags;
-    const own = { id, queueRounds, replacement, snapshotEntries };
+    const { config, id, queueRounds, commitIntervalMs, replacement, snapshotEntries } = flags;
+    const own = { id, queueRounds, commitIntervalMs, replacement, snapshotEntries };
     return startPaxosServer({ ...runOptions(flags), cluster: await loadCluster(config), ...own });
   });
 }

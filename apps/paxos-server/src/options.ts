@@ -8,6 +8,8 @@ export interface PaxosServerOptions extends ServerOptions {
   readonly replacement?: boolean;
   /** `on-request`: no round is started for a queue unless a client asks. Default `automatic`. */
   readonly queueRounds?: 'automatic' | 'on-request';
+  /** Starts a round at most this many milliseconds after a local transfer, although nobody is short. Default: never. */
+  readonly commitIntervalMs?: number;
   /** A peer that lacks more committed entries than these is sent a snapshot instead of their blocks. Default 1,048,576. */
   readonly snapshotEntries?: number;
 }

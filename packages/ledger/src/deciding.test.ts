@@ -98,6 +98,19 @@ describe('shortage', () => {
     expect(home.last).toMatchObject({ outcome: { reason: 'insufficient funds: S1 holds 100, 150 needed' } });
   });
 
+  test('a refusal names the servers that the round did not hear, also when it is repeated after a restart', () => {
+    const home = new LoneHome({ servers: 5 });
+    for (const peer of ['S2', 'S4']) home.link(peer);
+    home.transfer('a', '150 to S3', { short: 'reject' });
+    home.promise('S2');
+    home.promise('S4');
+    const reason = 'insufficient funds: S1 holds 100, 150 needed; the round did not hear from S3, S5';
+    expect(home.last).toMatchObject({ outcome: { status: 'rejected', reason } });
+    home.restart();
+    expect(home.transfer('a', '150 to S3', { short: 'reject' })).toEqual(['2: rejected']);
+    expect(home.last).toMatchObject({ outcome: { reason } });
+  });
+
   test('a round whose block does not bring enough decides, too', () => {
     const home = connected();
     home.transfer('a', '150 to S3', { short: 'reject' });

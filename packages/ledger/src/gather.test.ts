@@ -54,7 +54,9 @@ describe('a round that must gather from named servers', () => {
     expect(home.wait(1)).toEqual(['round 2']);
     home.promise('S2');
     expect(home.wait(500)).toContain('2: rejected');
-    expect(home.last).toMatchObject({ outcome: { reason: 'insufficient funds: A1 holds 100, 150 needed' } });
+    expect(home.last).toMatchObject({
+      outcome: { reason: 'insufficient funds: A1 holds 100, 150 needed; the round did not hear from S3' },
+    });
   });
 
   test('is decided by no lack of a majority: a slow machine must not change what happens', () => {

@@ -25,6 +25,7 @@ import {
   unknownAccount,
   wrongHome,
 } from './checks.js';
+import { CommitTimer } from './commit-timer.js';
 import { Inspection } from './inspection.js';
 import { Lobby } from './lobby.js';
 import { LogRounds } from './log-rounds.js';
@@ -48,7 +49,7 @@ export function ledgerMachine(options: LedgerOptions): MachineDefinition<LedgerP
     live: liveKeys,
     recover(reader, now) {
       const machine = new LedgerMachine(options, reader, now);
-      return { add: (key, record) => machine.recover(key, record), build: () => machine.recovered() };
+      return { add: (key, record) => machine.recover(key, record), build: () => machine.recovered(now) };
     },
   };
 }
@@ -64,6 +65,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   readonly #shortage: Shortage;
   readonly #queueRounds: QueueRounds;
   readonly #logRounds: LogRounds;
+  readonly #commitTimer: CommitTimer;
   readonly #inspection: Inspection;
   readonly #replacing = new Replacing();
   #effects = new Effects<LedgerProtocol>();
@@ -98,6 +100,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     });
     this.#queueRounds = new QueueRounds(queueRounds === 'automatic', random);
     this.#logRounds = new LogRounds(queueRounds === 'automatic' ? logEntries : Number.POSITIVE_INFINITY);
+    this.#commitTimer = new CommitTimer(options.commitIntervalMs);
     this.#inspection = new Inspection(self, this.#books, this.#consensus);
   }
 
@@ -107,14 +110,19 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     this.#books.recover(record);
   }
 
-  recovered(): this {
+  recovered(now: Time): this {
     this.#consensus.recovered();
     this.#books.accounts.recovered();
+    this.#commitTimer.update(this.#consensus.log.length > 0, now);
     return this;
   }
 
   get wakeAt(): Time {
-    return Math.min(this.#consensus.wakeAt, this.#queueRounds.dueAt ?? Number.POSITIVE_INFINITY);
+    return Math.min(
+      this.#consensus.wakeAt,
+      this.#queueRounds.dueAt ?? Number.POSITIVE_INFINITY,
+      this.#commitTimer.dueAt,
+    );
   }
 
   step(input: Input<LedgerProtocol>, now: Time): Output<LedgerProtocol> {
@@ -144,6 +152,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (this.#books.queues.isEmpty) this.#queueRounds.rest();
     else this.#queueRounds.keep(now);
     if (this.#logRounds.due(this.#consensus.log.length)) this.#consensus.want(undefined, effects, now);
+    const isCommitDue = this.#commitTimer.update(this.#consensus.log.length > 0, now);
+    if (isCommitDue && this.#consensus.ready) this.#consensus.want(undefined, effects, now);
     return effects;
   }
 
@@ -166,6 +176,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     this.#shortage.ended(end, effects, now);
     const hasBlock = end.kind === 'fresh' || end.kind === 'other';
     if (hasBlock && this.#logRounds.isLong(this.#consensus.log.length)) this.#consensus.want(undefined, effects, now);
+    // One block may not hold all that an interval has gathered.
+    const leftSome = end.kind === 'fresh' && end.more && this.#consensus.log.length > 0;
+    if (leftSome && this.#commitTimer.isOn) this.#consensus.want(undefined, effects, now);
   }
 
   #link(peer: NodeId, up: boolean, now: Time): void {

@@ -3,6 +3,9 @@ import type { Limits, Member, OwnDisk, Timing } from '@synod/paxos';
 import type { Account } from './accounts.js';
 import { isName, maxAmount } from './checks.js';
 
+/** A day. */
+const longestCommitIntervalMs = 86_400_000;
+
 export interface LedgerOptions {
   readonly self: NodeId;
   /** The whole membership, self included. */
@@ -19,6 +22,11 @@ export interface LedgerOptions {
    * Default 1,048,576. Never with `queueRounds: 'on-request'`.
    */
   readonly logEntries?: number;
+  /**
+   * A home starts a round at most this many milliseconds after it executed a transfer that no block holds, although
+   * nobody is short; from 1 to 86,400,000. Default: never.
+   */
+  readonly commitIntervalMs?: number;
   /**
    * When so many transfers wait for money at one home, no more join those that wait for an account: they are refused with
    * `resource_exhausted`. Default 262,144.
@@ -52,6 +60,11 @@ export function checkOptions(options: LedgerOptions): void {
     const number = options[name] ?? 1;
     demand(Number.isSafeInteger(number) && number >= 1, `${name}: a whole number from 1 on, not ${number}`);
   }
+  const { commitIntervalMs = 1 } = options;
+  demand(
+    Number.isInteger(commitIntervalMs) && commitIntervalMs >= 1 && commitIntervalMs <= longestCommitIntervalMs,
+    `commitIntervalMs: a whole number from 1 to ${longestCommitIntervalMs}, not ${commitIntervalMs}`,
+  );
 }
 
 function demandUnique(option: string, names: readonly string[]): void {

@@ -118,7 +118,7 @@ export class Shortage {
       else if (!this.#hasRound(gather)) this.#decideShort(item, this.#tooFew(), effects);
       else if (fails(end, gather)) this.#fail(item, end.missing, effects);
       else if (decides(end, item) || this.#joinsQueue(item)) {
-        this.#decideShort(item, this.#shortBy(transfer), effects);
+        this.#decideShort(item, this.#shortBy(transfer) + this.#unheard(item, end), effects);
       } else return;
     }
   }
@@ -181,6 +181,13 @@ export class Shortage {
     const ahead = this.#books.queues.lengthOf(from);
     const has = `${from} holds ${this.#books.accounts.spendable(from)}, ${amount} needed`;
     return ahead === 0 ? `insufficient funds: ${has}` : `${ahead} pending before it, which are paid first: ${has}`;
+  }
+
+  /** The end of a refusal's reason: the servers whose logs the round did not gather, which may hold the missing money. */
+  #unheard({ short }: Undecided, end: RoundEnd): string {
+    if (short !== 'reject' || !('gathered' in end)) return '';
+    const unheard = this.#members.filter((server) => server !== this.#self && !end.gathered.includes(server));
+    return unheard.length === 0 ? '' : `; the round did not hear from ${unheard.join(', ')}`;
   }
 
   #noMajority(): string {

@@ -80,10 +80,23 @@ export const ledgerSystem: System<LedgerOperation> = {
       ...drawReplacements(draw, seed),
     ]);
   },
-  start({ seed, nodes, network, disk, limits: { accountsPerServer = 1, ...limits }, forMs, operations }, probe) {
+  start(
+    { seed, nodes, network, disk, limits: { accountsPerServer = 1, commitIntervalMs, ...limits }, forMs, operations },
+    probe,
+  ) {
     const accounts = accountsOf({ nodes }, { accountsPerServer });
     const replacements = operations.flatMap((operation) => (operation.type === 'replace' ? [operation.server] : []));
-    const bank = new SimulatedBank({ seed, servers: nodes, replacements, accounts, network, disk, limits, probe });
+    const bank = new SimulatedBank({
+      seed,
+      servers: nodes,
+      replacements,
+      accounts,
+      network,
+      disk,
+      limits,
+      probe,
+      commitIntervalMs,
+    });
     const clients = new Clients(bank);
     const answers: Record<string, number> = clients.answers;
     const replaced = (): void => void (answers['replaced'] = (answers['replaced'] ?? 0) + 1);

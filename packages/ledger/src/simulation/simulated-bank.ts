@@ -14,7 +14,7 @@ type Result<T extends LedgerResult['type']> = Extract<LedgerResult, { type: T }>
 export interface BankOptions
   extends
     Pick<SimulationOptions<LedgerProtocol>, 'network' | 'disk' | 'probe'>,
-    Partial<Pick<LedgerOptions, 'queueRounds' | 'timing' | 'limits'>> {
+    Partial<Pick<LedgerOptions, 'queueRounds' | 'commitIntervalMs' | 'timing' | 'limits'>> {
   readonly seed?: number;
   /** Default: S1 to S5. */
   readonly servers?: readonly NodeId[];

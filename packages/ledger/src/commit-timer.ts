@@ -1,0 +1,32 @@
+import type { Time } from '@synod/kernel';
+
+/**
+ * The optional commit interval: says when a home starts a round for its local log although nobody is short. It runs only
+ * while the log holds something, so an idle cluster stays silent.
+ */
+export class CommitTimer {
+  readonly #intervalMs: number;
+  #dueAt: Time = Number.POSITIVE_INFINITY;
+
+  /** Without `intervalMs` no round is ever due. */
+  constructor(intervalMs = Number.POSITIVE_INFINITY) {
+    this.#intervalMs = intervalMs;
+  }
+
+  get isOn(): boolean {
+    return this.#intervalMs !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Infinity if the timer is not running. */
+  get dueAt(): Time {
+    return this.#dueAt;
+  }
+
+  /** Starts or stops the timer, and returns whether a round is due. If so, the next interval begins. */
+  update(hasEntries: boolean, now: Time): boolean {
+    const isDue = hasEntries && now >= this.#dueAt;
+    if (!hasEntries) this.#dueAt = Number.POSITIVE_INFINITY;
+    else if (isDue || this.#dueAt === Number.POSITIVE_INFINITY) this.#dueAt = now + this.#intervalMs;
+    return isDue;
+  }
+}
