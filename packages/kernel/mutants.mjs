@@ -3,6 +3,8 @@
 
 const loop = 'src/loop.test.ts';
 const loopEnd = 'src/loop-end.test.ts';
+const loopWitness = 'src/loop-witness.test.ts';
+const witness = 'src/witness.test.ts';
 const naturalOrder = 'src/natural-order.test.ts';
 const quorum = 'src/quorum.test.ts';
 
@@ -51,9 +53,25 @@ export const mutants = [
     name: 'answers released although their write failed',
     rule: 'a write failed: the store is poisoned, the process exits',
     file: 'src/loop.ts',
-    find: 'if (error) return this.#fail(error);',
-    replace: '',
+    find: 'if (error) return this.#fail(error);\n      try {',
+    replace: 'try {',
     killedBy: { file: loopEnd, test: 'what waited for it is not released' },
+  },
+  {
+    name: 'a disk that is forgotten when another one says hello',
+    rule: 'another disk never erases the memory of this one',
+    file: 'src/witness.ts',
+    find: 'this.#peers.set(peer, [...others, known]);',
+    replace: 'this.#peers.set(peer, [known]);',
+    killedBy: { file: witness, test: 'from a backup is refused after any number of starts on empty disks' },
+  },
+  {
+    name: 'a stop that forgets what was heard of peers',
+    rule: 'what was heard of a disk is durable after a stop in order',
+    file: 'src/loop.ts',
+    find: "    if (this.#state === 'stopping' && this.#witness.hasNews && this.#writeMemory()) return;\n",
+    replace: '',
+    killedBy: { file: loopWitness, test: 'a node that stops in order writes what it heard first' },
   },
   {
     name: 'a quorum of half the members',

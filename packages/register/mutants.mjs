@@ -7,6 +7,7 @@ const confirmed = 'src/confirmed.test.ts';
 const consultation = 'src/consultation.test.ts';
 const machine = 'src/machine.test.ts';
 const replacement = 'src/replacement.test.ts';
+const returningDisk = 'src/returning-disk.test.ts';
 const scenarios = 'src/scenarios.test.ts';
 const simulation = 'src/simulation.test.ts';
 const slowLinks = 'src/slow-links.test.ts';
@@ -214,6 +215,38 @@ export const mutants = [
     killedBy: { file: atomicity, test: 'each of many writers asks every time' },
   },
   {
+    name: 'a superseded disk that is welcome again',
+    rule: 'a disk that was superseded never counts again',
+    file: 'src/acquaintance.ts',
+    find: 'return this.#superseded.has(identity) && this.#peers.get(peer) !== identity;',
+    replace: 'return false;',
+    killedBy: { file: returningDisk, test: 'a disk that returns after another one has recovered in its place' },
+  },
+  {
+    name: 'a superseded disk that counts where it was never met',
+    rule: 'a disk that was superseded never counts again',
+    file: 'src/membership.ts',
+    find: 'return claimed === (this.acquaintance.identityOf(peer) ?? claimed);',
+    replace: 'return true;',
+    killedBy: { file: returningDisk, test: 'a superseded disk makes no quorum with peers that have never met it' },
+  },
+  {
+    name: 'a new disk that supersedes the lost one before it can recover',
+    rule: 'until then the lost disk may come back, and may be needed',
+    file: 'src/membership.ts',
+    find: 'takeOver(this.#recovery.canCopyFromAll, effects);',
+    replace: 'takeOver(true, effects);',
+    killedBy: { file: returningDisk, test: 'a disk takes part again if its stand-in could not recover' },
+  },
+  {
+    name: 'a recovery from a superseded disk',
+    rule: 'the peers that send pages agree on their disks',
+    file: 'src/membership.ts',
+    find: '    if (this.#recovery.isDisputed) return this.#recovery.begin();\n',
+    replace: '',
+    killedBy: { file: scenarios, test: '24-taking-over' },
+  },
+  {
     name: 'a wiped voter',
     rule: 'it answers no quorum question … until it has copied the register from all other replicas',
     file: 'src/membership.ts',
@@ -236,7 +269,7 @@ export const mutants = [
     file: 'src/membership.ts',
     find: "    if (this.#standing === 'waiting') return;\n",
     replace: '',
-    killedBy: { file: 'src/simulation/moves.test.ts', test: 'a disk that waits to replace another takes no answer' },
+    killedBy: { file: scenarios, test: '14-former-disk' },
   },
   {
     name: 'a voter of another configuration',
@@ -404,7 +437,7 @@ export const mutants = [
     file: 'src/membership.ts',
     find: "this.#standing !== 'member' || !this.#isKnownTo(common)) return;",
     replace: '!this.#isKnownTo(common)) return;',
-    killedBy: { file: atomicity, test: 'of two, neither recovers from the other' },
+    killedBy: { file: scenarios, test: '09-lost-disk' },
   },
   {
     name: 'a recovery from one that does not know yet whether it must recover',
@@ -623,8 +656,8 @@ export const mutants = [
     name: 'a reply to a client that does not say of which disks',
     rule: 'who reads from the replicas needs a majority of one configuration',
     file: 'src/basis.ts',
-    find: 'JSON.stringify([mark, replicas])',
-    replace: 'JSON.stringify(replicas)',
+    find: 'JSON.stringify([mark, replicas, identities])',
+    replace: 'JSON.stringify([replicas, identities])',
     killedBy: { file: machine, test: 'of which replicas and disks' },
   },
   {

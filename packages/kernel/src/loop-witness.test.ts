@@ -44,16 +44,38 @@ test('what is remembered of peers goes with a write that is made anyway, and is 
   expect(again.network.greet('S2', S2cut)).toBe('S1 remembers write 5 of S2, whose disk has lost those after 4');
 });
 
-test('what is heard within 100 ms of such a write waits for the next one', async () => {
+test('every write takes along what was heard before it', async () => {
   const node = await new ScriptedNode().open();
   node.network.greet('S2', S2);
   write(node, 'a');
   node.network.heard('S2', 5);
-  node.clock.moveTo(99);
   write(node, 'b');
+  expect((await reopened(node)).network.greet('S2', S2cut)).toBeDefined();
+});
+
+test('an idle node writes what it heard after 100 ms, and does not announce that write', async () => {
+  const node = await new ScriptedNode().open();
+  node.network.greet('S2', S2);
+  node.network.heard('S2', 5);
+  node.clock.moveTo(99);
+  node.settle();
   expect((await reopened(node)).network.greet('S2', S2cut)).toBeUndefined();
   node.clock.moveTo(100);
-  write(node, 'c');
+  node.settle();
+  expect((await reopened(node)).network.greet('S2', S2cut)).toBeDefined();
+  expect(alarms(node)).toEqual([]);
+  node.network.link('S2', true);
+  node.clock.moveTo(200);
+  expect(node.log.at(-1)).toBe('announce 0');
+});
+
+test('a node that stops in order writes what it heard first', async () => {
+  const node = await new ScriptedNode().open();
+  node.network.greet('S2', S2);
+  node.network.heard('S2', 5);
+  const stopped = node.loop.stop();
+  node.settle();
+  await stopped;
   expect((await reopened(node)).network.greet('S2', S2cut)).toBeDefined();
 });
 

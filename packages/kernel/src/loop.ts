@@ -6,6 +6,7 @@ import type { Machine, NodeId, OperationId, Outgoing, Protocol, Time, Input } fr
 import type { Clock, Failpoints, MachineDefinition, Observer, Stepped, Storage, Transport } from './ports.js';
 import { NumberedMap } from './numbered-map.js';
 import type { PassingMap } from './passing-map.js';
+import { PeerDisks } from './peer-disks.js';
 import { fromNothing, Recovery } from './recovery.js';
 import { Witness, witnessKey } from './witness.js';
 
@@ -55,7 +56,13 @@ export class NodeLoop<P extends Protocol> {
   readonly #wake: Alarm;
   /** What a peer has not heard of it can not miss. One alarm tells all that changes before it rings. */
   readonly #announcement: Alarm;
+  readonly #peerDisks: PeerDisks;
 
+  /**
+   * The number of the last write of the machine, which is what peers hear. Writes that only remember peers are left out, or two
+   * idle nodes would write because of one another for ever.
+   */
+  #number: number;
   #inputs: Input<P>[] = [];
   #group: Stepped<P>[] = [];
   /** It holds invocations alone, none of which has anything to tell yet. */
@@ -100,23 +107,27 @@ export class NodeLoop<P extends Protocol> {
       this.#wakeDue = true;
       this.#scheduleTurn();
     });
-    this.#announcement = new Alarm(this.#clock, () => this.#transport.announce(this.#storage.lastNumber));
+    this.#announcement = new Alarm(this.#clock, () => this.#transport.announce(this.#number));
+    this.#number = this.#storage.lastNumber;
     this.#witness = new Witness(this.#storage.opening, this.#storage.get(witnessKey));
     if (this.#witness.cut !== undefined) throw new SynodError('disk_cut', this.#witness.cut);
     this.#unwritten = recovery.unwritten;
     this.#machine = recovery.machine();
+    const [witness, machine] = [this.#witness, this.#machine];
+    this.#peerDisks = new PeerDisks({ ...options, witness, machine, write: () => this.#writeMemory() });
     this.#transport.start({
-      standing: this.#witness.standing,
-      greet: (peer, standing) => {
-        const remembered = this.#witness.greet(peer, standing);
-        return remembered && `${this.#self} remembers ${remembered}`;
+      get standing() {
+        const { admission } = machine;
+        return admission ? { ...witness.standing, admission } : witness.standing;
       },
-      heard: (peer, number) => this.#witness.heard(peer, number),
+      greet: (peer, standing) => this.#peerDisks.greet(peer, standing),
+      heard: (peer, number) => this.#peerDisks.heard(peer, number),
       refused: (reason) => this.#refused(reason),
       deliver: (from, message) => {
         if (this.#state !== 'running') return;
         this.#observer?.received?.(from, message, this.#clock.now());
-        this.#take({ kind: 'deliver', from, message });
+        const disk = this.#peerDisks.claimOf(from);
+        this.#take(disk === undefined ? { kind: 'deliver', from, message } : { kind: 'deliver', from, message, disk });
       },
       link: (peer, up) => {
         if (this.#state !== 'running') return;
@@ -225,12 +236,12 @@ export class NodeLoop<P extends Protocol> {
     this.#unwritten.clear();
     const puts = batch.length;
     const started = (this.#writingSince = this.#clock.now());
-    const memory = this.#witness.recordWith(started);
-    if (memory !== undefined) batch.push({ key: witnessKey, value: memory });
+    this.#peerDisks.addTo(batch);
     this.#storage.write(batch, (error) => {
       if (this.#state === 'stopped') return;
       if (error) return this.#fail(error);
       try {
+        this.#number = this.#storage.lastNumber;
         this.#announceSoon();
         this.#observer?.written?.(puts, this.#clock.now() - started);
         this.#failpoints?.reached('after-write', group);
@@ -249,7 +260,7 @@ export class NodeLoop<P extends Protocol> {
         else outgoing.push(item);
       }
     }
-    if (outgoing.length > 0) this.#transport.send(outgoing, this.#storage.lastNumber);
+    if (outgoing.length > 0) this.#transport.send(outgoing, this.#number);
     for (const { input, output } of group) {
       for (const { id, result } of output.complete) {
         const done = this.#waiting.take(id);
@@ -273,6 +284,20 @@ export class NodeLoop<P extends Protocol> {
     this.#announcement.set(this.#clock.now() + announceMs);
   }
 
+  /** Writes what was heard of peers' disks, and nothing else. Returns false if another write is in flight. */
+  #writeMemory(): boolean {
+    if (this.#underWay) return false;
+    this.#underWay = true;
+    this.#writingSince = this.#clock.now();
+    this.#storage.write(this.#peerDisks.addTo([]), (error) => {
+      if (this.#state === 'stopped') return;
+      if (error) return this.#fail(error);
+      this.#underWay = false;
+      this.#scheduleTurn();
+    });
+    return true;
+  }
+
   /** What the disk lost was confirmed once: nothing that stands on it may be said. The next start shall know at once. */
   #refused(reason: string): void {
     if (this.#state === 'stopped') return;
@@ -284,11 +309,13 @@ export class NodeLoop<P extends Protocol> {
   #cancelAlarms(): void {
     this.#wake.set(undefined);
     this.#announcement.set(undefined);
+    this.#peerDisks.stop();
   }
 
   #endIfIdle(): void {
     if (this.#state === 'running') return;
     if (this.#state === 'stopping' && (this.#turnScheduled || this.#underWay)) return;
+    if (this.#state === 'stopping' && this.#witness.hasNews && this.#writeMemory()) return;
     this.#state = 'stopped';
     for (const resolve of this.#stopped.splice(0)) resolve();
   }

@@ -6,6 +6,8 @@
  * same code. (The shape follows etcd-io/raft's `Ready`: effects whose fields state their obligations.)
  */
 
+import type { Admission } from './standing.js';
+
 /** A member's name, unique in its cluster: `S1`, or an access point such as `127.0.0.20:8000`. */
 export type NodeId = string;
 
@@ -46,7 +48,8 @@ export interface Completion<R> {
 /** One thing that happens to a machine. */
 export type Input<P extends Protocol> =
   | { readonly kind: 'invoke'; readonly id: OperationId; readonly command: P['command'] }
-  | { readonly kind: 'deliver'; readonly from: NodeId; readonly message: P['message'] }
+  /** `disk`: the identity under which the sender claims that this node has admitted its disk, if it does. */
+  | { readonly kind: 'deliver'; readonly from: NodeId; readonly message: P['message']; readonly disk?: string }
   /** The connection to a peer came up or went down. A hint about liveness, never about what the peer knows. */
   | { readonly kind: 'link'; readonly peer: NodeId; readonly up: boolean }
   /** `wakeAt` has come. */
@@ -78,6 +81,13 @@ export interface Machine<P extends Protocol> {
    * others are taken; that step is the last of its group, so what it says may rest on all of them.
    */
   readonly hasGathered?: boolean;
+  /**
+   * For a protocol in which a new disk can take over from a lost one: which peers have admitted this disk. The loop sends it
+   * with every hello, so that a disk which was superseded does not pass for a new one.
+   */
+  readonly admission?: Admission | undefined;
+  /** Whether this node has admitted another disk of `peer` after the one with this identity. The loop then refuses the link. */
+  isSuperseded?(peer: NodeId, identity: string): boolean;
 }
 
 /** Of all outputs that have no effects of a kind; nothing is ever added to it. Frozen, it would be slower to go through. */

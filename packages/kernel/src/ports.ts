@@ -48,7 +48,7 @@ export interface RecordCodec<R> {
 
 /** What a transport tells the node, and asks it. */
 export interface TransportEvents<M> {
-  /** What every peer is told of this node's disk before anything else. */
+  /** What every peer is told of this node's disk before anything else. Read it for each connection: `admission` changes. */
   readonly standing: Standing;
   /**
    * A peer asks for a link: why it is refused, in one sentence; undefined: it is welcome. Until a process of a peer is

@@ -70,8 +70,28 @@ describe('a peer that comes back', () => {
     const witness = witnessOf(7);
     const cut = disk(11n, 6, [{ incarnation: 10n, after: 0 }]);
     expect(witness.greet('S2', cut)).toBeDefined();
-    witness.heard('S2', 8);
     expect(witness.greet('S2', cut)).toBe('write 7 of S2, whose disk has lost those after 6');
+  });
+
+  test('and is refused changes nothing: the process that was welcomed is still heard', () => {
+    const witness = witnessOf(7);
+    const record = witness.record();
+    expect(witness.greet('S2', disk(11n, 6, [{ incarnation: 10n, after: 0 }]))).toBeDefined();
+    expect(witness.record()).toEqual(record);
+    witness.heard('S2', 8);
+    expect(witness.greet('S2', disk(12n, 7, [{ incarnation: 10n, after: 0 }]))).toMatch(/^write 8 of S2/);
+  });
+
+  test('from a backup is refused after any number of starts on empty disks, also by a peer that restarted', () => {
+    let witness = witnessOf(7);
+    for (let i = 0; i < 100; i++) {
+      expect(witness.greet('S2', disk(BigInt(100 + i), 1, [], `empty ${i}`))).toBeUndefined();
+      witness.heard('S2', 2);
+      if (i % 7 === 0) witness = restarted(witness);
+    }
+    expect(witness.greet('S2', disk(11n, 6, [{ incarnation: 10n, after: 0 }]))).toMatch(/^write 7 of S2/);
+    expect(witness.greet('S2', disk(11n, 7, [{ incarnation: 10n, after: 0 }]))).toBeUndefined();
+    expect(witness.record().length).toBeLessThan(500);
   });
 
   test('and was refused stays so over restarts on both sides', () => {
@@ -81,14 +101,14 @@ describe('a peer that comes back', () => {
     expect(restarted(witness).greet('S2', disk(12n, 12, [...openings, { incarnation: 11n, after: 6 }]))).toBeDefined();
   });
 
-  test('with another disk is known by that one from then on', () => {
+  test('with another disk is judged by the writes of that one, and with the first again by those of the first', () => {
     const witness = witnessOf(7);
     expect(witness.greet('S2', disk(20n, 1, [], 'b'))).toBeUndefined();
     witness.heard('S2', 3);
     expect(witness.greet('S2', disk(21n, 2, [{ incarnation: 20n, after: 0 }], 'b'))).toBe(
       'write 3 of S2, whose disk has lost those after 2',
     );
-    expect(witness.greet('S2', disk(11n, 2, [{ incarnation: 20n, after: 0 }], 'a'))).toBeUndefined();
+    expect(witness.greet('S2', disk(11n, 2, [{ incarnation: 20n, after: 0 }], 'a'))).toMatch(/^write 7 of S2/);
   });
 
   test('and has written nothing in an opening is not expected to name that one', () => {
@@ -127,16 +147,14 @@ describe('the record', () => {
     expect(again.greet('S3', disk(11n, 2 ** 53 - 2, [], 'c'))).toBeDefined();
   });
 
-  test('goes with the first write, and then with one in 100 ms if there is news', () => {
+  test('goes with the first write, and then with each one if there is news', () => {
     const witness = new Witness(own, undefined);
     expect(witness.recordWith(0)).toBeDefined();
     expect(witness.recordWith(500)).toBeUndefined();
-    witness.greet('S2', disk(10n, 0));
+    witness.greet('S2', disk(10n, 1));
     expect(witness.recordWith(500)).toBeDefined();
-    witness.heard('S2', 1);
-    expect(witness.recordWith(599)).toBeUndefined();
     witness.heard('S2', 2);
-    expect(witness.recordWith(600)).toBeDefined();
+    expect(witness.recordWith(501)).toBeDefined();
     witness.heard('S2', 2);
     expect(witness.recordWith(9000)).toBeUndefined();
   });

@@ -5,8 +5,11 @@ import type { EarlierOpening, Opening, Standing } from './standing.js';
 /** Where the witness keeps its record, outside the keys of any machine. */
 export const witnessKey = 'node/witness';
 
-/** How long a peer's number may be remembered in memory alone, while there are writes to go with. */
-const keepWithinMs = 100;
+/**
+ * How many disks of one peer are remembered. Beyond that the one with the fewest writes is forgotten, so that a peer which
+ * starts on one empty disk after another does not push out its real one.
+ */
+const disksRemembered = 16;
 
 /** How many earlier openings a disk names. A peer that has met none of them judges by the oldest. */
 const openingsNamed = 16;
@@ -16,12 +19,10 @@ interface Memory {
   readonly disk: string;
   incarnation: bigint;
   number: number;
-  /** The opening that was last welcomed; undefined: none since this node's own start. */
-  present: bigint | undefined;
 }
 
 /**
- * Remembers of each peer how many writes its disk held, and judges by it what the disk holds when the peer comes back. A
+ * Remembers how many writes each disk of each peer held, and judges by it what the disk holds when it comes back. A
  * disk that confirmed what it had not kept, one that was cut short or set back to an older copy looks whole to its owner.
  *
  * A number alone would not do: a disk that lost its last write and made another one holds as many as before. So a disk
@@ -29,11 +30,14 @@ interface Memory {
  */
 export class Witness {
   readonly standing: Standing;
-  readonly #peers = new Map<NodeId, Memory>();
+  /** The disks of each peer, the one that was welcomed last at the end. */
+  readonly #peers = new Map<NodeId, Memory[]>();
+  /** The opening of each peer that was last welcomed since this node's own start. */
+  readonly #present = new Map<NodeId, { readonly known: Memory; readonly incarnation: bigint }>();
   #cut: string | undefined;
-  /** The record does not say all: at first that it does not name this opening. */
-  #news = true;
-  #notBefore: Time = -Infinity;
+  #news = false;
+  /** Whether a record names this opening yet. */
+  #namesOpening = false;
 
   /** `record`: what the disk holds under `witnessKey`. Throws `SynodError` `corrupt` if it makes no sense. */
   constructor(opening: Opening, record: Uint8Array | undefined) {
@@ -48,34 +52,32 @@ export class Witness {
 
   /**
    * Judges the disk of a peer that asks for a link. Undefined: it is welcome. Otherwise it is refused; what is returned
-   * completes `this node remembers …`.
+   * completes `this node remembers …`. A refusal changes nothing, and another disk never erases the memory of this one.
    */
   greet(peer: NodeId, standing: Standing): string | undefined {
-    const known = this.#peers.get(peer);
     const { disk, incarnation, recovered, earlier } = standing;
-    if (known?.disk !== disk) {
-      const writer = earlier.at(-1)?.incarnation ?? incarnation;
-      this.#peers.set(peer, { disk, incarnation: writer, number: recovered, present: incarnation });
-      this.#news = true;
-      return undefined;
-    }
+    const disks = this.#peers.get(peer) ?? [];
+    const writer = earlier.at(-1)?.incarnation ?? incarnation;
+    const known = disks.find((one) => one.disk === disk) ?? { disk, incarnation: writer, number: 0 };
     const end = endOf(known.incarnation, standing);
     if (end < known.number) {
-      known.present = undefined;
       // A disk that was put back from a copy does not name the opening that is lost: what it holds is what is left.
       const isNamed = earlier.some((opening) => opening.incarnation === known.incarnation);
       const left = isNamed || recovered >= known.number ? end : recovered;
       return `write ${known.number} of ${peer}, whose disk has lost those after ${left}`;
     }
-    known.present = incarnation;
-    if (recovered > known.number) this.#learn(known, earlier.at(-1)?.incarnation ?? incarnation, recovered);
+    const others = disks.filter((one) => one !== known);
+    if (others.length >= disksRemembered) others.sort((a, b) => b.number - a.number).pop();
+    this.#peers.set(peer, [...others, known]);
+    this.#present.set(peer, { known, incarnation });
+    if (recovered > known.number) this.#learn(known, writer, recovered);
     return undefined;
   }
 
   /** A peer that was welcomed says how many writes its disk holds durably. */
   heard(peer: NodeId, number: number): void {
-    const known = this.#peers.get(peer);
-    if (known?.present !== undefined && number > known.number) this.#learn(known, known.present, number);
+    const present = this.#present.get(peer);
+    if (present && number > present.known.number) this.#learn(present.known, present.incarnation, number);
   }
 
   /** This node's own disk must not be used any more. */
@@ -83,11 +85,17 @@ export class Witness {
     this.#cut = reason;
   }
 
-  /** The record, to go with a write that is made anyway; undefined if it would say nothing new, or too soon. */
-  recordWith(now: Time): Uint8Array | undefined {
-    if (!this.#news || now < this.#notBefore) return undefined;
+  /** Something was learned about a peer that no record holds yet. */
+  get hasNews(): boolean {
+    return this.#news;
+  }
+
+  /** The record, to go with a write; undefined if it would say nothing new. The time makes no difference. */
+  recordWith(now?: Time): Uint8Array | undefined;
+  recordWith(): Uint8Array | undefined {
+    if (!this.#news && this.#namesOpening) return undefined;
     this.#news = false;
-    this.#notBefore = now + keepWithinMs;
+    this.#namesOpening = true;
     return this.record();
   }
 
@@ -97,9 +105,11 @@ export class Witness {
     const openings = [...earlier, { incarnation, after: recovered }].slice(-openingsNamed);
     const writer = new ByteWriter().text(this.#cut ?? '').number(openings.length);
     for (const opening of openings) writer.uint64(opening.incarnation).number(opening.after);
-    writer.number(this.#peers.size);
-    for (const [peer, known] of this.#peers) {
-      writer.text(peer).text(known.disk).uint64(known.incarnation).number(known.number);
+    let count = 0;
+    for (const disks of this.#peers.values()) count += disks.length;
+    writer.number(count);
+    for (const [peer, disks] of this.#peers) {
+      for (const known of disks) writer.text(peer).text(known.disk).uint64(known.incarnation).number(known.number);
     }
     return writer.finish();
   }
@@ -118,8 +128,8 @@ export class Witness {
     }
     for (let left = reader.number(); left > 0; left--) {
       const peer = reader.text();
-      const disk = reader.text();
-      this.#peers.set(peer, { disk, incarnation: reader.uint64(), number: reader.number(), present: undefined });
+      const known = { disk: reader.text(), incarnation: reader.uint64(), number: reader.number() };
+      this.#peers.set(peer, [...(this.#peers.get(peer) ?? []), known]);
     }
     reader.done();
     return openings;

@@ -169,7 +169,7 @@ export class Acquaintance<T> {
       throw new SynodError(
         'disk_lost',
         `${this.#self} starts with a disk that ${from} does not know (${from} remembers another one): ` +
-          `its promises and sequence numbers are lost, so it must not take part. Restore its data directory, or replace the server.`,
+          `its promises and sequence numbers are lost, so it must not take part. Mount its data directory as it was when it last ran (an older backup will not do), or replace the server.`,
       );
     }
     this.#acquainted.add(from);

@@ -3,7 +3,7 @@ import type { Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 import type { Acquainted, Introduce, Peer } from './messages.js';
 import type { PeerStatus, RegisterProtocol } from './protocol.js';
-import { registerKeys } from './records.js';
+import { nameInKey, registerKeys } from './records.js';
 
 /**
  * Who knows this disk, and whose disks this node knows. Before its first acknowledgement a node is durably known to
@@ -15,12 +15,16 @@ export class Acquaintance {
   readonly #identity: Incarnation;
   /** Identities of the peers' disks. */
   readonly #peers = new Map<NodeId, Incarnation>();
+  /** Disks of peers that this node knew, and in whose place it has admitted others. */
+  readonly #superseded = new Set<Incarnation>();
   /** Peers that know this disk. */
   readonly #knownTo = new Set<NodeId>();
   /** Those of whom it was last found that all know this disk: nearly every operation asks about the same ones. */
   #allKnow: readonly NodeId[] | undefined;
   /** The lost disk by which a peer knows this node. */
   readonly #former = new Map<NodeId, Incarnation>();
+  /** Whether peers are asked to admit this disk in place of the lost one. */
+  #takesOver = false;
   /** Peers that knew this disk and have another one since: they are told again, and nothing waits for it. */
   readonly #renewed = new Set<NodeId>();
   readonly #linked = new Set<NodeId>();
@@ -30,8 +34,10 @@ export class Acquaintance {
     this.#identity = identity;
   }
 
-  recoverPeer(peer: NodeId, identity: Incarnation): void {
-    this.#peers.set(peer, identity);
+  /** `key`: of the record. */
+  recoverPeer(key: string, identity: Incarnation): void {
+    if (key === registerKeys.superseded(identity)) this.#superseded.add(identity);
+    else this.#peers.set(nameInKey(key), identity);
   }
 
   recoverKnown(peer: NodeId): void {
@@ -44,6 +50,16 @@ export class Acquaintance {
     for (const node of nodes) if (!this.#knownTo.has(node)) return false;
     this.#allKnow = nodes;
     return true;
+  }
+
+  /** The peers that know this disk. */
+  get knownTo(): NodeId[] {
+    return [...this.#knownTo];
+  }
+
+  /** Whether this node knew that disk of a peer, and knows another one since. */
+  hasSuperseded(peer: NodeId, identity: Incarnation): boolean {
+    return this.#superseded.has(identity) && this.#peers.get(peer) !== identity;
   }
 
   get linked(): ReadonlySet<NodeId> {
@@ -85,10 +101,10 @@ export class Acquaintance {
     this.#allKnow = undefined;
   }
 
-  /** What a peer knows of others, for a disk that is new here. What it has heard from themselves holds. */
+  /** What a peer knows of others, for a disk that is new here. It outweighs an introduction, which a superseded disk can send. */
   learnFrom(peers: readonly Peer[], effects: Effects<RegisterProtocol>): void {
     for (const { node, identity } of peers) {
-      if (this.#others.has(node) && !this.#peers.has(node)) this.learn(node, identity, effects);
+      if (this.#others.has(node)) this.learn(node, identity, effects);
     }
   }
 
@@ -105,7 +121,11 @@ export class Acquaintance {
 
   introduced(from: NodeId, { identity, replaces }: Introduce, effects: Effects<RegisterProtocol>): void {
     const known = this.#peers.get(from);
-    // One who was told of his loss, and has noted it, is known by his new disk from then on.
+    // A node that has noted its loss, and can copy from all its peers, is known by its new disk from then on.
+    if (known !== undefined && known === replaces) {
+      this.#superseded.add(known);
+      effects.put(registerKeys.superseded(known), { kind: 'peer', identity: known });
+    }
     if (known === undefined || known === replaces) this.learn(from, identity, effects);
     effects.to(from, { type: 'acquainted', identity: this.#peers.get(from)! });
   }
@@ -120,19 +140,28 @@ export class Acquaintance {
   /** Returns whether the peer knew another disk of this node: that one is lost. */
   acquainted(from: NodeId, { identity }: Acquainted, effects: Effects<RegisterProtocol>): boolean {
     if (identity === this.#identity) this.#renewed.delete(from);
-    if (this.#knownTo.has(from)) {
-      // A new disk there may have heard of a former one here, from somebody who did not know better.
-      if (identity !== this.#identity) this.#former.set(from, identity);
-      return false;
-    }
+    if (this.#knownTo.has(from)) return false;
     if (identity === this.#identity) {
       this.#knownTo.add(from);
       effects.put(registerKeys.known(from), { kind: 'known' });
       return false;
     }
     this.#former.set(from, identity);
-    this.introduceTo(from, effects);
     return true;
+  }
+
+  /** A peer knows this node by another disk, whatever it said before. */
+  knownAs(peer: NodeId, identity: Incarnation, effects: Effects<RegisterProtocol>): void {
+    this.#former.set(peer, identity);
+    if (this.#knownTo.delete(peer)) effects.put(registerKeys.known(peer), undefined);
+    this.#allKnow = undefined;
+  }
+
+  /** From now on, or no longer, peers are asked to admit this disk in place of the one that they know. */
+  takeOver(takesOver: boolean, effects: Effects<RegisterProtocol>): void {
+    const begins = takesOver && !this.#takesOver;
+    this.#takesOver = takesOver;
+    if (begins) this.introduce(effects);
   }
 
   get status(): PeerStatus[] {
@@ -146,6 +175,7 @@ export class Acquaintance {
 
   introduceTo(peer: NodeId, effects: Effects<RegisterProtocol>): void {
     if (this.#knownTo.has(peer) && !this.#renewed.has(peer)) return;
-    effects.to(peer, { type: 'introduce', identity: this.#identity, replaces: this.#former.get(peer) });
+    const replaces = this.#takesOver ? this.#former.get(peer) : undefined;
+    effects.to(peer, { type: 'introduce', identity: this.#identity, replaces });
   }
 }

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { NodeId } from '@synod/kernel';
 import type { Mark } from './configuration.js';
+import type { Incarnation } from './incarnation.js';
 
 /**
  * Names what a quorum is a majority of: these replicas, with the disks of this configuration. 16 hexadecimal digits; what
@@ -8,22 +9,25 @@ import type { Mark } from './configuration.js';
  */
 export type Basis = string;
 
-/** The bases of one node's replica sets: worked out once for each configuration. */
-export class Bases {
-  readonly #known = new Map<readonly NodeId[], Basis>();
-  /** For which that holds. */
-  #mark: Mark | undefined;
-
-  /** `replicas`: the same array for the same nodes. */
-  of(mark: Mark, replicas: readonly NodeId[]): Basis {
-    if (mark !== this.#mark) this.#known.clear();
-    this.#mark = mark;
-    let basis = this.#known.get(replicas);
-    if (basis === undefined) this.#known.set(replicas, (basis = basisOf(mark, replicas)));
-    return basis;
-  }
+/** Which disks the nodes have, as far as one of them knows. */
+interface Disks {
+  readonly mark: Mark;
+  diskOf(node: NodeId): Incarnation | undefined;
 }
 
-function basisOf(mark: Mark, replicas: readonly NodeId[]): Basis {
-  return hash('sha256', JSON.stringify([mark, replicas])).slice(0, 16);
+/** The bases of one node's replica sets: worked out again only when a disk has changed. */
+export class Bases {
+  readonly #known = new Map<readonly NodeId[], { mark: Mark; identities: (Incarnation | undefined)[]; basis: Basis }>();
+
+  /** `replicas`: the same array for the same nodes. */
+  of(disks: Disks, replicas: readonly NodeId[]): Basis {
+    const { mark } = disks;
+    const known = this.#known.get(replicas);
+    if (known?.mark === mark && replicas.every((node, i) => disks.diskOf(node) === known.identities[i]))
+      return known.basis;
+    const identities = replicas.map((node) => disks.diskOf(node));
+    const basis = hash('sha256', JSON.stringify([mark, replicas, identities])).slice(0, 16);
+    this.#known.set(replicas, { mark, identities, basis });
+    return basis;
+  }
 }

@@ -183,17 +183,29 @@ describe('who reads by himself is told', () => {
   });
 
   test('of which replicas and disks: all say the same of the same ones, and of no others', () => {
-    const basisOf = (lone: LoneNode): string => consult(lone)[0]?.basis ?? 'none';
+    const basisOf = (lone: LoneNode): string => {
+      for (const peer of ['S1', 'S2', 'S3']) {
+        if (peer !== lone.self) lone.deliver(peer, { type: 'introduce', identity: life(0), replaces: undefined });
+      }
+      return consult(lone)[0]?.basis ?? 'none';
+    };
     const lone = node();
     const basis = basisOf(lone);
     expect(basis).toMatch(/^[0-9a-f]{16}$/);
     expect(basisOf(node({ self: 'S2' }))).toBe(basis);
     expect(basisOf(node({ replicaSetOf: () => ({ writer: 'S1', replicas: ['S3', 'S2'] }) }))).toBe(basis);
     expect(basisOf(node({ replicaSetOf: () => ({ writer: 'any', replicas: ['S1', 'S2'] }) }))).not.toBe(basis);
+    const afterLoss = node();
+    expect(basisOf(afterLoss)).toBe(basis);
+    afterLoss.deliver('S2', { type: 'introduce', identity: life(8), replaces: life(0) });
+    expect(basisOf(afterLoss)).not.toBe(basis);
     const replacement = { node: 'S3', version: 1, disk: life(9), address: 'host:1', done: true };
     lone.deliver('S2', { type: 'configuration', replacements: [replacement] });
     expect(basisOf(lone)).toMatch(/^[0-9a-f]{16}$/);
-    expect(basisOf(lone)).not.toBe(basis);
+    const replaced = basisOf(lone);
+    expect(replaced).not.toBe(basis);
+    lone.deliver('S2', { type: 'configuration', replacements: [{ ...replacement, version: 3 }] });
+    expect(basisOf(lone)).not.toBe(replaced);
   });
 });
 

@@ -1,6 +1,7 @@
 import {
   Effects,
   SynodError,
+  type Admission,
   type Input,
   type Machine,
   type MachineDefinition,
@@ -122,6 +123,14 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     return this.#reader.isReady || this.#writer.isReady || !this.#questions.isEmpty;
   }
 
+  get admission(): Admission | undefined {
+    return this.#membership.admission;
+  }
+
+  isSuperseded(peer: NodeId, identity: string): boolean {
+    return this.#membership.isSuperseded(peer, identity);
+  }
+
   get wakeAt(): Time | undefined {
     return this.#wakeAt;
   }
@@ -137,6 +146,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
         this.#invoke(input.id, input.command, effects, now);
         break;
       case 'deliver':
+        if (isOfQuorum(input.message) && !this.#membership.counts(input.from, input.disk)) break;
         // Only an answer shows that it hears, too.
         if (input.message.type === 'value' || input.message.type === 'ack') this.#reach.heard(input.from);
         if (this.#members.has(input.from)) this.#deliver(input.from, input.message, effects, now);
@@ -180,7 +190,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   #recover(records: readonly StoredRecord[]): void {
     for (const [key, record] of records) {
       if (record.kind === 'set') this.#registers.recoverSet(Number(nameInKey(key)), record);
-      else if (record.kind === 'peer') this.#membership.acquaintance.recoverPeer(nameInKey(key), record.identity);
+      else if (record.kind === 'peer') this.#membership.acquaintance.recoverPeer(key, record.identity);
       else if (record.kind === 'known') this.#membership.acquaintance.recoverKnown(nameInKey(key));
       else if (record.kind === 'healed') this.#membership.recoverHealed();
       else if (record.kind === 'replacement') {
@@ -280,6 +290,11 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     const active = new Set([...this.#reader.active, ...this.#writer.active]).size;
     return { ...this.#membership.status, cells: this.#registers.size, active };
   }
+}
+
+/** Questions and answers that make up quorums. */
+function isOfQuorum({ type }: RegisterMessage): boolean {
+  return type === 'read' || type === 'value' || type === 'write' || type === 'ack';
 }
 
 function recordOfNode(records: readonly StoredRecord[]): NodeRecord | undefined {

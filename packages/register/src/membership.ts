@@ -1,4 +1,4 @@
-import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { SynodError, type Admission, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import { Acquaintance } from './acquaintance.js';
 import { copiesNeeded } from './copies-needed.js';
 import { Configuration, noMark, type Mark, type Replacement } from './configuration.js';
@@ -104,6 +104,31 @@ export class Membership {
     return this.#standing === 'member' && this.#isKnownTo(set.others);
   }
 
+  /** What this disk claims in its hello. A replacement claims nothing, because the mark says which disk counts. */
+  get admission(): Admission | undefined {
+    if (this.#standing !== 'member' || this.isReplacement) return undefined;
+    return { identity: this.#identity, by: this.acquaintance.knownTo };
+  }
+
+  /** Whether the disk of a peer must be refused for good. */
+  isSuperseded(peer: NodeId, identity: Incarnation): boolean {
+    return !this.#configuration.of(peer) && this.acquaintance.hasSuperseded(peer, identity);
+  }
+
+  /**
+   * Whether a peer that claims this admitted disk may be part of a quorum. A node that never met a superseded disk cannot tell
+   * which of the two of them is out of date, so it does not refuse that disk, but it does not count it either.
+   */
+  counts(peer: NodeId, claimed: Incarnation | undefined): boolean {
+    if (claimed === undefined || this.#configuration.of(peer)) return true;
+    return claimed === (this.acquaintance.identityOf(peer) ?? claimed);
+  }
+
+  /** The disk of a node, as far as this one knows. */
+  diskOf(node: NodeId): Incarnation | undefined {
+    return node === this.#self ? this.#identity : this.acquaintance.identityOf(node);
+  }
+
   /** What operations are told while it may not. */
   objectionTo(set: ReplicaSet): SynodError | undefined {
     if (this.mayServe(set)) return undefined;
@@ -159,7 +184,9 @@ export class Membership {
   acquainted(from: NodeId, message: Acquainted, effects: Effects<RegisterProtocol>): void {
     if (this.#standing === 'waiting') return;
     if (message.identity !== this.#identity && this.isReplacement) return this.#replacements.tell(from, effects);
+    const wasKnown = this.acquaintance.isKnownTo([from]);
     const isLost = this.acquaintance.acquainted(from, message, effects);
+    if (!wasKnown && !isLost) this.#recovery.linked(from); // its pages count from now on
     if (isLost && this.#standing === 'member') this.#stand('lost', effects);
     this.#endIfComplete(effects);
   }
@@ -174,7 +201,9 @@ export class Membership {
   }
 
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
-    if (!this.#isCopying || !this.#recovery.paged(from, page, effects, now)) return;
+    if (!this.#isCopying || !this.#recovery.answered(from, page)) return;
+    if (this.#standing === 'lost' && !this.#isAdmittedBy(from, page, effects)) return;
+    this.#recovery.paged(from, page, effects, now);
     this.acquaintance.learn(from, page.identity, effects);
     this.acquaintance.learnFrom(page.peers, effects);
     for (const { key, cell } of page.cells) {
@@ -198,9 +227,7 @@ export class Membership {
       effects.answer(id, { type: 'error', error });
       return false;
     }
-    const diskOf = (node: NodeId): Incarnation | undefined =>
-      node === this.#self ? this.#identity : this.acquaintance.identityOf(node);
-    const replacement = this.#replacements.begin(id, command, diskOf, effects, now);
+    const replacement = this.#replacements.begin(id, command, (node) => this.diskOf(node), effects, now);
     return replacement !== undefined && this.#take([replacement], effects);
   }
 
@@ -250,7 +277,19 @@ export class Membership {
     return true;
   }
 
+  /**
+   * A page counts only if its sender had admitted this disk before, and so had stopped counting the lost one. This disk asks for
+   * that once all peers can send pages: until then the lost disk may come back, and may be needed.
+   */
+  #isAdmittedBy(from: NodeId, { peers }: Page, effects: Effects<RegisterProtocol>): boolean {
+    const known = peers.find(({ node }) => node === this.#self)?.identity ?? this.#identity;
+    if (known !== this.#identity) this.acquaintance.knownAs(from, known, effects);
+    this.acquaintance.takeOver(this.#recovery.canCopyFromAll, effects);
+    return known === this.#identity;
+  }
+
   #stand(standing: NodeStanding, effects: Effects<RegisterProtocol>): void {
+    this.acquaintance.takeOver(false, effects);
     this.#standing = standing;
     this.#tellDisk();
     this.#recovery.begin();
@@ -269,6 +308,7 @@ export class Membership {
   }
 
   #endIfComplete(effects: Effects<RegisterProtocol>): void {
+    if (this.#recovery.isDisputed) return this.#recovery.begin();
     if (this.#standing === 'lost') {
       // A peer that still knows the former disk would find it lost again.
       if (this.#hasCopied(this.#others, this.#others.length) && this.acquaintance.isKnownTo(this.#others)) {

@@ -7,7 +7,7 @@ import type { Timestamp } from './timestamp.js';
 /** What a node keeps on disk. */
 export type RegisterRecord =
   | NodeRecord
-  /** The identity of a peer's disk. */
+  /** The identity of a peer's disk, or of one that was superseded. */
   | { readonly kind: 'peer'; readonly identity: Incarnation }
   /** The peer knows this disk, durably. */
   | { readonly kind: 'known' }
@@ -49,6 +49,7 @@ export const registerKeys = {
   node: 'state/register/node',
   healed: 'state/register/healed',
   peer: (peer: NodeId) => `state/register/peer/${keyPart(peer)}`,
+  superseded: (identity: Incarnation) => `state/register/superseded/${keyPart(identity)}`,
   known: (peer: NodeId) => `state/register/known/${keyPart(peer)}`,
   set: (number: number) => `state/register/set/${number}`,
   replacement: (node: NodeId) => `state/register/replacement/${keyPart(node)}`,

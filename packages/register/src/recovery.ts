@@ -38,6 +38,8 @@ export class Recovery {
   readonly #resendMs: number;
   readonly #sources = new Map<NodeId, Source>();
   readonly #copied = new Set<NodeId>();
+  /** What each peer said in its last page about its own disk and those of the others. */
+  readonly #disks = new Map<NodeId, Pick<Page, 'identity' | 'peers'>>();
 
   constructor({ self, members, nextRequest, configuration, resendMs }: RecoveryOptions) {
     this.#members = members;
@@ -52,10 +54,31 @@ export class Recovery {
     return this.#copied;
   }
 
+  /** Every peer has sent a page: each of them is up and holds what it should. */
+  get canCopyFromAll(): boolean {
+    return this.#others.every((peer) => this.#disks.has(peer));
+  }
+
+  /** One peer knows another one by a different disk than the one that sent pages: one of the two may be superseded. */
+  get isDisputed(): boolean {
+    const named = [...this.#disks.values()].flatMap(({ peers }) => peers);
+    return named.some(({ node, identity }) => (this.#disks.get(node)?.identity ?? identity) !== identity);
+  }
+
+  /** Returns whether the page answers the question that runs. */
+  answered(from: NodeId, { request, identity, peers }: Page): boolean {
+    const source = this.#sources.get(from);
+    if (!source || source.request.number !== request.number) return false;
+    if (source.request.incarnation !== request.incarnation) return false;
+    this.#disks.set(from, { identity, peers });
+    return true;
+  }
+
   /** From nothing on. */
   begin(): void {
     this.#copied.clear();
     this.#sources.clear();
+    this.#disks.clear();
   }
 
   /** A peer can be reached again: what it was asked before may be lost, or its answer. */
@@ -82,11 +105,9 @@ export class Recovery {
     }
   }
 
-  /** Returns whether the page answers the question that runs, and so is to be adopted. */
-  paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): boolean {
-    const source = this.#sources.get(from);
-    if (!source || source.request.number !== page.request.number) return false;
-    if (source.request.incarnation !== page.request.incarnation) return false;
+  /** A page that `answered` the question is adopted: asks for the next one. */
+  paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
+    const source = this.#sources.get(from)!;
     const { patienceMs } = source;
     if (source.incarnation !== undefined && source.incarnation !== page.incarnation) {
       this.#askFor(from, { incarnation: undefined, from: 0, patienceMs }, effects, now); // another life has another order
@@ -96,7 +117,6 @@ export class Recovery {
       this.#sources.delete(from);
       this.#copied.add(from);
     }
-    return true;
   }
 
   #askFor(

@@ -61,7 +61,7 @@ export class Replica {
       const set = objectionToKey(key) ? undefined : this.#registers.setOf(key);
       if (!set?.isHere || !this.#membership.mayServe(set)) return undefined;
       const { length: replicas } = set.replicas;
-      const basis = this.#bases.of(this.#membership.mark, set.replicas);
+      const basis = this.#bases.of(this.#membership, set.replicas);
       if (timestampOnly) return { timestamp: this.#registers.timestamp(key), value: undefined, replicas, basis };
       const isFirst = bytes === 0;
       const cell = this.#registers.cell(key);

@@ -1,6 +1,7 @@
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { freeAddresses } from '@synod/cluster';
 import { EventEmitter, once } from 'node:events';
 import type { CounterServer } from './testing/counters.js';
 import { Counters } from './testing/counters.js';
@@ -72,9 +73,37 @@ test('a store that was refused is not opened again, also where no peer is there;
   expect(await counter.add(1)).toBe(1);
 });
 
-test('a peer that was restarted remembers, if it wrote anything after it heard', async () => {
+test('a start on an empty directory does not make peers forget the store', async () => {
   const { two } = await setBack();
-  await two.counter.add(1);
+  const empty = await counters.start('S1', { dataDirectory: join(counters.directory, 'empty') });
+  await empty.server.stop();
+  await two.server.stop();
+  await counters.start('S2');
+  const { server } = await counters.start('S1');
+  expect(await server.ended).toEqual(reason());
+});
+
+test('a copy of a running server is refused before it serves, and the links of the original stay up', async () => {
+  const links: boolean[] = [];
+  const { started: two, delivered } = await listening('S2');
+  await (await counters.start('S1')).server.stop();
+  const dataDirectory = join(counters.directory, 'twin');
+  await cp(counters.dataOf('S1'), dataDirectory, { recursive: true });
+  const one = await counters.start('S1');
+  await countUntilHeard(one, delivered);
+  delivered.on('link', () => links.push(true));
+  const twin = await counters.start('S1', { dataDirectory, listen: (await freeAddresses(1))[0] });
+  expect(await twin.server.ended).toMatchObject({
+    code: 'replaced',
+    message: expect.stringContaining(`S1 is already running at ${counters.addressOf('S1')}`),
+  });
+  expect(twin.counter.door.refusal).toBeDefined();
+  await countUntilHeard(one, delivered);
+  expect([links, one.server.failed, two.server.failed]).toEqual([[], false, false]);
+});
+
+test('a peer that was restarted in order remembers, though it had nothing else to write', async () => {
+  const { two } = await setBack();
   await two.server.stop();
   await counters.start('S2');
   const { server } = await counters.start('S1');

@@ -69,7 +69,8 @@ export function toldDamage<E>(error: E, directory: string, { whenDamaged }: Stor
   if (!(error instanceof SynodError)) return error;
   const location = storeIn(directory);
   if (error.code === 'disk_cut') {
-    const message = `the store in ${location} was cut short: ${error.message}. ${whenDamaged}`;
+    const what = error.message.includes('superseded') ? 'is out of date' : 'was cut short';
+    const message = `the store in ${location} ${what}: ${error.message}. ${whenDamaged}`;
     return new SynodError(error.code, message, { cause: error });
   }
   if (error.code !== 'corrupt') return error;

@@ -30,24 +30,18 @@ export function startServer<P extends ServedProtocol>(options: ServerOptions, bu
       () => {}, // who started it knows
     );
   };
-  const replaced = (reason: string): void => {
-    started.then(
-      (server) => server.fail(new SynodError('replaced', reason)),
-      () => {},
-    );
-  };
-  const started = start(options, build, { stop, replaced });
+  const started = start(options, build, stop);
   return started;
 }
 
 async function start<P extends ServedProtocol>(
   options: ServerOptions,
   build: Build<P>,
-  ends: Ends,
+  stop: Ends['stop'],
 ): Promise<RunningServer> {
   const opened = new Opened();
   try {
-    return await open(options, build, ends, opened);
+    return await open(options, build, stop, opened);
   } catch (error) {
     await opened.close();
     throw error;
@@ -58,24 +52,27 @@ async function start<P extends ServedProtocol>(
 async function open<P extends ServedProtocol>(
   options: ServerOptions,
   build: Build<P>,
-  ends: Ends,
+  stop: Ends['stop'],
   opened: Opened,
 ): Promise<RunningServer> {
   const { cluster, id, dataDirectory, logLevel, console, diskIo = 'auto' } = options;
   const own = checkOptions(options);
-  const assembly = assemble(options, build, ends, opened);
-  const { application, events } = assembly;
+  const replaced = (reason: string): void => server.fail(new SynodError('replaced', reason));
+  const assembly = assemble(options, build, { stop, replaced }, opened);
+  const { application, events, links } = assembly;
   const host = opened.keep(await listen(options, own, assembly));
   const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, assembly));
   const owner = { cluster: cluster.id, node: id };
   const storage = opened.keep(await openStore(dataDirectory, owner, application.store, diskIo));
   const log = opened.keep(openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto' }));
+  links.hold(true);
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
   const server = new RunningServer({ ...assembly, host, page, storage, loop });
   events.writeTo(log);
-  // A peer may remember what the disk has lost. Whoever can be asked is asked before anybody is served.
-  await Promise.race([assembly.links.tried(), server.ended, sleep(judgedWithinMs, undefined, { ref: false })]);
+  // A peer may remember what the disk has lost. Whoever can be asked is asked before this server votes or serves.
+  await Promise.race([links.tried(), server.ended, sleep(judgedWithinMs, undefined, { ref: false })]);
   if (server.failed) return server;
+  links.hold(false);
   application.door.open(loop);
   application.started?.();
   void serveWhenReady(host, application);

@@ -44,7 +44,7 @@ describe('a schedule', () => {
 });
 
 describe('shrinking', () => {
-  const violation = violationOf(mistaken, mistaken.plan(1))!;
+  const violation = violationOf(mistaken, mistaken.plan(2))!;
 
   test('leaves of 320 operations and all faults the one that is needed', () => {
     const { violation: shrunk, runs } = shrink(mistaken, violation);
@@ -77,7 +77,7 @@ describe('many seeds', () => {
   });
 
   test('of a mistaken one end with the shortest schedule found', () => {
-    expect(() => simulate(mistaken, { from: 1, to: 5 })).toThrow(/"operations": \[\n {4}\{[^\n]*\}\n {2}\]/);
+    expect(() => simulate(mistaken, { from: 2, to: 5 })).toThrow(/"operations": \[\n {4}\{[^\n]*\}\n {2}\]/);
   });
 
   test('that never saw a fault, crash point, message or answer fail, and say which', () => {

@@ -221,7 +221,8 @@ export class SimulatedNetwork<M> {
     this.#recorder.incident('refuse', node, peer, reason);
     this.#timeline.schedule(this.#timeline.now + drawFrom(this.#random, this.conditions.delayMs), () => {
       const refused = this.#endpoints.get(peer);
-      if (refused?.events.standing === standing) refused.process.run(() => refused.events.refused(reason));
+      if (refused?.events.standing.incarnation === incarnation)
+        refused.process.run(() => refused.events.refused(reason));
     });
     return false;
   }

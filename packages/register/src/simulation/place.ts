@@ -50,6 +50,11 @@ export class Neighbourhood {
       get hasGathered() {
         return machine.hasGathered ?? false;
       },
+      get admission() {
+        const { admission } = machine;
+        return admission && { ...admission, by: admission.by.flatMap((node) => [node, sparePlace(node)]) };
+      },
+      isSuperseded: (place, identity) => machine.isSuperseded?.(nodeAt(place), identity) ?? false,
       step: (input, now) => this.#step(machine, input, now),
     };
   }

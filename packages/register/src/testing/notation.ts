@@ -87,7 +87,7 @@ export function showRecord(key: string, record: RegisterRecord | undefined): str
     case 'node':
       return `persist life ${showLife(record.incarnation)} disk ${showLife(record.identity)}${record.standing === 'member' ? '' : ` ${record.standing}`}`;
     case 'peer':
-      return `persist peer ${name} ${showLife(record.identity)}`;
+      return `persist ${key.includes('/superseded/') ? 'superseded' : `peer ${name}`} ${showLife(record.identity)}`;
     case 'healed':
       return 'persist healed';
     case 'known':

@@ -13,6 +13,7 @@ import { bytes, parseMessage, showMessage, showRecord, showReplacement, text } f
  *     writer a S1 of S1 S2 S3  who writes a key, or `any`, and its replicas
  *     > write a x              inputs: write, delete, read, inspect, `S2: <message>`, link S2 up, wait 200, restart,
  *                              replace S2 i9 host:port; those of one turn with ` | ` between
+ *     > S2 on i7: <message>    from a disk that claims to be admitted
  *       S2 S3 < <message>      effects, indented
  *
  * all lines but inputs, declarations, comments and blanks are effects. (The form follows etcd-io/raft's scripts.)
@@ -82,8 +83,11 @@ class Player {
   }
 
   #parse(line: string): Input<RegisterProtocol> {
-    const message = /^(?<from>\w+): (?<message>.*)$/.exec(line)?.groups;
-    if (message) return { kind: 'deliver', from: message['from']!, message: parseMessage(message['message']!) };
+    const message = /^(?<from>\w+)(?: on i(?<disk>\d+))?: (?<message>.*)$/.exec(line)?.groups;
+    if (message) {
+      const disk = message['disk'] === undefined ? undefined : life(Number(message['disk']));
+      return { kind: 'deliver', from: message['from']!, message: parseMessage(message['message']!), disk };
+    }
     const [verb, first, second, third] = line.split(' ');
     if (verb === 'link') return { kind: 'link', peer: first!, up: second === 'up' };
     return { kind: 'invoke', id: ++this.#operations, command: commandOf(verb!, first!, second, third) };

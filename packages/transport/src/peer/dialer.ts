@@ -14,6 +14,8 @@ import { writeFast } from '../stream/fast-path.js';
 import { pack, packNumber, type Packed } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
 
+const healthCheck = '/grpc.health.v1.Health/Check';
+
 /** What a dialer tells its owner. */
 export interface DialerEvents {
   /** The stream was welcomed by this incarnation of the peer, or has ended. */
@@ -112,6 +114,25 @@ export class Dialer {
   dialAnew(): void {
     if (this.#attempt !== undefined) this.#abandon(this.#attempt);
     if (this.#wanted && this.#attempt === undefined) this.#dial();
+  }
+
+  /**
+   * Whether the process that the stream leads to still runs. Any reply to another call on the same connection shows it. If none
+   * comes within `handshakeMs`, the stream is given up.
+   */
+  isAlive(): Promise<boolean> {
+    const attempt = this.#attempt;
+    if (attempt?.welcome === undefined) return Promise.resolve(false);
+    const same = (bytes: Buffer): Buffer => bytes;
+    const deadline = Date.now() + this.#limits.handshakeMs;
+    return new Promise((resolve) => {
+      attempt.stream.once('status', () => resolve(false));
+      attempt.client.makeUnaryRequest(healthCheck, same, same, Buffer.alloc(0), { deadline }, (error) => {
+        const isSilent = error?.code === status.UNAVAILABLE || error?.code === status.DEADLINE_EXCEEDED;
+        if (isSilent && attempt === this.#attempt) this.dialAnew();
+        resolve(attempt === this.#attempt);
+      });
+    });
   }
 
   /** Sends the messages, in order, with the number, and returns true; or drops them, while too much waits already. */

@@ -34,18 +34,21 @@ export function helloTo(
   address = '',
 ): Hello {
   const { self, cluster, fingerprint } = own;
-  const { disk, incarnation, recovered, earlier } = standing;
+  const { disk, incarnation, recovered, earlier, admission } = standing;
   return {
     ...{ version: linkVersion, cluster, fingerprint, from: self, to: peer },
     ...{ disk, incarnation, recovered, earlier: [...earlier] },
     ...place,
+    ...(admission && { identity: admission.identity }),
     address,
+    admittedBy: [...(admission?.by ?? [])],
   };
 }
 
 /** What the peer says of its disk. */
-export function standingIn({ disk, incarnation, recovered, earlier }: Hello): Standing {
-  return { disk, incarnation, recovered, earlier };
+export function standingIn({ disk, incarnation, recovered, earlier, identity, admittedBy }: Hello): Standing {
+  const standing = { disk, incarnation, recovered, earlier };
+  return admittedBy.length > 0 ? { ...standing, admission: { identity, by: admittedBy } } : standing;
 }
 
 /** Why the two nodes can not work together, in one sentence; undefined if they can. */

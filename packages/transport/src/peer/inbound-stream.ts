@@ -15,7 +15,7 @@ export interface Receiver {
   ended(error: SynodError | undefined): void;
 }
 
-/** Judges a Hello: welcomes the stream and says who receives, or ends it. */
+/** Judges a Hello: welcomes the stream and says who receives, or ends it, or calls `greetAgain` later. */
 export type Greet = (stream: InboundStream, hello: Hello) => Receiver | undefined;
 
 /** A stream that a peer opened: it greets, then sends. */
@@ -35,6 +35,11 @@ export class InboundStream {
     call.on('data', (request: LinkRequest) => this.#read(request));
     call.on('end', () => this.end(status.OK, ''));
     call.on('cancelled', () => this.end(status.CANCELLED, ''));
+  }
+
+  /** Judges a Hello whose verdict had to wait, unless the stream has ended since. */
+  greetAgain(hello: Hello): void {
+    if (!this.#ended) this.#receiver = this.#greet(this, hello);
   }
 
   welcome(incarnation: bigint): void {

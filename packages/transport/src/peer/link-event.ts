@@ -10,6 +10,8 @@ export interface LinkEvent {
     | 'link-unreachable'
     /** The two nodes do not belong together. Told once per reason. */
     | 'link-refused'
+    /** A second process under the name of a running peer was refused. */
+    | 'link-duplicate'
     /** The peer sent what can not be read; its stream is closed. */
     | 'link-failed'
     /** The first message that a peer's full queue, or its own length, keeps from being sent. */

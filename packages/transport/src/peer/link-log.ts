@@ -1,5 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { LinkEvent } from './link-event.js';
+import { closedForNow } from './peer-link.js';
 
 /** Tells what happens to the links of a node. What goes on and on is told once. */
 export class LinkLog {
@@ -32,9 +33,9 @@ export class LinkLog {
   }
 
   unreachable(peer: NodeId, address: string, reason: string): void {
-    const isReported = this.#failures.has(peer);
+    const isReported = (this.#failures.get(peer) ?? closedForNow) !== closedForNow;
     this.#failures.set(peer, reason);
-    if (isReported) return;
+    if (isReported || reason === closedForNow) return;
     const message = `cannot reach ${peer} at ${address}: ${reason}`;
     this.#report({ level: 'warn', kind: 'link-unreachable', peer, message, address, reason });
   }
@@ -45,6 +46,11 @@ export class LinkLog {
     this.#refusals.set(peer, reason);
     const message = `${peer} refuses this node: ${reason}`;
     this.#report({ level: 'error', kind: 'link-refused', peer, message, address, reason });
+  }
+
+  duplicate(peer: NodeId, address: string): void {
+    const message = `refused a second process that calls itself ${peer}: ${peer} is running at ${address}`;
+    this.#report({ level: 'error', kind: 'link-duplicate', peer, message, address });
   }
 
   failed(peer: NodeId, error: Error): void {

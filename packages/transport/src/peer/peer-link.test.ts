@@ -128,8 +128,28 @@ describe('a link is up only when both streams lead to the same life of the peer'
     await once(stream, 'data');
   }
 
-  test('the peer dials in a new life: the stream to the former one is left', async () => {
-    (await peer.next()).welcome(1n);
+  /** S1 reaches S2, in this incarnation. */
+  async function reached(incarnation: bigint): Promise<void> {
+    const stream = await peer.next();
+    stream.welcome(incarnation);
+    stream.read();
+    while (stream.received === 0) {
+      S1.send([{ to: 'S2', message: 'welcome has come' }]);
+      await setTimeout(1);
+    }
+  }
+
+  test('a second process is refused while the first one answers, and the link stays up', async () => {
+    await reached(1n);
+    await dialAs(1n);
+    await expect(dialAs(2n)).rejects.toThrow(`S2 is already running at ${peer.address}`);
+    await network.reported('S1', 'link-duplicate');
+    expect([S1.linkEvents, S1.greetings.length]).toEqual([['S2 up'], 1]);
+  });
+
+  test('the peer dials in a new life: the stream to the former one, which is silent, is left', async () => {
+    await reached(1n);
+    peer.fallSilent();
     await dialAs(2n);
     const second = await peer.next();
     expect(S1.linkEvents).toEqual([]);
@@ -138,14 +158,8 @@ describe('a link is up only when both streams lead to the same life of the peer'
   });
 
   test('the peer is reached in a new life: it must dial first', async () => {
-    const stream = await peer.next();
     await dialAs(1n);
-    stream.welcome(2n);
-    stream.read();
-    while (stream.received === 0) {
-      S1.send([{ to: 'S2', message: 'welcome has come' }]);
-      await setTimeout(1);
-    }
+    await reached(2n);
     expect(S1.linkEvents).toEqual([]);
     await dialAs(2n);
     await S1.linkedTo(['S2']);

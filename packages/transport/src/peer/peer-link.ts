@@ -76,6 +76,15 @@ export class PeerLink {
     this.judge();
   }
 
+  /**
+   * Whether a hello comes from a second process under the peer's name, beside the one at the peer's address. Undefined at once
+   * where that cannot be: no process is linked there, or it is this one.
+   */
+  isDuplicate({ incarnation }: Pick<Hello, 'incarnation'>): Promise<boolean> | undefined {
+    const linked = this.#dialer.incarnation;
+    return linked === undefined || linked === incarnation ? undefined : this.#dialer.isAlive();
+  }
+
   /** The peer runs on another disk, at another address: whoever is linked on another disk is told so. */
   moveTo(address: string, disk: string, reason: SynodError): void {
     const inbound = this.#inbound;

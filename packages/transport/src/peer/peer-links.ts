@@ -35,7 +35,7 @@ export interface PeerLinksOptions<M> extends LinkIdentity {
   readonly audible?: (message: M) => M | undefined;
   /** Told what happens to the links. */
   readonly report?: (event: LinkEvent) => void;
-  /** Told, perhaps more than once, when another disk has taken this node's place for good. */
+  /** Told, perhaps more than once, when another disk has taken this node's place for good, or another process holds it. */
   readonly replaced?: (reason: string) => void;
 }
 
@@ -246,6 +246,10 @@ export class PeerLinks<M> implements Transport<M> {
     if (!link.kept) return refuse(status.UNAVAILABLE, closedForNow);
     const objection = this.#members.objectionTo(hello);
     if (objection) return void stream.refuse(objection);
+    const isDuplicate = this.#members.isBehind(hello) ? undefined : link.isDuplicate(hello);
+    if (isDuplicate) {
+      return void isDuplicate.then((is) => (is ? this.#refuseDuplicate(stream, link) : stream.greetAgain(hello)));
+    }
     const events = this.#started();
     const lacks = events.greet(link.peer, standingIn(hello));
     if (lacks !== undefined) return void stream.refuse(new SynodError('disk_cut', lacks));
@@ -264,6 +268,12 @@ export class PeerLinks<M> implements Transport<M> {
         link.lost(stream);
       },
     };
+  }
+
+  #refuseDuplicate(stream: InboundStream, { peer, address }: PeerLink): void {
+    const reason = `${peer} is already running at ${address}: a second process cannot use its name, or a copy of its data`;
+    this.#log.duplicate(peer, address);
+    stream.refuse(new SynodError('replaced', reason));
   }
 
   #deliver(from: NodeId, bytes: Uint8Array): void {

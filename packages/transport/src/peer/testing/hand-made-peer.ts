@@ -25,6 +25,12 @@ export class HandMadePeer {
     return this.#waiting.shift()!;
   }
 
+  /** From now on it answers no health check, like a process whose host has lost power. */
+  fallSilent(): void {
+    const same = (bytes: Buffer): Buffer => bytes;
+    this.#server.register('/grpc.health.v1.Health/Check', () => {}, same, same, 'unary');
+  }
+
   close(): void {
     this.#server.forceShutdown();
   }
