@@ -10,6 +10,7 @@ import {
   type Storage,
   type StorageWrite,
 } from '@synod/kernel';
+import { lacksHeardWrite, type DiskImage, type HeardWrites } from './disk-image.js';
 import type { Process } from './process.js';
 import { drawFrom, type Range } from './random.js';
 import type { Scheduled, Timeline } from './timeline.js';
@@ -25,6 +26,8 @@ export const defaultDisk: DiskConditions = { writeMs: [0.5, 2], survival: 0.5 };
 
 interface Unfinished {
   readonly batch: readonly StorageWrite[];
+  /** What the node had heard when the write began. */
+  readonly heard: HeardWrites;
   readonly complete: () => void;
   completion: Scheduled;
 }
@@ -56,6 +59,16 @@ export interface DiskFaults {
   loseWrites(kept: number): void;
   /** It has forgotten what it confirmed. */
   readonly cut: boolean;
+  /** A copy of what is durable now. */
+  image(): DiskImage;
+  /** The other disks that the node has run on, as they were left. */
+  readonly former: readonly DiskImage[];
+  /** Mounts this image, or an empty disk, while the node is down. Its own disk is set aside. */
+  swap(image: DiskImage | undefined): void;
+  /** Mounts the node's own disk again. */
+  swapBack(): void;
+  /** The node's own disk is set aside. */
+  readonly swapped: boolean;
 }
 
 /** One node's disk: outlives its processes. A batch is durable when its write completes, whole and in call order. */
@@ -66,7 +79,15 @@ export class SimulatedDisk implements DiskFaults {
   readonly #durable = new Map<string, Uint8Array>();
   readonly #unfinished: Unfinished[] = [];
   readonly #owner: string;
-  #losses = 0;
+  /** Every disk that the node has run on, by name, as it was last unmounted. Backups and damaged disks are not kept. */
+  readonly #shelf = new Map<string, DiskImage>();
+  /** The name of the node's own disk, while another one is mounted. */
+  #own: string | undefined;
+  #name: string;
+  #disks = 0;
+  /** What the running process has heard, and the part of it that a durable write followed. */
+  #heard: HeardWrites = new Map();
+  #heardDurably: HeardWrites = new Map();
   #openings = 0n;
   #number = 0;
   #busyUntil = 0;
@@ -82,6 +103,7 @@ export class SimulatedDisk implements DiskFaults {
   /** `owner`: whose disk it is, to name it after. */
   constructor(owner: string, timeline: Timeline, random: Random, conditions: DiskConditions) {
     this.#owner = owner;
+    this.#name = `${owner}/0`;
     this.#timeline = timeline;
     this.#random = random;
     this.#conditions = conditions;
@@ -98,6 +120,10 @@ export class SimulatedDisk implements DiskFaults {
 
   get damaged(): boolean {
     return this.#damaged;
+  }
+
+  get swapped(): boolean {
+    return this.#own !== undefined;
   }
 
   /** A write has failed, and the process that made it may not have noticed yet. */
@@ -131,6 +157,7 @@ export class SimulatedDisk implements DiskFaults {
     const { records, number } = this.#without(kept);
     this.#cut ||= number < this.#number;
     this.#number = number;
+    this.#heard = this.#heardDurably = new Map();
     this.#replace(records);
   }
 
@@ -150,6 +177,43 @@ export class SimulatedDisk implements DiskFaults {
   /** What the next process on this disk would remember of its peers. */
   witness(): Witness {
     return new Witness(this.#nextOpening(), this.#durable.get(witnessKey));
+  }
+
+  /** The node hears that a peer's disk holds so many writes. */
+  hear({ disk, incarnation }: Standing, number: number): void {
+    if (number <= (this.#heard.get(disk)?.number ?? 0)) return;
+    this.#heard = new Map(this.#heard).set(disk, { incarnation, number });
+  }
+
+  /** Whether the node heard of a write that this peer's disk lacks, and has written since: then it must refuse the peer. */
+  mustRefuse(peer: Standing): boolean {
+    return lacksHeardWrite(this.#heardDurably, peer);
+  }
+
+  /** What the next process would say of this disk. */
+  standing(): Standing {
+    return this.witness().standing;
+  }
+
+  image(): DiskImage {
+    const [name, number, heard, cut] = [this.#name, this.#number, this.#heardDurably, this.#cut];
+    return { name, records: new Map(this.#durable), number, heard, cut };
+  }
+
+  get former(): DiskImage[] {
+    return [...this.#shelf.values()].filter(({ name }) => name !== this.#name);
+  }
+
+  swap(image: DiskImage | undefined): void {
+    if (!this.swapped) this.#shelf.set((this.#own = this.#name), this.image());
+    this.#change(image);
+  }
+
+  swapBack(): void {
+    invariant(this.#own !== undefined, 'a disk is swapped before it is swapped back');
+    this.#shelve();
+    this.#change(this.#shelf.get(this.#own));
+    this.#own = undefined;
   }
 
   /** The storage port of one process on this disk. */
@@ -187,29 +251,41 @@ export class SimulatedDisk implements DiskFaults {
   crash(): { readonly survived: number; readonly lost: number } {
     let survived = 0;
     let lost = 0;
-    for (const { batch, completion } of this.#unfinished.splice(0)) {
+    for (const { batch, heard, completion } of this.#unfinished.splice(0)) {
       completion.task = undefined;
       if (lost > 0 || this.#random() >= this.#conditions.survival) lost++;
       else {
         survived++;
-        this.#keep(batch);
+        this.#keep(batch, heard);
       }
     }
     this.#busyUntil = this.#timeline.now;
+    this.#heard = this.#heardDurably;
     this.midWrite = undefined;
     this.#failed = false;
     return { survived, lost };
   }
 
-  /** Another, empty disk takes its place. */
-  lose(): void {
+  /** Another disk takes its place: this image, or an empty one. */
+  lose(image?: DiskImage): void {
+    this.#own = undefined;
+    this.#change(image);
+  }
+
+  #shelve(): void {
+    if (!this.#cut && !this.#damaged) this.#shelf.set(this.#name, this.image());
+  }
+
+  /** Mounts an image, or an empty disk. */
+  #change(image: DiskImage | undefined): void {
     invariant(this.#unfinished.length === 0, 'nobody writes to a disk that is taken away');
-    this.#durable.clear();
+    this.#shelve();
+    this.#replace(image?.records ?? new Map());
+    this.#name = image?.name ?? `${this.#owner}/${++this.#disks}`;
+    this.#number = image?.number ?? 0;
+    this.#heard = this.#heardDurably = image?.heard ?? new Map();
+    this.#cut = image?.cut ?? false;
     this.#damaged = false;
-    this.#cut = false;
-    this.#unsynced = undefined;
-    this.#number = 0;
-    this.#losses++;
   }
 
   /** What was durable before the lie, and of what was confirmed during it a prefix. */
@@ -228,28 +304,30 @@ export class SimulatedDisk implements DiskFaults {
     this.#unsynced = undefined;
   }
 
-  #keep(batch: readonly StorageWrite[]): void {
+  #keep(batch: readonly StorageWrite[], heard: HeardWrites): void {
+    this.#heardDurably = heard;
     apply(batch, this.#durable);
     this.#number++;
     this.#unsynced?.batches.push(batch);
   }
 
   #nextOpening(): Opening {
-    return { disk: `${this.#owner}/${this.#losses}`, incarnation: this.#openings + 1n, recovered: this.#number };
+    return { disk: this.#name, incarnation: this.#openings + 1n, recovered: this.#number };
   }
 
   #write(batch: readonly StorageWrite[], done: (error?: Error) => void): void {
     const begin = Math.max(this.#busyUntil, this.#timeline.now);
+    const heard = this.#heard;
     const complete = (): void => {
       if (this.full) {
         this.#failed = true;
         return done(new SynodError('storage_failed', 'no space left on the disk'));
       }
       this.#unfinished.shift();
-      this.#keep(batch);
+      this.#keep(batch, heard);
       done();
     };
-    this.#unfinished.push({ batch, complete, completion: this.#schedule(complete) });
+    this.#unfinished.push({ batch, heard, complete, completion: this.#schedule(complete) });
     if (this.midWrite) this.#timeline.schedule((begin + this.#busyUntil) / 2, this.midWrite);
     this.midWrite = undefined;
   }

@@ -27,7 +27,10 @@ export function drawSchedule<O>(
 ): Schedule<O> {
   const random = seededRandom(seed, 'schedule');
   const nodes = nodesUpTo(count);
-  const drawn = drawFaults(random, { nodes, kinds, forMs });
+  const drawn = [
+    ...drawFaults(random, { nodes, kinds: kinds.filter((kind) => kind !== 'swapped-disk'), forMs }),
+    ...drawSwaps(seed, { nodes, kinds, forMs }),
+  ];
   const faults = [...drawn, ...drawMissing(seed, { nodes, kinds, forMs }, drawn)].sort((a, b) => a.at - b.at);
   const operationRandom = seededRandom(seed, 'operations');
   const moment = burstsAround(operationRandom, faults, forMs);
@@ -72,6 +75,13 @@ function drawFaults(random: Random, { nodes, kinds, forMs }: FaultDraw): Timed<F
     counts: drawCounts(random, chosen, scaledTo(forMs)(drawIndex(random, 17))),
   });
   return [...allowed, ...more].sort((a, b) => a.at - b.at);
+}
+
+/** Up to six in two seeds of three. They have a stream of their own, because many of them find no backup or former disk. */
+function drawSwaps(seed: number, { nodes, kinds, forMs }: FaultDraw): Timed<Fault>[] {
+  const random = seededRandom(seed, 'swapped disks');
+  if (!kinds.includes('swapped-disk') || (random() < 1 / 3 && kinds.length > 1)) return [];
+  return faultPlan(random, { nodes, forMs, counts: { 'swapped-disk': scaledTo(forMs)(1 + drawIndex(random, 6)) } });
 }
 
 /**

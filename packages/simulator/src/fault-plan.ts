@@ -1,5 +1,5 @@
 import { quorumSize, type NodeId, type Random } from '@synod/kernel';
-import type { Fault, FaultKind, Timed } from './fault.js';
+import type { DiskStart, Fault, FaultKind, Timed } from './fault.js';
 import { crashPoints } from './crash-point.js';
 import { drawFrom, drawIndex } from './random.js';
 
@@ -84,7 +84,21 @@ function drawFault(kind: FaultKind, forMs: number, nodes: readonly NodeId[], ran
     case 'lying-fsync':
     case 'lost-write':
       return { kind, node, forMs, downMs: random() * forMs, kept: random() };
+    case 'swapped-disk':
+      return {
+        kind,
+        node,
+        forMs,
+        starts: Array.from({ length: 1 + drawIndex(random, 4) }, () => drawStart(nodes, random)),
+      };
   }
+}
+
+function drawStart(nodes: readonly NodeId[], random: Random): DiskStart {
+  const peer = random() < 0.4 ? { restart: nodes[drawIndex(random, nodes.length)]! } : {};
+  const disk = (['empty', 'backup', 'former'] as const)[drawIndex(random, 3)]!;
+  if (disk === 'backup') return { disk, ageMs: 10 ** drawFrom(random, [2.5, 4.5]), ...peer };
+  return disk === 'former' ? { disk, which: random(), ...peer } : { disk, ...peer };
 }
 
 function halves(nodes: readonly NodeId[], random: Random): NodeId[][] {

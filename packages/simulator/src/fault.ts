@@ -36,6 +36,11 @@ export type Fault =
   | NodeFault<'full-disk'>
   /** The power fails, and another, empty disk is found at the start. */
   | NodeFault<'lost-disk'>
+  /**
+   * The power fails, and the node is started on other disks, one after the other and each for an equal part of `forMs`. Then it
+   * gets its own disk back. A start is left out if there is no such disk, or if the system promises nothing for it.
+   */
+  | (NodeFault<'swapped-disk'> & { readonly starts: readonly DiskStart[] })
   /** The power fails in the middle of the next write but `skip`: it is on the disk, or it is not. */
   | (NodeFault<'torn-tail'> & { readonly skip: number })
   /** The power fails and a stored bit flips: the node refuses to start, until its disk is taken away after `forMs`. */
@@ -48,6 +53,18 @@ export type Fault =
   | (NodeFault<'lying-fsync' | 'lost-write'> & { readonly kept: number; readonly downMs: number });
 
 export type FaultKind = Fault['kind'];
+
+/** One start of a node on a disk that is not its own. */
+export type DiskStart = (
+  | { readonly disk: 'empty' }
+  /** A copy of the node's disk as it was `ageMs` before this start. */
+  | { readonly disk: 'backup'; readonly ageMs: number }
+  /** Another disk that the node has run on, as it was left. `which`: from 0, the first one, to below 1. */
+  | { readonly disk: 'former'; readonly which: number }
+) & {
+  /** A peer that crashes and restarts just before. */
+  readonly restart?: NodeId;
+};
 
 interface Lasting<K> {
   readonly kind: K;
@@ -85,7 +102,14 @@ export const faultKinds = [
   'bit-flip',
   'lying-fsync',
   'lost-write',
+  'swapped-disk',
 ] as const satisfies readonly FaultKind[];
 
 /** Faults after which a disk holds less than it confirmed. What a system can survive of them, it must say itself. */
-export const forgetfulFaults: readonly FaultKind[] = ['lost-disk', 'bit-flip', 'lying-fsync', 'lost-write'];
+export const forgetfulFaults: readonly FaultKind[] = [
+  'lost-disk',
+  'bit-flip',
+  'lying-fsync',
+  'lost-write',
+  'swapped-disk',
+];

@@ -1,10 +1,12 @@
-import type { NodeId, Standing, TransportEvents } from '@synod/kernel';
+import { invariant, type NodeId, type Standing, type TransportEvents } from '@synod/kernel';
 import type { Directory } from './directory.js';
+import type { SimulatedDisk } from './disk.js';
 
 /** What the network tells a node, in the names that its machine knows. */
 export class NamedEvents<M> implements TransportEvents<M> {
   readonly #node: NodeId;
   readonly #directory: Directory;
+  readonly #disk: SimulatedDisk;
   readonly #events: TransportEvents<M>;
   readonly #former: (from: NodeId) => void;
   readonly #linked = new Set<NodeId>();
@@ -12,7 +14,13 @@ export class NamedEvents<M> implements TransportEvents<M> {
   readonly #standings = new Map<NodeId, Standing>();
 
   /** `former`: told when a node is heard that bears its name no more, as far as this one knows. */
-  constructor(node: NodeId, directory: Directory, events: TransportEvents<M>, former: (from: NodeId) => void) {
+  constructor(
+    node: NodeId,
+    { directory, disk }: { readonly directory: Directory; readonly disk: SimulatedDisk },
+    events: TransportEvents<M>,
+    former: (from: NodeId) => void,
+  ) {
+    this.#disk = disk;
     this.#former = former;
     this.#node = node;
     this.#directory = directory;
@@ -26,11 +34,19 @@ export class NamedEvents<M> implements TransportEvents<M> {
   /** The disk of one name is remembered: that of the node which bears it, as far as this one knows. */
   greet(peer: NodeId, standing: Standing): string | undefined {
     this.#standings.set(peer, standing);
-    return this.#knows(peer) ? this.#events.greet(this.#directory.nameOf(peer), standing) : undefined;
+    if (!this.#knows(peer)) return undefined;
+    const refusal = this.#events.greet(this.#directory.nameOf(peer), standing);
+    invariant(
+      refusal !== undefined || !this.#disk.mustRefuse(standing),
+      () => `${this.#node} welcomes ${peer} on a disk that lacks a write which it has heard of`,
+    );
+    return refusal;
   }
 
   heard(peer: NodeId, number: number): void {
-    if (this.#knows(peer)) this.#events.heard(this.#directory.nameOf(peer), number);
+    if (!this.#knows(peer)) return;
+    this.#disk.hear(this.#standings.get(peer)!, number);
+    this.#events.heard(this.#directory.nameOf(peer), number);
   }
 
   refused(reason: string): void {

@@ -89,7 +89,7 @@ export class SimulatedNode<P extends Protocol> {
         storage: disk.mount(process),
         transport: {
           start: (events) => {
-            this.#events = new NamedEvents(this.id, directory, events, (from) => this.#world.former(this.id, from));
+            this.#events = new NamedEvents(this.id, this.#world, events, (from) => this.#world.former(this.id, from));
             network.join(this.id, process, this.#events);
           },
           send: (messages, number) => process.alive && network.send(this.id, this.#addressed(messages), number),

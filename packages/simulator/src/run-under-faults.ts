@@ -1,11 +1,13 @@
 import type { NodeId } from '@synod/kernel';
-import type { Fault, Timed } from './fault.js';
+import { DiskSwap } from './disk-swap.js';
+import { forgetfulFaults, type Fault, type Timed } from './fault.js';
 import type { NetworkConditions } from './network.js';
 import type { SimulationControls } from './simulation.js';
 
 /**
  * Whether a fault may happen now: who can lose its disk depends on what the others hold. Asked as it begins; of a disk
- * that confirms too early as its power fails: if it may not forget then, it forgets nothing.
+ * that confirms too early as its power fails: if it may not forget then, it forgets nothing. Of a swapped disk it is asked
+ * before each start, with that disk mounted.
  */
 export type AllowFault = (fault: Fault) => boolean;
 
@@ -16,7 +18,7 @@ export function runUnderFaults(
   { forMs, allows = () => true }: { readonly forMs: number; readonly allows?: AllowFault },
 ): void {
   const injector = new Injector(simulation, allows);
-  for (const fault of faults) simulation.after(fault.at, () => injector.begin(fault));
+  for (const fault of faults) injector.schedule(fault);
   simulation.run({ for: forMs });
   injector.end();
 }
@@ -26,6 +28,7 @@ class Injector {
   readonly #allows: AllowFault;
   /** What is under way, in order of begin, and what ends it. */
   readonly #active = new Map<Timed<Fault>, () => void>();
+  readonly #swaps = new Map<Fault, DiskSwap>();
   #ended = false;
 
   constructor(simulation: SimulationControls, allows: AllowFault) {
@@ -33,9 +36,17 @@ class Injector {
     this.#allows = allows;
   }
 
-  begin(fault: Timed<Fault>): void {
+  schedule(fault: Timed<Fault>): void {
+    if (fault.kind === 'swapped-disk') {
+      this.#swaps.set(fault, new DiskSwap(this.#simulation, fault, fault.at, () => this.#allows(fault)));
+    }
+    this.#simulation.after(fault.at, () => this.#begin(fault));
+  }
+
+  #begin(fault: Timed<Fault>): void {
     if (this.#ended || ('node' in fault && !this.#simulation.isUp(fault.node))) return;
-    const harmsLater = fault.kind === 'lying-fsync' || fault.kind === 'lost-write';
+    if ([...this.#active.keys()].some((other) => excludeEachOther(fault, other))) return;
+    const harmsLater = fault.kind === 'lying-fsync' || fault.kind === 'lost-write' || fault.kind === 'swapped-disk';
     if (!harmsLater && !this.#allows(fault)) return;
     if (!harmsLater) this.#simulation.recordFault(fault);
     this.#active.set(fault, () => {});
@@ -91,6 +102,11 @@ class Injector {
       case 'reordering':
         this.#makeWeather();
         return () => this.#makeWeather();
+      case 'swapped-disk': {
+        const swap = this.#swaps.get(fault)!;
+        swap.begin();
+        return () => swap.end();
+      }
       default:
         return this.#spoilDisk(fault);
     }
@@ -177,6 +193,13 @@ class Injector {
     }
     this.#simulation.setWeather(weather);
   }
+}
+
+/** A disk is not swapped while it is being lost in another way, nor the other way round. */
+function excludeEachOther(a: Fault, b: Fault): boolean {
+  const kinds = [a.kind, b.kind];
+  const isOneNode = 'node' in a && 'node' in b && a.node === b.node;
+  return isOneNode && kinds.includes('swapped-disk') && kinds.every((kind) => forgetfulFaults.includes(kind));
 }
 
 function cuts(fault: Fault, from: NodeId, to: NodeId): boolean {

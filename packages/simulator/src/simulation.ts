@@ -9,6 +9,7 @@ import {
 } from '@synod/kernel';
 import type { CrashPoint } from './crash-point.js';
 import { Directory } from './directory.js';
+import type { DiskImage } from './disk-image.js';
 import { defaultDisk, SimulatedDisk, type DiskConditions, type DiskFaults } from './disk.js';
 import type { Fault } from './fault.js';
 import { defaultNetwork, SimulatedNetwork, type Flight, type NetworkConditions } from './network.js';
@@ -264,11 +265,21 @@ export class Simulation<P extends Protocol> {
     return others.length > 0 && others.every(refuses);
   }
 
-  /** Empties the disk of a node that is down. */
-  loseDisk(node: NodeId): void {
+  /**
+   * Whether all of these, by default all others, must refuse the disk that this node has now: each has heard of a write that it
+   * lacks, and has written since.
+   */
+  isKnownOutdated(node: NodeId, by = this.nodes): boolean {
+    const standing = this.#node(node).disk.standing();
+    const others = by.filter((peer) => peer !== node);
+    return others.length > 0 && others.every((peer) => this.#node(peer).disk.mustRefuse(standing));
+  }
+
+  /** Gives a node that is down another disk: this image, or an empty one. */
+  loseDisk(node: NodeId, image?: DiskImage): void {
     invariant(!this.isUp(node), `${node} is down when it loses its disk`);
     this.#recorder.incident('disk-lost', node);
-    this.#node(node).disk.lose();
+    this.#node(node).disk.lose(image);
   }
 
   /** Cuts one direction: what `from` sends does not reach `to`. Both are told that their connection broke. */

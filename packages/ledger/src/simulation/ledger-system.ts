@@ -126,8 +126,14 @@ export const ledgerSystem: System<LedgerOperation> = {
  * A server without its first disk never serves again; a majority must. One whose disk forgot is out as soon as a peer
  * remembers what is gone: nothing is promised where one does not.
  */
-function isPromised(fault: Fault, { servers, firm, simulation }: SimulatedBank): boolean {
+function isPromised(fault: Fault, bank: SimulatedBank): boolean {
+  const { servers, firm, simulation } = bank;
   if (!forgetfulFaults.includes(fault.kind)) return true;
+  if (fault.kind === 'swapped-disk') {
+    const others = firm.filter((server) => server !== fault.node).map((server) => bank.nodeOf(server));
+    const isDetected = !simulation.disk(fault.node).cut || simulation.isKnownOutdated(fault.node, others);
+    return isDetected && others.length >= quorumSize(servers.length);
+  }
   if (firm.length <= quorumSize(servers.length)) return false;
   return fault.kind !== 'lying-fsync' || simulation.isWitnessed(fault.node, fault.kept, firm);
 }

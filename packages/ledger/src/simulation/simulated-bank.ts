@@ -120,6 +120,7 @@ export class SimulatedBank {
   get firm(): readonly NodeId[] {
     return this.surviving.filter((server) => {
       const node = this.nodeOf(server);
+      if (this.simulation.disk(node).swapped) return false;
       return (
         !this.#replacing.has(server) && (!this.#spares.has(node) || this.#ownDisk(node)?.standing === 'established')
       );

@@ -1,5 +1,5 @@
-import { invariant, type NodeId } from '@synod/kernel';
-import { drawIndex, Simulation, type SimulationOptions } from '@synod/simulator';
+import { invariant, type NodeId, type SynodError } from '@synod/kernel';
+import { drawIndex, Simulation, type Fault, type SimulationOptions } from '@synod/simulator';
 import type { Block } from '../block.js';
 import type { Limits, Timing } from '../options.js';
 import { replicatedLog, type LogProtocol } from '../replicated-log.js';
@@ -40,7 +40,10 @@ export class Cluster {
     this.witness = new Witness(this.servers);
     // What follows the log on each server: it keeps the hash of the last block.
     const heads = new Map<NodeId, string>();
+    const observers = new Map(this.servers.map((server) => [server, this.witness.observer(server, sent)]));
     this.simulation = new Simulation({
+      expected: (error, server) =>
+        this.simulation.disk(server).swapped && /^disk_(lost|cut)$/.test((error as SynodError).code),
       ...conditions,
       seed,
       nodes: this.servers,
@@ -65,11 +68,23 @@ export class Cluster {
             },
           },
         }),
-      observer: (server) => this.witness.observer(server, sent),
+      observer: (server) => ({
+        // Nobody may count the votes of a backup: a block that rests on one is a block that no quorum chose.
+        released: (output, input) =>
+          this.simulation.disk(server).cut || observers.get(server)!.released!(output, input),
+      }),
     });
     if (reach) this.simulation.partition([reach]);
     this.simulation.start();
     this.simulation.run({ for: 200 }); // everybody gets to know everybody
+  }
+
+  /** A backup is started only where all peers know that it is one, and only one server is on a wrong disk at a time. */
+  allows(fault: Fault): boolean {
+    if (fault.kind !== 'swapped-disk') return true;
+    const { simulation } = this;
+    if (this.servers.some((server) => server !== fault.node && simulation.disk(server).swapped)) return false;
+    return !simulation.disk(fault.node).cut || simulation.isKnownOutdated(fault.node);
   }
 
   /** Appends a value of its own at a server that is up. */

@@ -1,9 +1,9 @@
 import { invariant, SynodError, type NodeId } from '@synod/kernel';
-import { Simulation, type SimulationOptions } from '@synod/simulator';
+import { Simulation, type DiskImage, type SimulationOptions } from '@synod/simulator';
 import { registerMachine } from '../machine.js';
 import type { RegisterOptions, Replication } from '../options.js';
 import type { ReadResult, RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
-import { registerKeys, registerRecordCodec } from '../records.js';
+import { registerKeys, registerRecordCodec, type RegisterRecord } from '../records.js';
 import { tagOf } from '../timestamp.js';
 import { readFromReplicas } from './consulting-client.js';
 import { Moves } from './moves.js';
@@ -73,7 +73,14 @@ export class RegisterCluster {
           }),
         );
       },
-      observer: (place) => this.#witness.observer(place),
+      observer: (place) =>
+        this.#witness.observer(place, {
+          isRefused: () => this.simulation.disk(place).cut,
+          cannotRefuse: (peer) => {
+            const isLater = place !== nodeAt(place) || this.simulation.disk(place).former.length > 0;
+            return isLater && this.isToBeGivenUp(peer) && !this.simulation.disk(peer).cut;
+          },
+        }),
       expected: (error, place) => {
         if (!(error instanceof SynodError)) return false;
         if (error.code === 'replaced') return this.#moves.isFormer(place);
@@ -136,12 +143,52 @@ export class RegisterCluster {
 
   /** What an operator does with a disk that peers refuse. */
   #giveUp(node: NodeId): boolean {
-    if (!this.simulation.disk(node).cut) return false;
-    this.simulation.after(replacedAfterMs, () => {
-      this.simulation.loseDisk(node);
-      this.simulation.restart(node);
+    const { simulation } = this;
+    if (!this.isToBeGivenUp(node)) return false;
+    if (simulation.disk(node).swapped) return true; // its own comes back
+    simulation.after(replacedAfterMs, () => {
+      if (simulation.disk(node).swapped || !this.isToBeGivenUp(node)) return;
+      if (simulation.isUp(node)) simulation.crash(node);
+      simulation.loseDisk(node, this.#successorIfNeeded(node));
+      simulation.restart(node);
     });
     return true;
+  }
+
+  /** Two nodes cannot recover from each other, so then the disk that has superseded this one is mounted again. */
+  #successorIfNeeded(place: Place): DiskImage | undefined {
+    if (!this.nodes.some((node) => node !== place && this.isRecovering(node))) return undefined;
+    const known = this.nodes.map((peer) => this.#record(this.placeOf(peer), registerKeys.peer(place)));
+    return this.simulation.disk(place).former.findLast(({ records }) => {
+      const own = recordIn(records, registerKeys.node);
+      return known.some((peer) => peer?.kind === 'peer' && own?.kind === 'node' && peer.identity === own.identity);
+    });
+  }
+
+  /** Its disk has lost writes, or has taken part before a peer accepted another one in its place. */
+  isToBeGivenUp(place: Place): boolean {
+    if (this.simulation.disk(place).cut) return true;
+    const own = this.#record(place, registerKeys.node);
+    if (own?.kind !== 'node' || own.standing !== 'member' || this.wasReplaced(nodeAt(place))) return false;
+    return this.nodes.some((peer) => {
+      const known = this.#record(this.placeOf(peer), registerKeys.peer(place));
+      const hasConfirmed = this.simulation.durable(place).has(registerKeys.known(peer));
+      const isCurrent = !this.simulation.disk(this.placeOf(peer)).swapped && this.#isMember(this.placeOf(peer));
+      return hasConfirmed && isCurrent && known?.kind === 'peer' && known.identity !== own.identity;
+    });
+  }
+
+  #isMember(place: Place): boolean {
+    const record = this.#record(place, registerKeys.node);
+    return record?.kind === 'node' && record.standing === 'member';
+  }
+
+  #record(place: Place, key: string): RegisterRecord | undefined {
+    return recordIn(this.simulation.durable(place), key);
+  }
+
+  get isReplacing(): boolean {
+    return this.#moves.underWay;
   }
 
   /**
@@ -177,12 +224,9 @@ export class RegisterCluster {
   /** Its disk has forgotten something, or is empty, or not everything is copied to it yet, or not everybody knows it. */
   isRecovering(node: NodeId): boolean {
     const place = this.#moves.placeOf(node);
-    const { damaged, cut } = this.simulation.disk(place);
-    if (damaged || cut) return true;
+    const { damaged, swapped } = this.simulation.disk(place);
+    if (damaged || swapped || !this.#isMember(place) || this.isToBeGivenUp(place)) return true;
     const disk = this.simulation.durable(place);
-    const stored = disk.get(registerKeys.node);
-    const record = stored && registerRecordCodec.decode(registerKeys.node, stored);
-    if (record?.kind !== 'node' || record.standing !== 'member') return true;
     return (
       !this.wasReplaced(node) && !this.nodes.every((other) => other === node || disk.has(registerKeys.known(other)))
     );
@@ -249,6 +293,11 @@ export class RegisterCluster {
     }
     this.history.check();
   }
+}
+
+function recordIn(records: DiskImage['records'], key: string): RegisterRecord | undefined {
+  const stored = records.get(key);
+  return stored && registerRecordCodec.decode(key, stored);
 }
 
 /** Unique for each state of a register, deleted ones included. */

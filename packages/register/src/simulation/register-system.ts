@@ -121,8 +121,17 @@ export const registerSystem: System<RegisterOperation> = {
 function isPromised(fault: Fault, cluster: RegisterCluster): boolean {
   if (!forgetfulFaults.includes(fault.kind) || !('node' in fault)) return true;
   if (cluster.mustLast(nodeAt(fault.node))) return false;
-  if (cluster.wasReplaced(nodeAt(fault.node)) || cluster.nodes.some((node) => cluster.isRecovering(node))) return false;
+  if (cluster.wasReplaced(nodeAt(fault.node))) return false;
   const by = cluster.nodes.map((node) => cluster.placeOf(node));
+  if (fault.kind === 'swapped-disk') {
+    // Its own disk comes back, so this may happen while others recover. Former disks must not make up a majority of a replica set.
+    const { simulation } = cluster;
+    const others = by.filter((place) => place !== fault.node);
+    if (cluster.isReplacing || others.some((place) => cluster.isToBeGivenUp(place))) return false;
+    if (others.filter((place) => simulation.disk(place).swapped).length > (by.length < 5 ? 0 : 1)) return false;
+    return !simulation.disk(fault.node).cut || simulation.isKnownOutdated(fault.node, by);
+  }
+  if (cluster.nodes.some((node) => cluster.isRecovering(node))) return false;
   return fault.kind !== 'lying-fsync' || cluster.simulation.isWitnessed(fault.node, fault.kept, by);
 }
 

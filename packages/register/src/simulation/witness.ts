@@ -3,6 +3,14 @@ import type { AckMessage, RegisterMessage, ValueMessage, WriteMessage } from '..
 import type { RegisterProtocol } from '../protocol.js';
 import { isNewer, type Timestamp } from '../timestamp.js';
 
+/** Where a disk that shows too little does no harm. */
+interface Exceptions {
+  /** The node runs on a disk that all its peers refuse, so nobody counts what it acknowledges. */
+  readonly isRefused: () => boolean;
+  /** The node's disk may never have met the superseded one of this peer: it takes its replies in, and ignores them. */
+  readonly cannotRefuse: (peer: NodeId) => boolean;
+}
+
 /**
  * Sees all that nodes release, and throws when anybody takes in that a replica shows less than it acknowledged to others
  * before, whatever became of its disk in between: an acknowledgement may be counted at any time.
@@ -12,19 +20,20 @@ export class Witness {
   /** Replies that show less, and what is wrong with them. */
   readonly #behind = new Map<RegisterMessage, string>();
 
-  observer(node: NodeId): Observer<RegisterProtocol> {
+  observer(node: NodeId, { isRefused, cannotRefuse }: Exceptions): Observer<RegisterProtocol> {
     return {
       released: ({ send }, input) => {
         if (input.kind !== 'deliver' || input.from === node) return;
         const { message } = input;
         for (const { message: reply } of send) {
           if (reply.type === 'value') this.#shows(node, reply);
-          else if (reply.type === 'ack' && message.type === 'write') this.#vouches(node, reply, message);
+          else if (reply.type === 'ack' && message.type === 'write' && !isRefused())
+            this.#vouches(node, reply, message);
         }
       },
-      received: (_from, message) => {
+      received: (from, message) => {
         const problem = this.#behind.get(message);
-        invariant(problem === undefined, problem ?? '');
+        invariant(problem === undefined || cannotRefuse(from), problem ?? '');
       },
     };
   }
