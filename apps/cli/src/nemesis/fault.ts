@@ -24,7 +24,9 @@ export type Fault =
   /** SIGKILL, and a bit of its store has flipped: it must refuse to start. */
   | NodeFault<'bit-flip'>
   /** SIGKILL, and a file of its store is shorter: it must refuse to start. */
-  | NodeFault<'truncation'>;
+  | NodeFault<'truncation'>
+  /** SIGKILL and a backup; later starts on an empty disk, on that backup and on the former disk, of which one may take part. */
+  | NodeFault<'swapped-disk'>;
 
 export type FaultKind = Fault['kind'];
 
@@ -39,7 +41,7 @@ export const faultClasses = {
   pause: ['pause'],
   silence: ['silence'],
   partition: ['partition', 'isolate', 'ring', 'one-way'],
-  disk: ['lost-disk', 'bit-flip', 'truncation'],
+  disk: ['lost-disk', 'bit-flip', 'truncation', 'swapped-disk'],
 } as const satisfies Record<string, readonly FaultKind[]>;
 
 export type FaultClass = keyof typeof faultClasses;

@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
@@ -24,6 +24,10 @@ export interface FaultyServersOptions {
 const mostTries = 20;
 const againMs = 100;
 const everything = { phase: undefined, afterMs: 0 };
+
+/** How long a server runs after its backup, so that its peers know later writes; and how long they may take to refuse a disk. */
+const pastBackupMs = 1000;
+const refusedWithinMs = 60_000;
 
 /** For how long a server stays down that was killed at a failpoint, ms. */
 const downMs = [0, 300] as const;
@@ -75,6 +79,7 @@ export class FaultyServers implements Breakable {
     const { node } = fault as Extract<Fault, { node: NodeId }>;
     await this.#inTurn(node, async () => {
       if (fault.kind === 'crash') return this.#crash(node);
+      if (fault.kind === 'swapped-disk') return this.#backUp(node);
       if (isOfDisk(fault)) return this.#loseDisk(node, fault);
       await this.#ensureRuns(node);
       if (fault.kind === 'silence') return this.#tell(node, (admin) => admin.silence(everything));
@@ -95,6 +100,7 @@ export class FaultyServers implements Breakable {
       await this.#ensureRuns(node);
       await this.#applyLinks(node);
       if (isOfDisk(fault)) await this.#untilTakingPart(node);
+      if (fault.kind === 'swapped-disk') await this.#swapDisks(node);
     });
   }
 
@@ -165,6 +171,41 @@ export class FaultyServers implements Breakable {
       await this.#expectRefusal(server, exitCodes.dataDirectory, /is damaged: /, what);
     }
     await rm(directory, { recursive: true });
+    if (this.#lostDisk === 'stays out') this.lost.add(server);
+    await this.#startEmpty(server);
+  }
+
+  async #backUp(server: NodeId): Promise<void> {
+    await this.#crash(server);
+    const directory = this.#local.directoryOf(server);
+    await cp(directory, `${directory}.backup`, { recursive: true });
+  }
+
+  /** Of the server's disks only one may take part in the end: the one that recovered if there is one, or else its own. */
+  async #swapDisks(server: NodeId): Promise<void> {
+    const directory = this.#local.directoryOf(server);
+    const [backup, former, empty] = [`${directory}.backup`, `${directory}.former`, `${directory}.empty`];
+    await sleep(pastBackupMs);
+    await this.#crash(server);
+    await rename(directory, former);
+    await this.#startEmpty(server);
+    if (this.#lostDisk === 'recovers') await this.#untilTakingPart(server);
+    await this.#crash(server);
+    await rename(directory, empty);
+    const [valid, outdated] = this.#lostDisk === 'recovers' ? [empty, [backup, former]] : [former, [backup]];
+    for (const disk of outdated) {
+      await rename(disk, directory);
+      const late = sleep(refusedWithinMs, undefined, { ref: false });
+      await this.#expectRefusal(server, exitCodes.diskLost, / remembers /, 'its disk is out of date', late);
+      await rm(directory, { recursive: true });
+    }
+    await rename(valid, directory);
+    await rm(empty, { recursive: true, force: true });
+    this.#out.delete(server);
+    await this.#untilTakingPart(server);
+  }
+
+  async #startEmpty(server: NodeId): Promise<void> {
     if (this.#lostDisk === 'recovers') {
       const flags = await this.snares.beforeRecovery(server, this.#peersOf(server));
       this.#out.delete(server);
@@ -172,14 +213,14 @@ export class FaultyServers implements Breakable {
       await this.#local.untilAnswering(server);
       return this.#applyLinks(server);
     }
-    this.lost.add(server);
     await this.#expectRefusal(server, exitCodes.diskLost, /starts with a disk that/, 'its disk is empty');
   }
 
-  async #expectRefusal(server: NodeId, code: number, words: RegExp, why: string): Promise<void> {
+  /** `late`: when it is too late for the refusal; by default when the server takes part. */
+  async #expectRefusal(server: NodeId, code: number, words: RegExp, why: string, late?: Promise<void>): Promise<void> {
     const ended = new Promise<string>((resolve) => this.#ending.set(server, resolve));
     this.#launch(server);
-    await Promise.race([ended, this.#local.untilTakingPart(server)]);
+    await Promise.race([ended, late ?? this.#local.untilTakingPart(server)]);
     if (this.#local.isRunning(server)) throw new SynodError('internal', `${server} takes part, though ${why}`);
     const how = await ended;
     this.#ending.delete(server);

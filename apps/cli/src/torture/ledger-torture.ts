@@ -4,7 +4,7 @@ import { emptied } from '@synod/server/writable';
 import { drawIndex, seededRandom } from '@synod/simulator';
 import { temporaryCluster, type TemporaryCluster } from '../local-cluster/temporary-cluster.js';
 import { drawOne, shuffled } from '../nemesis/draw-fault.js';
-import { faultClasses } from '../nemesis/fault.js';
+import { faultClasses, type Fault } from '../nemesis/fault.js';
 import { FailpointHunt } from '../nemesis/failpoint-hunt.js';
 import { FaultyServers } from '../nemesis/faulty-servers.js';
 import { killAtFirstMeetings } from '../nemesis/first-meetings.js';
@@ -170,17 +170,25 @@ class Ordeal {
     });
   }
 
-  /** Of a minority at most; each in its own way. */
+  /** One server is started on wrong disks and gets its own back. Then a minority at most loses theirs, each in its own way. */
   async #loseDisks(signal: AbortSignal): Promise<void> {
     const { servers } = this.#local;
     const minority = servers.length - quorumSize(servers.length);
-    for (const node of shuffled(this.#random, servers).slice(0, 1 + drawIndex(this.#random, minority))) {
+    const losers = shuffled(this.#random, servers).slice(0, 1 + drawIndex(this.#random, minority));
+    const swap = { kind: 'swapped-disk', node: losers[0]! } as const;
+    await this.#do('made', swap);
+    await this.#do('healed', swap);
+    const losses = faultClasses.disk.filter((kind) => kind !== swap.kind);
+    for (const node of losers) {
       if (signal.aborted && this.faulty.lost.size > 0) return;
-      const fault = { kind: drawOne(this.#random, faultClasses.disk), node };
-      const began = monotonicTime();
-      await this.faulty.make(fault);
-      this.#log({ step: 'made', fault, began, ended: monotonicTime() });
+      await this.#do('made', { kind: drawOne(this.#random, losses), node });
     }
+  }
+
+  async #do(step: FaultEvent['step'], fault: Fault): Promise<void> {
+    const began = monotonicTime();
+    await this.faulty[step === 'made' ? 'make' : 'heal'](fault);
+    this.#log({ step, fault, began, ended: monotonicTime() });
   }
 
   #log(event: FaultEvent): void {
