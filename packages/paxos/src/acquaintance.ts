@@ -151,7 +151,9 @@ export class Acquaintance<T> {
   introduced(from: NodeId, message: Introduce, effects: PaxosEffects<T>): void {
     const member = this.#membership.get(from);
     let identity = member?.disk ?? this.#known.get(from);
-    if (identity === undefined) {
+    // This disk has never taken part, and what it met first may have been an empty one too: it must not stop the real one.
+    const isOverruled = !member && message.established && this.#standing === 'new' && identity !== message.identity;
+    if (identity === undefined || isOverruled) {
       // A replacement does not know whom the disk before it knew: it can not vouch for one that has never taken part.
       if (this.since > 0 && !message.established) return;
       identity = message.identity;

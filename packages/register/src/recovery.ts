@@ -54,9 +54,9 @@ export class Recovery {
     return this.#copied;
   }
 
-  /** Every peer has sent a page: each of them is up and holds what it should. */
+  /** Every peer has sent a page, from a disk that the others know: each of them is up and holds what it should. */
   get canCopyFromAll(): boolean {
-    return this.#others.every((peer) => this.#disks.has(peer));
+    return this.#others.every((peer) => this.#disks.has(peer)) && !this.isDisputed;
   }
 
   /** One peer knows another one by a different disk than the one that sent pages: one of the two may be superseded. */

@@ -130,6 +130,8 @@ function isPromised(fault: Fault, bank: SimulatedBank): boolean {
   const { servers, firm, simulation } = bank;
   if (!forgetfulFaults.includes(fault.kind)) return true;
   if (fault.kind === 'swapped-disk') {
+    // What one empty disk answers to another could be delivered to the real one, which no real link does.
+    if (simulation.nodes.some((node) => node !== fault.node && simulation.disk(node).swapped)) return false;
     const others = firm.filter((server) => server !== fault.node).map((server) => bank.nodeOf(server));
     const isDetected = !simulation.disk(fault.node).cut || simulation.isKnownOutdated(fault.node, others);
     return isDetected && others.length >= quorumSize(servers.length);
