@@ -1,6 +1,6 @@
 // `node tools/boundaries.mjs [folder...]`: do the packages in these folders (by default all of the repository) import
 // only what .dependency-cruiser.cjs lets them? One process for all: to load the checker takes longer than to check.
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -24,7 +24,12 @@ async function cruisePackage(folder) {
   process.chdir(folder);
   delete require.cache[table];
   const { forbidden, options } = require(table);
-  return cruise(['src'], { ...options, ruleSet: { forbidden }, validate: true, outputType: 'err' });
+  return cruise(['src', 'e2e'].filter(existsSync), {
+    ...options,
+    ruleSet: { forbidden },
+    validate: true,
+    outputType: 'err',
+  });
 }
 
 function packageFolders() {

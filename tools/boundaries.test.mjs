@@ -121,6 +121,12 @@ const mistakes = [
     violations: ['declared-for-tests-in-package-json'],
   },
   {
+    mistake: 'a process test imports what is not declared',
+    name: 'paxos',
+    changes: { 'packages/paxos/e2e/run.test.ts': "import '@synod/simulator';\n" },
+    violations: ['declared-for-tests-in-package-json'],
+  },
+  {
     mistake: 'a source imports test support',
     name: 'kernel',
     changes: {

@@ -13,7 +13,7 @@ const swc = (parser) => [
 
 export default {
   id: 'synod', // one cache of transformed sources for all packages, which import one another
-  testMatch: ['<rootDir>/src/**/*.test.ts', '<rootDir>/src/**/*.test.tsx', '<rootDir>/*.test.mjs'],
+  testMatch: ['<rootDir>/**/*.test.{ts,tsx,mjs}'],
   testEnvironment: fileURLToPath(new URL('./jest-environment.mjs', import.meta.url)),
   testEnvironmentOptions: { customExportConditions: ['@synod/source', 'node', 'node-addons'] },
   extensionsToTreatAsEsm: ['.ts', '.tsx'],

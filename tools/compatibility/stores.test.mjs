@@ -1,0 +1,67 @@
+// Stored data opens: today's build starts on clusters that earlier builds wrote (tools/compatibility/make-stores.mjs).
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterEach, expect, test } from '@jest/globals';
+import { ids, startCluster, unpack } from './cluster.mjs';
+import { plain, systems } from './systems.mjs';
+
+const checkout = fileURLToPath(new URL('../..', import.meta.url));
+const stores = join(checkout, 'tools/compatibility/stores');
+const fixtures = readdirSync(stores, { recursive: true }).flatMap((path) => path.match(/^(.*)\.data\.gz$/)?.[1] ?? []);
+
+const continueWith = {
+  async ledger({ client: { ledger } }, { blocks }) {
+    const reused = { id: 'first-committed', from: 'carol', to: 'bob', amount: 12n };
+    await expect(ledger.transfer(reused)).rejects.toMatchObject({ code: 'id_conflict' });
+    await ledger.transfer({ id: 'new', from: 'carol', to: 'dave', amount: 1n });
+    expect((await ledger.attemptQueue('dave', ids)).executed).toEqual(['first-pending']);
+    const added = [];
+    for await (const block of ledger.blocks('S1', { from: blocks.length + 1, limit: 1 })) added.push(block);
+    expect(added[0].previous).toBe(blocks.at(-1).hash);
+    expect(added[0].entries.map(({ owner, sequence, value }) => `${owner} ${sequence} ${value.id}`)).toEqual([
+      'S1 2 second-local',
+      'S2 2 second-local',
+      'S3 3 new',
+    ]);
+  },
+  async registers({ client }, { registers }) {
+    for (const key of ['owned/first-deleted', 'owned/second-text', 'shared']) {
+      const { tag } = await client.register(key).write('new');
+      expect(tag[0]).toBeGreaterThan(registers[key].tag[0]);
+      expect(Buffer.from((await client.register(key).read()).value).toString()).toBe('new');
+    }
+    await expect(client.token('first-kept').create()).rejects.toMatchObject({ code: 'exists' });
+    const token = client.token('second-dropped');
+    await token.create();
+    await token.write({ name: 'new', domain: { low: 1n, mid: 2n, high: 3n } });
+    expect((await token.read()).token.name).toBe('new');
+  },
+  async replica({ call }, { applied }) {
+    expect(await call('S3', 'submit', 'new')).toBe(applied.length + 1);
+    expect(await call('S1', 'applied')).toMatchObject([...applied, { command: 'new' }]);
+  },
+};
+
+let directory, cluster;
+afterEach(async () => {
+  await cluster?.kill();
+  if (directory) rmSync(directory, { recursive: true });
+  directory = cluster = undefined;
+});
+
+test.each(fixtures)('%s opens, holds everything, and takes new writes', async (name) => {
+  const { system, replacedAt, contents } = JSON.parse(readFileSync(join(stores, `${name}.json`), 'utf8'));
+  const { files, observe } = systems[system];
+  directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
+  unpack(readFileSync(join(stores, `${name}.data.gz`)), join(directory, 'data'));
+  cluster = await startCluster({ checkout, directory, system, files, replacedAt });
+  // Answers may gain fields; lists must match in length.
+  const found = plain(await observe(cluster));
+  expect(found).toMatchObject(contents);
+  // A deleted register has no value, which the match above would not notice.
+  for (const [key, { value }] of Object.entries(contents.registers ?? {}))
+    expect(found.registers[key].value).toBe(value);
+  await continueWith[system](cluster, contents);
+});

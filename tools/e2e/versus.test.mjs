@@ -1,0 +1,216 @@
+// The comparison itself: what it says of runs, and that whoever is installed can be measured.
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { ratioChart } from '../versus/chart.mjs';
+import { measure, whyMissing } from '../versus/contenders.mjs';
+import { documentWith, pictureOf, published, readReport } from '../versus/publish.mjs';
+import { rows } from '../versus/rows.mjs';
+import { floorTable, markdownTable, median, summarise } from '../versus/summary.mjs';
+import { inTurns, onEnoughClusters } from '../versus/turns.mjs';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
+
+describe('what is said of pairs of runs', () => {
+  const more = { work: 'put', against: 'other', measure: 'perSecond', solid: 2, moonshot: 4 };
+  const less = { work: 'p99', against: 'other', measure: 'p99', solid: 0.6, moonshot: 0.3 };
+  const pairs = [
+    { ours: run(300, 2), theirs: run(100, 10) },
+    { ours: run(30, 2), theirs: run(10, 4) }, // a busy moment, for both
+    { ours: run(500, 1), theirs: run(100, 10) },
+  ];
+
+  test('the median of ratios, not the ratio of medians: what slowed both down leaves the ratio as it is', () => {
+    expect(summarise(more, pairs)).toMatchObject({ ours: 300, theirs: 100, ratio: 3, lowest: 3, highest: 5 });
+  });
+
+  test('of throughput more is better, of times less', () => {
+    expect(summarise(more, pairs).reached).toBe('solid');
+    expect(summarise(less, pairs)).toMatchObject({ ratio: 0.2, reached: 'moonshot' });
+    expect(summarise({ ...less, solid: 0.1, moonshot: 0.05 }, pairs).reached).toBe('no');
+  });
+
+  const pairOf = (perSecond) => ({ ours: run(perSecond), theirs: run(100) });
+
+  test.each([
+    ['far below the aim', [170, 300, 300], 1],
+    ['just below it', [180, 100, 100], 3],
+    ['just above it', [225, 100, 300], 3],
+    ['far above it', [235, 100, 100], 1],
+  ])('whether more clusters are started the first decides, and all count: %s', async (_, figures, started) => {
+    const left = [...figures];
+    const measured = await onEnoughClusters(more, { pairs: 1, clusters: 3 }, async () => [pairOf(left.shift())]);
+    expect(measured.map(({ ours }) => ours.perSecond)).toEqual(figures.slice(0, started));
+  });
+
+  test('pairs on both sides of the aim leave it in doubt, wherever their median is; those that are known stand', async () => {
+    const known = [190, 300, 300].map(pairOf);
+    const later = [100, 100, 100].map(pairOf);
+    const measured = await onEnoughClusters(more, { pairs: 3, clusters: 2 }, async () => later, known);
+    expect(measured).toEqual([...known, ...later]);
+  });
+
+  test('a ratio just short of its aim is not rounded up to it', () => {
+    const summary = summarise(more, [pairOf(198)]);
+    expect(markdownTable([{ row: more, summary }])[2]).toMatch(/\*\*1\.98×\*\* .* no \|$/);
+  });
+
+  test('the median of an even number of figures lies between the middle ones', () => {
+    expect(median([4, 1, 3, 2])).toBe(2.5);
+  });
+
+  test('a row that could not be measured says why, in the table; the picture leaves it out', () => {
+    const results = [
+      { row: more, summary: summarise(more, pairs) },
+      { row: less, missing: 'etcd: not installed' },
+    ];
+    expect(markdownTable(results)).toHaveLength(4);
+    expect(markdownTable(results)[3]).toContain('etcd: not installed');
+    const picture = ratioChart('a <title>', results);
+    expect(picture.match(/<rect class="solid"/g)).toHaveLength(1);
+    expect(picture).toContain('a &#60;title&#62;');
+  });
+
+  test('a row without targets is there to be known: dashes in the tables, a grey bar without a mark', () => {
+    const known = { work: 'put', against: 'other', measure: 'perSecond' };
+    const summary = summarise(known, pairs);
+    expect(summary.reached).toBe('');
+    const report = { ...readReport(), results: [{ row: known, summary, pairs }] };
+    const reread = JSON.parse(JSON.stringify(report));
+    expect(markdownTable(reread.results)[2]).toMatch(/\| \*\*3\.0×\*\* \| .* \| — \| — \| {2}\|$/);
+    for (const { lines } of published) expect(lines(reread).join('\n')).not.toMatch(/undefined|NaN/);
+    const picture = pictureOf(reread);
+    expect(picture).toContain('<rect class="quiet"');
+    expect(picture).not.toMatch(/class="target"|undefined|NaN/);
+  });
+});
+
+test('what targets ask of the machine stands beside the floor of the same work; who has none is left out', () => {
+  const result = (name, ours, theirs, solid) => ({
+    row: { name, work: name, against: 'other', measure: 'perSecond', solid },
+    summary: { ours, theirs },
+  });
+  const results = [
+    result('put-1', 500, 800, 2),
+    result('put-h2load', 600, 300, 4),
+    result('read-1', 5, 5, 2),
+    result('floor-read-1', 5, 10),
+    result('floor-put-1', 500, 1000),
+    result('floor-put-256', 600, 2000),
+    result('unary-read', 30, 80, 1),
+    result('floor-unary-read', 30, 60),
+  ];
+  expect(floorTable(results).slice(2)).toEqual([
+    '| put-1 | other | 800/s | 1,000/s | 2× | 160 % | 50 % |',
+    '| put-h2load | other | 300/s | 2,000/s | 4× | 60 % | 30 % |',
+    '| unary-read | other | 80/s | 60/s | 1× | 133 % | 50 % |',
+  ]);
+});
+
+test('a run that was cut short goes on behind the rows that it has, and only by the same command', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-versus-test-'));
+  const json = join(directory, 'run.json');
+  const flags = ['--rows', 'floor-put-1,check', '--pairs', '1', '--seconds', '1', '--warm-up', '0'];
+  const resume = (...more) =>
+    spawnSync(process.execPath, [join(root, 'tools/versus/main.mjs'), ...flags, ...more, '--json', json, '--resume'], {
+      encoding: 'utf8',
+    });
+  try {
+    expect(resume().stderr).toContain('--resume: needs the --json file');
+    const kept = { ...readReport(), command: `npm run versus -- ${flags.join(' ')}`, curves: [] };
+    const pairs = [{ ours: run(7, 1), theirs: run(1, 1) }];
+    writeFileSync(json, JSON.stringify({ ...kept, results: [{ pairs }] }));
+    expect(resume('--curves').stderr).toContain('is of another command');
+    expect(resume().status).toBe(0);
+    const { results } = JSON.parse(readFileSync(json, 'utf8'));
+    expect(results).toMatchObject([{ row: { name: 'floor-put-1' }, pairs }, { row: { name: 'check' } }]);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+});
+
+test('rows have names of their own', () => {
+  expect(new Set(rows.map(({ name }) => name)).size).toBe(rows.length);
+});
+
+test('missing programs are named with the packages to install, and installed ones are not', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-versus-test-'));
+  const install = (name) => writeFileSync(join(directory, name), '', { mode: 0o755 });
+  const path = process.env.PATH;
+  try {
+    process.env.PATH = directory;
+    for (const { theirs } of rows) expect(whyMissing(theirs) ?? '').not.toMatch(/undefined|install \)/);
+    expect(whyMissing({ system: 'etcd', via: 'h2load' })).toBe(
+      'etcd, setpriv, taskset, h2load: not installed (apt-get install etcd-server util-linux nghttp2-client)',
+    );
+    install('setpriv');
+    expect(whyMissing({ system: 'redis' })).toBe('redis-server: not installed (apt-get install redis-server)');
+    install('redis-server');
+    expect(whyMissing({ system: 'redis' })).toBeUndefined();
+  } finally {
+    process.env.PATH = path;
+    rmSync(directory, { recursive: true });
+  }
+});
+
+test.each([...new Set(published.map(({ document }) => document))])(
+  '%s says what the report in docs/samples says',
+  async (document) => {
+    expect(readFileSync(join(root, document), 'utf8')).toBe(await documentWith(readReport(), document));
+  },
+);
+
+test('the picture shows the report in docs/samples', () => {
+  expect(readFileSync(join(root, 'docs/samples/versus.svg'), 'utf8')).toBe(pictureOf(readReport()));
+});
+
+describe('whoever is installed is measured, and leaves nothing', () => {
+  let parent;
+  beforeAll(() => {
+    parent = mkdtempSync(join(tmpdir(), 'synod-versus-test-'));
+  });
+  afterAll(() => rmSync(parent, { recursive: true, force: true }));
+
+  test('two that stand at the same time take load again and again', async () => {
+    const row = {
+      ours: { system: 'synod', bench: ['ledger'], servers: 1, inFlight: 4 },
+      theirs: { system: 'constant', perSecond: 7 },
+    };
+    const pairs = await inTurns(row, { parent, warmUp: 0, seconds: 1, pairs: 2, quietMs: 0 }, () => {});
+    expect(pairs.map(({ ours, theirs }) => [ours.perSecond > 0, theirs.perSecond])).toEqual([
+      [true, 7],
+      [true, 7],
+    ]);
+    expect(readdirSync(parent)).toEqual([]);
+  });
+
+  const contenders = [
+    ['Synod', { system: 'synod', bench: ['register'], servers: 3, inFlight: 16 }],
+    ['Synod by h2load', { system: 'synod-unary', work: 'put', servers: 3, inFlight: 8 }],
+    ['etcd', { system: 'etcd', work: 'read', servers: 1, inFlight: 8 }],
+    ['etcd by h2load', { system: 'etcd', work: 'put', via: 'h2load', servers: 1, inFlight: 8 }],
+    ['Redis', { system: 'redis', servers: 2, inFlight: 32 }],
+    ['the floor, puts', { system: 'floor', work: 'put', servers: 3, inFlight: 16 }],
+    ['the floor, reads', { system: 'floor', work: 'read', servers: 3, inFlight: 16 }],
+    ['the floor, unary calls', { system: 'unary-floor', servers: 3, inFlight: 16 }],
+    ['the floor, committed transfers', { system: 'ledger-floor', servers: 3, inFlight: 16 }],
+    ['PostgreSQL', { system: 'postgres', connections: 4 }],
+  ];
+  for (const [name, contender] of contenders) {
+    const missing = whyMissing(contender);
+    if (missing) test.skip(`${name}: ${missing}`, () => {});
+    else test(name, () => isMeasured(contender));
+  }
+
+  async function isMeasured(contender) {
+    const { perSecond, p50, p99 } = await measure(contender, { parent, warmUp: 1, seconds: 1 });
+    expect(perSecond).toBeGreaterThan(0);
+    expect(p50).toBeGreaterThan(0);
+    expect(p99).toBeGreaterThanOrEqual(p50);
+    expect(readdirSync(parent)).toEqual([]);
+  }
+});
