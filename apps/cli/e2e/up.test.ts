@@ -38,7 +38,7 @@ describe('the menu, line by line', () => {
 
   test('what is wrong is answered with what would be right', async () => {
     expect(await synod.ask('hello')).toBe(
-      'unknown command "hello": a number from 1 to 7, PrintBalance, PrintLog, PrintDB, Performance, NextIteration, CrashServer, BalanceMap, RestartServer, Disconnect, Connect, help, quit',
+      'unknown command "hello": a number from 1 to 7, PrintBalance, PrintLog, PrintDB, Performance, NextIteration, CrashServer, BalanceMap, RestartServer, Disconnect, Connect, all, help, quit',
     );
     expect(await synod.ask('printlog S7')).toBe(`there is no server "S7": ${all}, or all`);
     expect(await synod.ask('RestartServer S1')).toBe('S1 runs already');
@@ -185,6 +185,20 @@ S5: 0 transfers in the log, 0 pending`);
     }
     expect(slow).toEqual([]);
     expect(await synod.ask('Disconnect S3')).toBe('S3 has crashed: RestartServer S3 starts it again');
+  });
+
+  test('all prints commands 1 to 4 and 7 for every server, also a crashed one', async () => {
+    const answer = await synod.ask('all');
+    expect(answer.match(/^\w+(?= all:$)/gm)).toEqual([
+      'PrintBalance',
+      'PrintLog',
+      'PrintDB',
+      'Performance',
+      'BalanceMap',
+    ]);
+    for (const name of ['PrintBalance', 'PrintLog', 'PrintDB', 'BalanceMap']) {
+      expect(answer).toContain(`${name} all:\n${await synod.ask(`${name} all`)}`);
+    }
   });
 
   test('quit ends all servers, removes the data and leaves every shown line in the output log', async () => {

@@ -1,6 +1,6 @@
 import { toJson } from '@synod/client';
 import { SynodError } from '@synod/kernel';
-import { writeOut } from './write-out.js';
+import { writeErr, writeOut } from './write-out.js';
 
 /** What is told by its message alone. Anything else is a mistake in the program, and keeps its stack trace. */
 export type Failure = SynodError | NodeJS.ErrnoException;
@@ -12,7 +12,7 @@ export function isFailure(error: unknown): error is Failure {
 
 /** Says on stderr what failed, but for a reader that went away, such as `head -1`; with `json` also on stdout. */
 export async function tellFailure(failure: Failure, json: boolean): Promise<void> {
-  if (failure.code !== 'EPIPE') process.stderr.write(`synod: ${failure.message}\n`);
+  if (failure.code !== 'EPIPE') writeErr(`synod: ${failure.message}\n`);
   if (json) await writeFailure(failure);
 }
 

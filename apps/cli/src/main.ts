@@ -4,7 +4,8 @@ import { SynodError } from '@synod/kernel';
 import { commandGroups } from './command-groups.js';
 import { exitCodeHelp, exitCodeOf, exitCodes, type ExitCode } from './exit-codes.js';
 import { isFailure, tellFailure, writeFailure } from './failure.js';
-import { writeOut } from './write-out.js';
+import { usualArguments } from './one-dash.js';
+import { writeErr, writeOut } from './write-out.js';
 
 /** Runs the `synod` command. Returns its exit code; errors stand on stderr, without stack traces. */
 export async function main(args: readonly string[]): Promise<ExitCode> {
@@ -15,6 +16,7 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
     .configureOutput({
       // Help that nobody reads to its end, such as `synod --help | head -1`, was help enough.
       writeOut: (text) => void writeOut(text).catch(() => {}),
+      writeErr,
       outputError: (text, write) => write(text.replace(/^error: /, 'synod: ')),
     })
     .showHelpAfterError('(synod --help tells all)')
@@ -25,7 +27,7 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
     add(program, (ending) => (code = ending));
   }
   try {
-    await program.parseAsync(args, { from: 'user' });
+    await program.parseAsync(usualArguments(program, args), { from: 'user' });
     return code;
   } catch (error) {
     if (error instanceof CommanderError) return refuseUsage(error, wantsJson(args));
@@ -57,5 +59,5 @@ async function refuseUsage({ exitCode, message }: CommanderError, json: boolean)
 /** Also where the flags are wrong, so that nothing else would know. */
 function wantsJson(args: readonly string[]): boolean {
   const end = args.indexOf('--');
-  return args.slice(0, end === -1 ? args.length : end).includes('--json');
+  return args.slice(0, end === -1 ? args.length : end).some((arg) => arg === '--json' || arg === '-json');
 }

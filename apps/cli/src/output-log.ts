@@ -1,5 +1,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { escapeControls } from '@synod/kernel';
+import { writeErr } from './write-out.js';
 
 /**
  * `output_<ddmmyyyy_hh_mm>.log` of one run. It is a convenience: where it can not be made, or not be written any more, that
@@ -21,10 +23,12 @@ export class OutputLog {
     }
   }
 
+  /** Writes whole lines, each after the local time, with control characters escaped. */
   write(text: string): void {
     if (this.#file === undefined) return;
+    const time = timeOf(new Date());
     try {
-      writeSync(this.#file, text);
+      writeSync(this.#file, escapeControls(text).replace(/.*\n/g, `${time} $&`));
     } catch (error) {
       this.close();
       tellMissing('the output log ends here', error);
@@ -39,12 +43,11 @@ export class OutputLog {
 }
 
 function tellMissing(what: string, error: unknown): void {
-  process.stderr.write(`synod: ${what}: ${(error as NodeJS.ErrnoException).message}\n`);
+  writeErr(`synod: ${what}: ${(error as NodeJS.ErrnoException).message}\n`);
 }
 
 /** A name that is taken gets a suffix: two runs in one minute keep both logs. */
 function create(directory: string, now: Date): { path: string; file: number } {
-  const two = (value: number) => String(value).padStart(2, '0');
   const day = `${two(now.getDate())}${two(now.getMonth() + 1)}${now.getFullYear()}`;
   const stem = join(directory, `output_${day}_${two(now.getHours())}_${two(now.getMinutes())}`);
   for (let suffix = 0; ; suffix++) {
@@ -55,4 +58,14 @@ function create(directory: string, now: Date): { path: string; file: number } {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     }
   }
+}
+
+/** `2024/10/17 11:10:31` */
+function timeOf(now: Date): string {
+  const day = [now.getFullYear(), now.getMonth() + 1, now.getDate()].map(two).join('/');
+  return `${day} ${[now.getHours(), now.getMinutes(), now.getSeconds()].map(two).join(':')}`;
+}
+
+function two(value: number): string {
+  return String(value).padStart(2, '0');
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { Screen } from './screen.js';
 import { captureOutput, type CapturedOutput } from './testing/captured-output.js';
+import { logWithoutTimes } from './testing/without-times.js';
 
 let folder: string;
 let output: CapturedOutput;
@@ -36,7 +37,7 @@ test('runs within one minute keep a log each', async () => {
     'output_31122031_23_59_1.log',
     'output_31122031_23_59_2.log',
   ]);
-  expect(await readFile(screens[1]!.path, 'utf8')).toBe('run 1\n');
+  expect(logWithoutTimes(screens[1]!.path)).toBe('run 1\n');
 });
 
 test('what is shown is also in the log, as it is shown', async () => {
@@ -48,16 +49,16 @@ test('what is shown is also in the log, as it is shown', async () => {
   await screen.result('{}');
   screen.close();
   expect(output.stdout).toBe('one\ntwo\nthree\n> PrintLog S1\n{}\n');
-  expect(await readFile(screen.path, 'utf8')).toBe(output.stdout);
+  expect(logWithoutTimes(screen.path)).toBe(output.stdout);
   expect(output.stderr).toBe('');
 });
 
-test('a terminal shows what is typed by itself: only the log needs it', async () => {
+test('a terminal shows what is typed by itself: only the log needs it', () => {
   const screen = open();
   screen.typed('PrintLog S1', true);
   screen.close();
   expect(output.stdout).toBe('');
-  expect(await readFile(screen.path, 'utf8')).toBe('> PrintLog S1\n');
+  expect(logWithoutTimes(screen.path)).toBe('> PrintLog S1\n');
 });
 
 test('stdout is left to the result where that is JSON', async () => {
@@ -68,12 +69,12 @@ test('stdout is left to the result where that is JSON', async () => {
   expect(output).toEqual({ stdout: '{"sets":[]}\n', stderr: 'for people\n' });
 });
 
-test('progress is for terminals alone, never for a pipe or the log', async () => {
+test('progress is for terminals alone, never for a pipe or the log', () => {
   const screen = open();
   screen.progress('1 of 2 transfers');
   screen.close();
   expect(output.stdout).toBe('');
-  expect(await readFile(screen.path, 'utf8')).toBe('');
+  expect(logWithoutTimes(screen.path)).toBe('');
 });
 
 describe('on a terminal', () => {
@@ -112,4 +113,15 @@ test('where no output log can be made, that is told in one line, and all is show
   expect(screen.path).toBe('none');
   expect(output.stdout).toBe('one\n');
   expect(output.stderr).toMatch(/^synod: there is no output log: ENOENT.*\n$/);
+});
+
+test('every line of the log begins with its time, and control characters are escaped everywhere', async () => {
+  jest.useFakeTimers({ now: new Date(2024, 9, 17, 11, 10, 31) });
+  const screen = open();
+  screen.print('a\u001b[2J\r\n\u009b\u202e');
+  screen.close();
+  expect(output.stdout).toBe('a\\u001b[2J\\u000d\n\\u009b\\u202e\n');
+  expect(await readFile(screen.path, 'utf8')).toBe(
+    '2024/10/17 11:10:31 a\\u001b[2J\\u000d\n2024/10/17 11:10:31 \\u009b\\u202e\n',
+  );
 });

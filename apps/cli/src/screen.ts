@@ -1,3 +1,4 @@
+import { escapeControls } from '@synod/kernel';
 import { OutputLog } from './output-log.js';
 import { writeOut } from './write-out.js';
 
@@ -21,7 +22,7 @@ export class Screen {
   print(...lines: readonly string[]): void {
     const text = lines.map((line) => `${line}\n`).join('');
     this.progress('');
-    (this.#toStderr ? process.stderr : process.stdout).write(text);
+    (this.#toStderr ? process.stderr : process.stdout).write(escapeControls(text));
     this.#log.write(text);
   }
 
@@ -33,7 +34,7 @@ export class Screen {
   /** A line of input. A terminal shows it already; where it is piped in, it is shown like on one. */
   typed(line: string, isTerminal: boolean): void {
     const text = `> ${line}\n`;
-    if (!isTerminal) process.stdout.write(text);
+    if (!isTerminal) process.stdout.write(escapeControls(text));
     this.#log.write(text);
   }
 
@@ -47,7 +48,7 @@ export class Screen {
   progress(text: string): void {
     const stream = this.#toStderr ? process.stderr : process.stdout;
     if (!stream.isTTY || process.env['TERM'] === 'dumb' || (text === '' && !this.#hasProgress)) return;
-    stream.write(`\r\u001b[K${text}`);
+    stream.write(`\r\u001b[K${escapeControls(text)}`);
     this.#hasProgress = text !== '';
   }
 

@@ -1,19 +1,25 @@
 import { toJson } from '@synod/client';
+import { escapeControls } from '@synod/kernel';
 
 /**
  * Writes to stdout, and resolves when it was taken. Rejects with the system's error if nobody reads it any more: such as
- * `synod check … | head -1`.
+ * `synod check … | head -1`. Control characters in text are escaped; bytes are written as they are.
  */
 export function writeOut(text: string | Uint8Array): Promise<void> {
   const { stdout } = process;
   return new Promise((resolve, reject) => {
     stdout.once('error', reject);
-    stdout.write(text, (error) => {
+    stdout.write(typeof text === 'string' ? escapeControls(text) : text, (error) => {
       if (error) return; // the event follows
       stdout.off('error', reject);
       resolve();
     });
   });
+}
+
+/** Writes to stderr, with control characters escaped. */
+export function writeErr(text: string): void {
+  process.stderr.write(escapeControls(text));
 }
 
 /** Writes what was found: with `json` as one object on a line of its own, otherwise as lines for people. */

@@ -58,7 +58,7 @@ describe('a wrong option is refused in one line', () => {
   });
 
   test('a missing option is named', async () => {
-    expect(await refused()).toBe("required option '--config <file>' not specified");
+    expect(await refused()).toContain('tokens.yaml');
   });
 });
 

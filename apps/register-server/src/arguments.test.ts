@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { addressIn, parseArguments, type Arguments } from './arguments.js';
+import { addressIn, defaultDataOf, parseArguments, type Arguments } from './arguments.js';
 
 const required = ['--config', 'tokens.yaml', '--data', 'data'];
 
@@ -47,4 +47,14 @@ test.each([
 ])('%j is refused in one line', (flags, message) => {
   const matching = typeof message === 'string' ? message : (expect.stringMatching(message) as unknown);
   expect(() => parse(...flags)).toThrow(expect.objectContaining({ code: 'config', message: matching }));
+});
+
+test('-ip and -port alone are enough: the scheme and the data folder have defaults', () => {
+  const flags = parseArguments(['-ip', '127.0.0.20', '-port', '8000'])!;
+  expect([addressIn(flags), flags.config]).toEqual(['127.0.0.20:8000', 'tokens.yaml']);
+  expect(defaultDataOf('127.0.0.20:8000')).toBe('synod-data/127.0.0.20_8000');
+});
+
+test('a value that looks like a flag stays a value', () => {
+  expect(parse('-id', '-ip', '-port=1')).toMatchObject({ id: '-ip', port: '1' });
 });

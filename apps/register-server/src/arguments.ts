@@ -5,6 +5,14 @@ import { Option } from 'commander';
 
 export const program = 'synod-register-server';
 
+/** What `--config` and `--data` are when they are left out. */
+export const defaults = { config: 'tokens.yaml', data: 'synod-data/<node>' };
+
+/** The default data folder of a node, with a name that every file system accepts. */
+export function defaultDataOf(node: string): string {
+  return defaults.data.replace('<node>', node.replace(/[^\p{L}\p{N}.-]/gu, '_'));
+}
+
 /** What the command line says. */
 export interface Arguments extends ServerFlags {
   readonly id: string | undefined;
@@ -16,11 +24,13 @@ export interface Arguments extends ServerFlags {
 
 /** Returns undefined if help or the version was asked for, and printed. Throws `SynodError` `config`. */
 export function parseArguments(argv: readonly string[]): Arguments | undefined {
-  return parseFlags<Arguments>(argv.map(longName), {
+  return parseFlags<Arguments>(argv, {
     name: program,
     description: 'One node of replicated registers and tokens.',
     configuration: 'cluster.yaml, or a token replication scheme: who holds which registers and tokens',
     manifest: new URL('../package.json', import.meta.url),
+    defaults,
+    aliases: { '-ip': '--host' },
     own: [
       new Option('--id <node>', 'which of its nodes this one is; by default the one of the address to bind'),
       new Option('--host <host>', 'with --port, the same as --listen; also written -ip').conflicts('listen'),
@@ -44,11 +54,6 @@ export function addressIn({ listen, host, port }: Arguments): string | undefined
 /** An IPv6 address beside a port stands in brackets. */
 function bracketed(host: string): string {
   return host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
-}
-
-/** `-ip` is what the command is known by elsewhere; commander takes one letter behind one dash. */
-function longName(argument: string): string {
-  return argument === '-ip' ? '--host' : argument;
 }
 
 function readRange(text: string): bigint {

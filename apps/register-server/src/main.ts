@@ -1,6 +1,9 @@
+import { resolve } from 'node:path';
+import { escapeControls } from '@synod/kernel';
 import { runOptions, runServer } from '@synod/server';
 import { loadRegisterConfig } from '@synod/tokens';
-import { addressIn, parseArguments, program } from './arguments.js';
+import { addressIn, defaultDataOf, defaults, parseArguments, program } from './arguments.js';
+import { nodeIn } from './options.js';
 import { startRegisterServer } from './start.js';
 
 /** Runs the command until the server ends. Returns the exit code; what went wrong stands in one line on stderr. */
@@ -9,14 +12,18 @@ export function main(argv: readonly string[]): Promise<number> {
     const flags = parseArguments(argv);
     if (!flags) return undefined;
     const { config, id, maxRange, replacement } = flags;
-    const listen = addressIn(flags);
-    return startRegisterServer({
+    const options = {
       ...runOptions(flags),
-      listen,
+      listen: addressIn(flags),
       config: await loadRegisterConfig(config),
       id,
       maxRange,
       replacement,
-    });
+    };
+    if (flags.data !== defaults.data) return startRegisterServer(options);
+    const dataDirectory = resolve(defaultDataOf(nodeIn(options)));
+    const server = await startRegisterServer({ ...options, dataDirectory });
+    process.stderr.write(escapeControls(`${program}: the data is in ${dataDirectory}; --data DIR changes that\n`));
+    return server;
   });
 }

@@ -5,11 +5,13 @@
  */
 export * from './bytes.js';
 export * from './errors.js';
+export { escapeControls } from './escape-controls.js';
 export * from './fifo.js';
 export * from './grown.js';
 export * from './invariant.js';
 export * from './is-text.js';
 export * from './key-part.js';
+export { withLongFlags, type LongFlag } from './long-flags.js';
 export * from './loop.js';
 export * from './machine.js';
 export * from './memory/network.js';

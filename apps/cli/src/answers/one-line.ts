@@ -1,9 +1,8 @@
-/** JSON leaves these as they are: a terminal would obey them, or break the line. */
-const unsafe = /[\p{Cc}\p{Zl}\p{Zp}\u202A-\u202E\u2066-\u2069]/gu;
+import { escapeControls } from '@synod/kernel';
 
 /** Text in quotes, all of it, safe for one line of a terminal. */
 export function quoted(text: string): string {
-  return JSON.stringify(text).replace(unsafe, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return escapeControls(JSON.stringify(text));
 }
 
 /** The name of a register or token: as it is where nothing in it could be misread, otherwise in quotes. */

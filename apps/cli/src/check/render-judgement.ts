@@ -1,3 +1,4 @@
+import { shownName } from '../answers/one-line.js';
 import type { Finding, Judgement } from './judgement.js';
 
 /** A judgement as lines of text. */
@@ -8,13 +9,13 @@ export function renderJudgement(judgement: Judgement): string[] {
     `${history}: ${verdict}`,
     `  ${counted}; ${(milliseconds / 1000).toFixed(2)} s`,
     ...violated.flatMap((finding) => renderFinding('', finding)),
-    ...unknown.map((key) => `  key ${key}: unknown, not decided within the limit`),
+    ...unknown.map((key) => `  key ${shownName(key)}: unknown, not decided within the limit`),
     ...tags.violated.flatMap((finding) => renderFinding('tags of ', finding)),
   ];
 }
 
 function renderFinding(what: string, { key, explanation }: Finding): string[] {
-  return [`  ${what}key ${key}: violated`, ...explanation.split('\n').map((line) => `    ${line}`)];
+  return [`  ${what}key ${shownName(key)}: violated`, ...explanation.split('\n').map((line) => `    ${line}`)];
 }
 
 function count(n: number, thing: string): string {

@@ -222,3 +222,11 @@ bad.json: violated
     expect(output.stderr).toContain(`synod: d.json: ${message}`);
   });
 });
+
+test('control characters in keys and values are shown escaped', async () => {
+  const key = 'k\u001b[31m\nx';
+  await writeFile('h.jsonl', done('write', key, 'v\u009b\u202e', 10) + done('read', key, null, 30));
+  expect(await main(['check', 'h.jsonl'])).toBe(exitCodes.failed);
+  expect(output.stdout).toContain('key "k\\u001b[31m\\nx": violated');
+  expect(output.stdout).toContain('write "v\\u009b\\u202e"');
+});

@@ -11,7 +11,7 @@ import { record } from '../record/recording.js';
 import { renderSummary } from '../record/render-summary.js';
 import { summarise, type RecordingSummary } from '../record/summary.js';
 import { untilSignal } from '../signals.js';
-import { writeFound } from '../write-out.js';
+import { writeErr, writeFound } from '../write-out.js';
 import { withRecordOptions, type RecordChoices } from './record-options.js';
 
 /** `synod record`: a history of registers under clients, and faults if wanted, and its verdict. */
@@ -77,5 +77,5 @@ function clusterFor(choices: RecordChoices, seed: number, interrupted: Promise<n
 
 /** What is under way; what is found stands on stdout. */
 function tell(line: string): void {
-  process.stderr.write(`${line}\n`);
+  writeErr(`${line}\n`);
 }

@@ -8,7 +8,7 @@ import { tortureLedger } from '../torture/ledger-torture.js';
 import { tortureRegisters } from '../torture/register-torture.js';
 import { renderReport } from '../torture/render-report.js';
 import type { TortureVerdict } from '../torture/report.js';
-import { writeFound } from '../write-out.js';
+import { writeErr, writeFound } from '../write-out.js';
 import { wholeNumber, wholeNumberFrom } from './arguments.js';
 import { faultsIn } from './record-options.js';
 
@@ -66,7 +66,7 @@ async function torture(system: keyof typeof systems, choices: TortureChoices): P
   const began = performance.now();
   const tell = (line: string): void => {
     const at = ((performance.now() - began) / 1000).toFixed(1).padStart(7);
-    process.stderr.write(`${at}  ${line}\n`);
+    writeErr(`${at}  ${line}\n`);
   };
   tell(`${system}, ${servers} servers, ${seconds} s, faults ${classes.join(',')}, seed ${seed}`);
   const report = await run({

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { loadCluster } from '@synod/cluster';
-import { SynodError } from '@synod/kernel';
+import { escapeControls, SynodError } from '@synod/kernel';
 import { loadRegisterConfig } from '@synod/tokens';
 import { isTerminal } from '@synod/tui';
 import { Interpreter } from '../menu/interpreter.js';
@@ -64,7 +64,7 @@ async function tui(path: string | undefined, choices: TuiChoices): Promise<void>
       // The next set would join whom the last one cut off, and from here there is none any more.
       if (file) await cluster.ledger?.restoreLinks();
     }
-    process.stdout.write(`Output: ${screen.path}\n`);
+    process.stdout.write(escapeControls(`Output: ${screen.path}\n`));
   } finally {
     close(cluster);
   }

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { Option, type Command } from 'commander';
-import { SynodError } from '@synod/kernel';
+import { escapeControls, SynodError } from '@synod/kernel';
 import { isTerminal } from '@synod/tui';
 import { ensureWritable } from '@synod/server/writable';
 import { Interpreter } from '../menu/interpreter.js';
@@ -121,5 +121,5 @@ function interpreterOf({ setup, started, choices }: Opened, observer: PlayObserv
 
 /** What is left when the screen is gone. */
 function tellWhere(screen: Screen, data: string | undefined): void {
-  process.stdout.write(`Output: ${screen.path}\n${data === undefined ? '' : `Data: ${data}\n`}`);
+  process.stdout.write(escapeControls(`Output: ${screen.path}\n${data === undefined ? '' : `Data: ${data}\n`}`));
 }

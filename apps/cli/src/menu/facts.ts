@@ -29,6 +29,7 @@ export type Facts =
   | (Inspected & { readonly kind: 'tokens'; readonly tokens: readonly TokenFacts[] })
   | (TokenAnswer & { readonly kind: 'token' })
   | (ChangeAnswer & { readonly kind: 'token-created' | 'token-dropped' })
+  | { readonly kind: 'all'; readonly parts: readonly { readonly command: string; readonly facts: Facts }[] }
   | { readonly kind: 'said'; readonly text: string };
 
 /** What servers were asked for. */

@@ -46,6 +46,7 @@ describe('what a line would do now', () => {
     ['Silence R2', '✓ R2 sends nothing more to anybody'],
     ['Unsilence R2 101', '✓ lifts the silence of R2 about token 101'],
     ['Unsilence R2', '✓ lifts all silences of R2'],
+    ['all', '✓ runs PrintBalance, PrintLog, PrintDB, Performance, BalanceMap for every server'],
     ['help', '✓ tells every command'],
     ['quit', '✓ leaves, and stops what was started here'],
     ['', '✓ '],

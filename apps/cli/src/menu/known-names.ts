@@ -52,11 +52,22 @@ export function choicesFor(kind: ArgumentKind, { ledger, registers }: KnownNames
   }
 }
 
-/** The name that a word means, case ignored if nothing is called exactly so; undefined: nothing is, or several are. */
+/**
+ * The name that a word means, case ignored if nothing is called exactly so; undefined: nothing is, or several are.
+ * `clientN` and `serverN` mean SN unless such a name is configured.
+ */
 export function find(word: string, kind: ArgumentKind, names: KnownNames): string | undefined {
   const choices = choicesFor(kind, names);
   const isNode = kind === 'server' || kind === 'register server';
-  return among(word, choices) ?? (isNode ? atAddress(word, names.registers) : undefined);
+  const found = among(word, choices) ?? (isNode ? atAddress(word, names.registers) : undefined);
+  if (found !== undefined || kind === 'token') return found;
+  const number = /^(?:client|server)(\d+)$/i.exec(word)?.[1];
+  return number === undefined || isConfigured(word, names) ? undefined : among(`S${number}`, choices);
+}
+
+function isConfigured(word: string, names: KnownNames): boolean {
+  const configured = [...choicesFor('server', names), ...choicesFor('account', names)];
+  return configured.some((name) => name.toLowerCase() === word.toLowerCase());
 }
 
 function atAddress(word: string, registers: RegisterNames | undefined): NodeId | undefined {

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -8,6 +8,7 @@ import type { LocalLog } from '@synod/ledger';
 import { Screen } from '../screen.js';
 import { captureOutput } from '../testing/captured-output.js';
 import { StandInOperator } from '../testing/stand-in-operator.js';
+import { logWithoutTimes } from '../testing/without-times.js';
 import { Menu } from './menu.js';
 
 let folder: string;
@@ -30,7 +31,7 @@ async function shown(log: Pick<LocalLog, 'entries' | 'pending'>): Promise<string
   standIn.ledger.answers = { status: async () => ({}), log: async () => log } as unknown as LedgerClient;
   const output = captureOutput();
   expect(await new Menu(standIn.interpreter, screen).run(Readable.from('PrintLog S1\n6 S2\n'), false)).toBe(2);
-  expect(readFileSync(screen.path, 'utf8')).toBe(output.stdout);
+  expect(logWithoutTimes(screen.path)).toBe(output.stdout);
   return output.stdout.split('\n');
 }
 

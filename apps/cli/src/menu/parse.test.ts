@@ -100,7 +100,7 @@ describe('what can not be understood is answered with what would have been right
   test.each([
     [
       'Print S1',
-      'unknown command "Print": a number from 1 to 7, PrintBalance, PrintLog, PrintDB, Performance, NextIteration, CrashServer, BalanceMap, RestartServer, Disconnect, Connect, help, quit',
+      'unknown command "Print": a number from 1 to 7, PrintBalance, PrintLog, PrintDB, Performance, NextIteration, CrashServer, BalanceMap, RestartServer, Disconnect, Connect, all, help, quit',
     ],
     ['PrintLog', 'usage: PrintLog <server> or all (S1, S2, S10, or all)'],
     ['1', 'usage: PrintBalance <client> or all (alice, bob, S1, or all)'],
@@ -134,4 +134,14 @@ describe('what can not be understood is answered with what would have been right
       'there is no server "S99": S1, S2, S3, S4, S5, S6, S7, S8, S9, S10, … (13)',
     );
   });
+});
+
+test('clientN and serverN mean SN unless such a name is configured', () => {
+  expect(understood('PrintBalance client1')).toBe('PrintBalance S1');
+  expect(understood('CrashServer Server10')).toBe('CrashServer S10');
+  expect(understood('BalanceMap account:client1')).toBe('BalanceMap account:S1');
+  expect(refusal('PrintLog server3')).toBe('there is no server "server3": S1, S2, S10, or all');
+  const names: KnownNames = { ledger: { servers: ['S1'], accounts: ['S1', 'client1'] }, registers: undefined };
+  expect(understood('PrintBalance client1', names)).toBe('PrintBalance client1');
+  expect(refusal('CrashServer client1', names)).toContain('there is no server "client1"');
 });

@@ -11,13 +11,16 @@ import { count } from './count.js';
 
 /** Facts as lines of text. `shortId` makes ids of the file of those on the wire. */
 export function render(facts: Facts, shortId: (id: string) => string): string[] {
+  if (facts.kind === 'all') {
+    return facts.parts.flatMap((part) => [`${part.command} all:`, ...render(part.facts, shortId)]);
+  }
   const silent = 'silent' in facts ? facts.silent : [];
   // Clients choose ids: one that holds a line break or commands to a terminal must not become either.
   const shownId = (id: string) => shownName(shortId(id));
   return [...renderFacts(facts, shownId), ...silent.map(({ reason }) => reason)];
 }
 
-function renderFacts(facts: Facts, shownId: (id: string) => string): string[] {
+function renderFacts(facts: Exclude<Facts, { kind: 'all' }>, shownId: (id: string) => string): string[] {
   switch (facts.kind) {
     case 'said':
       return [facts.text];

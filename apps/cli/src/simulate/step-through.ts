@@ -30,7 +30,8 @@ export async function stepThrough(steps: Steps): Promise<void> {
   let number = 1;
   const show = (): Promise<void> => {
     const lines = [...renderFrame(steps.frame(number), steps.length), ...(isTerminal ? [help] : [])];
-    return writeOut(`${isTerminal ? '\u001b[2J\u001b[H' : ''}${lines.join('\n')}\n`);
+    if (isTerminal) process.stdout.write('\u001b[2J\u001b[H');
+    return writeOut(`${lines.join('\n')}\n`);
   };
   await show();
   for await (const move of isTerminal ? keysOf(stdin) : linesOf(stdin)) {

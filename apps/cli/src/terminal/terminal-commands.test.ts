@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -7,6 +7,7 @@ import { commands } from '../menu/commands.js';
 import { Screen } from '../screen.js';
 import { captureOutput } from '../testing/captured-output.js';
 import { StandInOperator, type StandInOptions } from '../testing/stand-in-operator.js';
+import { logWithoutTimes } from '../testing/without-times.js';
 import { TerminalCommands } from './terminal-commands.js';
 
 let folder: string;
@@ -83,7 +84,7 @@ describe('what is given', () => {
     const refusal = 'S2 has crashed: RestartServer S2 starts it again';
     expect(await terminal.run('CrashServer S2')).toEqual({ failed: true, lines: [refusal] });
     expect(await terminal.run('CrashServer S2 --json')).toEqual({ failed: true, lines: [refusal] });
-    expect(readFileSync(screen.path, 'utf8')).toBe(
+    expect(logWithoutTimes(screen.path)).toBe(
       `> 6 s2\n${killed}\n> CrashServer S2\n${refusal}\n> CrashServer S2 --json\n${refusal}\n`,
     );
     expect(output).toEqual({ stdout: '', stderr: '' });
@@ -104,7 +105,7 @@ describe('what is given', () => {
     standIn.ledger.answers = { status: async () => ({}), log } as unknown as LedgerClient;
     const { failed, lines } = await terminal.run('PrintLog S1');
     expect([failed, lines.length]).toEqual([false, 200_001]);
-    expect(readFileSync(screen.path, 'utf8')).toBe(`> PrintLog S1\n${lines.join('\n')}\n`);
+    expect(logWithoutTimes(screen.path)).toBe(`> PrintLog S1\n${lines.join('\n')}\n`);
   });
 
   test('never rejects: a mistake of the program is told with where it was made', async () => {

@@ -1,3 +1,4 @@
+import { escapeControls } from '@synod/kernel';
 import type { CommandOutcome, CommandRow, Commands } from '@synod/tui';
 import { usage, type Command } from '../menu/command.js';
 import type { Interpreter, Tell } from '../menu/interpreter.js';
@@ -25,7 +26,7 @@ export class TerminalCommands implements Commands {
   async run(line: string): Promise<CommandOutcome> {
     const told: (readonly string[])[] = [];
     const failed = await this.#take(line, (lines) => told.push(lines));
-    const lines = told.flat();
+    const lines = told.flat().map(escapeControls);
     // Several commands may be under way: what belongs together stands together.
     this.#screen.log([`> ${line}`, ...lines].join('\n'));
     return { failed, lines };

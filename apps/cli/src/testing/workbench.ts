@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Pty, type PtyOptions } from '@synod/pty';
+import { logWithoutTimes } from './without-times.js';
 
 const bin = fileURLToPath(new URL('../../bin/synod.js', import.meta.url));
 
@@ -44,7 +45,7 @@ export class Workbench {
   /** All output logs, in order of their names. */
   logs(): string[] {
     const names = this.files().filter((name) => name.startsWith('output_'));
-    return names.map((name) => this.read(name));
+    return names.map((name) => logWithoutTimes(join(this.folder, name)));
   }
 
   start(...args: readonly string[]): Synod {

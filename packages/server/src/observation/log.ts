@@ -1,5 +1,6 @@
 import { openSync } from 'node:fs';
 import { pino, type DestinationStream, type Logger } from 'pino';
+import { escapeControls } from '@synod/kernel';
 import { DataDirectoryError } from '../data-directory.js';
 
 export const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const;
@@ -38,6 +39,7 @@ export function openLog({ file, level = 'info', console = false, sync = true }: 
       level,
       base: undefined,
       timestamp: pino.stdTimeFunctions.isoTime,
+      hooks: { streamWrite: escapeControls },
       formatters: { level: (label) => ({ level: label }) },
     },
     pino.multistream(destinations.map((stream) => ({ level: 'debug', stream }))),

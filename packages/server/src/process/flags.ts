@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { SynodError } from '@synod/kernel';
+import { SynodError, withLongFlags } from '@synod/kernel';
 import { diskIoModes, type DiskIo } from '@synod/storage';
 import { Command, CommanderError, Option } from 'commander';
 import { logLevels, type LogLevel } from '../observation/log.js';
@@ -29,6 +29,10 @@ export interface ServerCommand {
   readonly manifest: URL;
   /** The flags that only this command has. */
   readonly own: readonly Option[];
+  /** Values of `--config` and `--data`, which are otherwise required. */
+  readonly defaults?: { readonly config: string; readonly data: string };
+  /** Other spellings of long flags, such as `-ip` for `--host`. */
+  readonly aliases?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -37,7 +41,9 @@ export interface ServerCommand {
  */
 export function parseFlags<Own>(argv: readonly string[], command: ServerCommand): (ServerFlags & Own) | undefined {
   try {
-    return parserOf(command).parse(argv, { from: 'user' }).opts<ServerFlags & Own>();
+    const parser = parserOf(command);
+    const flags = [...parser.options, { long: '--help', required: false }];
+    return parser.parse(withLongFlags(argv, flags, command), { from: 'user' }).opts<ServerFlags & Own>();
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) return undefined;
@@ -61,14 +67,14 @@ export function runOptions(flags: ServerFlags): RunOptions {
   };
 }
 
-function parserOf({ name, description, configuration, manifest, own }: ServerCommand): Command {
+function parserOf({ name, description, configuration, manifest, own, defaults }: ServerCommand): Command {
   const parser = new Command(name)
     .description(description)
     .version(versionIn(manifest))
-    .requiredOption('--config <file>', configuration);
+    .requiredOption('--config <file>', configuration, defaults?.config);
   for (const option of own) parser.addOption(option);
   return parser
-    .requiredOption('--data <directory>', 'where the store and the log are; made if absent')
+    .requiredOption('--data <directory>', 'where the store and the log are; made if absent', defaults?.data)
     .option('--listen <host:port>', 'address to bind instead of the configured one')
     .option('--admin <host:port>', 'the same for health and metrics')
     .option(

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silenceGrpcLog } from '@synod/transport/server';
+import { escapeControls } from '@synod/kernel';
 import type { RunningServer } from '../running-server.js';
 import { exitCodeOf, exitCodes } from './exit-codes.js';
 
@@ -54,5 +55,5 @@ function endWithProcess(program: string, started: Promise<RunningServer | undefi
 
 function say(program: string, error: unknown): void {
   const message = error instanceof Error ? error.message : String(error);
-  process.stderr.write(`${program}: ${message.replace(/\s*[\r\n]+\s*/g, ' ')}\n`);
+  process.stderr.write(`${program}: ${escapeControls(message.replace(/\s*[\r\n]+\s*/g, ' '))}\n`);
 }
