@@ -35,8 +35,10 @@ function mutantTypeErrors(folder, mutants) {
 
   /** @param {Map<string, string>} sources */
   function errorsIn(sources) {
+    /** @type {ts.CompilerHost['getSourceFile']} */
     const getSourceFile = (path, version) => {
-      if (sources.has(path)) return ts.createSourceFile(path, sources.get(path), version);
+      const source = sources.get(path);
+      if (source !== undefined) return ts.createSourceFile(path, source, version);
       if (!parsed.has(path)) parsed.set(path, host.getSourceFile(path, version));
       return parsed.get(path);
     };
@@ -53,10 +55,10 @@ function mutantTypeErrors(folder, mutants) {
   });
   const inCopies = errorsIn(new Map(mutated.map(({ path, source }, i) => [`${path}.mutant-${i}.ts`, source])));
   return mutated
-    .filter((_, i) => inCopies[i].length > 0)
+    .filter((_, i) => inCopies[i]?.length)
     .flatMap(({ name, path, source }) =>
-      errorsIn(new Map([[path, source]]))[0].map(
-        ({ messageText }) => `${name}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`,
-      ),
+      errorsIn(new Map([[path, source]]))
+        .flat()
+        .map(({ messageText }) => `${name}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`),
     );
 }

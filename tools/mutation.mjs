@@ -6,6 +6,11 @@ export function mutationOption({ file, find, replace }) {
   return ['--globals', JSON.stringify({ [name]: { file, find, replace } })];
 }
 
+/** Whether Jest's globals ask for a mutation. @param {object} globals */
+export function hasMutation(globals) {
+  return name in globals;
+}
+
 /** The source as Jest's globals want it: unchanged unless it is the file to mutate. */
 export function mutated(source, file, globals = {}) {
   const mutation = globals[name];

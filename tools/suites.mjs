@@ -8,7 +8,7 @@ const rules = [
   { suite: 'e2e', path: /^e2e\// },
   { suite: 'mutants', path: /^mutants\.test\./ },
   { suite: 'compatibility', path: /^compatibility\// },
-  { suite: 'pack', path: /^pack[./-]/ },
+  { suite: 'pack', path: /^(pack|install)[./-]/ },
   { suite: 'test', path: /^/ },
 ];
 

@@ -17,7 +17,7 @@ const isRest = process.argv[2] === '--rest';
 const options = process.argv.slice(isRest ? 3 : 2);
 const targets = isRest
   ? ['longest', ...suites.filter((suite) => suite !== 'test')]
-  : ['compile', 'test', 'eslint', 'types', 'boundaries', 'format', 'knip'];
+  : ['compile', 'test', 'eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
 
 const none = { passed: 0, skipped: 0, failures: [] };
 const before = isRest ? (readJson(totalsFile) ?? { ...none, failures: ['npm test left no totals'] }) : none;

@@ -10,6 +10,9 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
+/** @typedef {{ id: string, address: string, admin: string }} Member */
+/** @typedef {Awaited<ReturnType<typeof startCluster>>} Cluster */
+
 export const ids = ['S1', 'S2', 'S3'];
 
 /** Imports `@synod/<name>` as built in `checkout`. @param {string} checkout @param {string} name */
@@ -31,7 +34,7 @@ export async function until(what, holds) {
  * @param {string} options.checkout
  * @param {string} options.directory
  * @param {string} options.system `ledger`, `registers` or `replica`
- * @param {(servers: object[]) => Record<string, object>} options.files the configuration files, by name
+ * @param {(servers: Member[]) => Record<string, object>} options.files the configuration files, by name
  * @param {string} [options.replacedAt] where S3 listens since it was replaced; its peers have that on their disks
  * @param {boolean} [options.replace] S3 is empty, and is given its place at `replacedAt` now
  */
@@ -42,8 +45,12 @@ export async function startCluster({ checkout, directory, system, files, replace
   for (const [name, content] of Object.entries(files(members))) {
     writeFileSync(join(directory, name), JSON.stringify(content));
   }
-  const servers = ids.map((id) => ({ id, members, dataDirectory: join(directory, 'data', id) }));
-  if (replacedAt) Object.assign(servers[2], { listen: replacedAt, replacement: replace });
+  const servers = ids.map((id) => ({
+    id,
+    members,
+    dataDirectory: join(directory, 'data', id),
+    ...(id === 'S3' && replacedAt && { listen: replacedAt, replacement: replace }),
+  }));
 
   if (replacedAt) await until(`${replacedAt} is free`, () => isFree(replacedAt)); // another test run may hold it
 
@@ -51,17 +58,22 @@ export async function startCluster({ checkout, directory, system, files, replace
   const task = { checkout, system, config: join(directory, 'cluster.yaml'), servers: servers.toReversed() };
   const host = fork(new URL('host.mjs', import.meta.url), [JSON.stringify(task)], { execArgv: [], silent: true });
   let stderr = '';
-  host.stderr.on('data', (text) => (stderr += text));
+  host.stderr?.on('data', (text) => (stderr += text));
   const closed = once(host, 'close');
   const failed = closed.then(() => Promise.reject(new Error(`the servers ended: ${stderr}`)));
   const answer = async () => (await Promise.race([once(host, 'message'), failed]))[0].result;
+  /** @type {import('@synod/client').SynodClient} */
   const client = connect({
     servers: members.map(({ id, address }) => ({ id, address: (id === 'S3' && replacedAt) || address })),
     timeoutMs: 60_000,
   });
   const cluster = {
     client,
-    /** Calls a method of a server in its process; one call at a time. */
+    /**
+     * Calls a method of a server in its process; one call at a time.
+     *
+     * @type {(id: string, method: string, argument?: unknown) => Promise<unknown>}
+     */
     call: (id, method, argument) => (host.send({ id, method, argument }), answer()),
     async kill() {
       client.close();
@@ -77,7 +89,7 @@ export async function startCluster({ checkout, directory, system, files, replace
   try {
     await answer();
     if (replace) {
-      const command = ['cluster', 'replace', 'S3', replacedAt, '--connect', members[0].address];
+      const command = ['cluster', 'replace', 'S3', replacedAt, '--connect', members[0]?.address];
       await promisify(execFile)(process.execPath, [join(checkout, 'node_modules/.bin/synod'), ...command]);
     }
     for (const { id, admin } of members) {
@@ -102,7 +114,7 @@ function isFree(address) {
 
 /** The files below `directory`, without text logs, which name the machine. @param {string} directory */
 export function pack(directory) {
-  const files = readdirSync(directory, { recursive: true })
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((path) => statSync(join(directory, path)).isFile() && !/(server\.log|LOG|LOG\.old)$/.test(path))
     .sort()
     .map((path) => [path, readFileSync(join(directory, path), 'base64')]);

@@ -8,7 +8,7 @@ import { pack, startCluster } from './cluster.mjs';
 import { phases, plain, systems } from './systems.mjs';
 
 const [checkout, name] = process.argv.slice(2);
-if (!name) throw new Error('usage: make-stores.mjs CHECKOUT NAME');
+if (!checkout || !name) throw new Error('usage: make-stores.mjs CHECKOUT NAME');
 const target = fileURLToPath(new URL(`stores/${name}`, import.meta.url));
 mkdirSync(target); // fails if it exists: fixtures are never rewritten
 

@@ -3,9 +3,11 @@
 import { realpathSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
-const { Command } = createRequire(realpathSync(process.argv[1]))('commander');
+const { Command } = createRequire(realpathSync(process.argv[1] ?? ''))('commander');
 
+/** @param {import('commander').Command} command @param {string} prefix @returns {string[]} */
 function linesOf(command, prefix) {
+  /** @type {(line: string, parameter: { argChoices?: string[] }) => string[]} */
   const withChoices = (line, { argChoices = [] }) => [line, ...argChoices.map((choice) => `${line}=${choice}`)];
   return [
     prefix,

@@ -13,6 +13,7 @@ import { readTypes } from './type-paths.mjs';
 const header = `# What Synod offers to programs. \`npm run surface\` adds lines; none is ever removed.
 # .member   (0) parameter   () result   new(0) constructor parameter   ="literal"   ? may be left out
 `;
+/** @param {string} path */
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const { values: flags } = parseArgs({
   options: {
@@ -28,6 +29,7 @@ const recorded = (existsSync(flags.report) || !flags.update ? readFileSync(flags
 
 /** Lines about entry points, commands and routes. */
 const offered = new Set();
+/** @type {{ entry: string, declarations: string, module: Record<string, unknown> }[]} */
 const entries = [];
 for (const parent of ['packages', 'apps'].map((name) => join(checkout, name)).filter(existsSync)) {
   for (const folder of readdirSync(parent).map((name) => join(parent, name))) {
@@ -54,7 +56,7 @@ if (flags.update) {
   writeFileSync(flags.report, `${header}${[...lines].sort().join('\n')}\n`);
 }
 const gone = recorded.filter((line) => {
-  const [, root, path] = line.match(/^(\S+ (?:type|value) [\w$]+)(.*)$/) ?? [];
+  const [, root, path = ''] = line.match(/^(\S+ (?:type|value) [\w$]+)(.*)$/) ?? [];
   return roots.has(root) ? !types.has([roots.get(root)], path) : !offered.has(line);
 });
 for (const line of gone) console.log(`gone: ${line}`);
@@ -82,7 +84,7 @@ async function readPackage(folder) {
 /** Asks a running server for every recorded route, and for every path that the code of `@synod/server` names. */
 async function probeRoutes() {
   const code = join(checkout, 'packages/server/dist');
-  const named = readdirSync(code, { recursive: true })
+  const named = readdirSync(code, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.js'))
     .flatMap((file) => readFileSync(join(code, file), 'utf8').match(/(?<=')\/[a-z][\w/-]*(?=')/g) ?? []);
   const paths = new Set([...named, ...recorded.flatMap((line) => line.match(/^route \w+ (.*)/)?.[1] ?? [])]);

@@ -3,10 +3,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ids, until } from './cluster.mjs';
 
+/**
+ * @typedef {object} System
+ * @property {(servers: import('./cluster.mjs').Member[]) => Record<string, object>} files
+ * @property {(cluster: import('./cluster.mjs').Cluster, phase: string) => Promise<void>} write
+ * @property {(cluster: import('./cluster.mjs').Cluster) => Promise<object>} observe
+ */
+
 /** A checkpoint lies between the two. */
-export const phases = ['first', 'second'];
+export const phases = /** @type {const} */ (['first', 'second']);
 
 const accounts = { alice: 'S1', bob: 'S2', carol: 'S3', dave: 'S1' };
+/** @type {(phase: string) => Parameters<import('@synod/client').LedgerClient['transfer']>[]} */
 const transfersOf = (phase) => [
   [{ id: `${phase}-committed`, from: 'carol', to: 'bob', amount: 11n }, { durability: 'committed' }],
   [{ id: `${phase}-refused`, from: 'bob', to: 'alice', amount: 300n }, { short: 'reject' }],
@@ -14,9 +22,11 @@ const transfersOf = (phase) => [
   [{ id: `${phase}-local`, from: 'alice', to: 'bob', amount: 7n }, {}],
   [{ id: `${phase}-local`, from: 'bob', to: 'carol', amount: 3n }, {}],
 ];
+/** @param {string} phase */
 const keysOf = (phase) => ['text', 'bytes', 'empty', 'deleted'].map((name) => `owned/${phase}-${name}`);
 const tokens = phases.flatMap((phase) => [`${phase}-kept`, `${phase}-dropped`]);
 
+/** @type {Record<string, System>} */
 export const systems = {
   ledger: {
     files: (servers) => ({
@@ -57,12 +67,13 @@ export const systems = {
       },
       'tokens.yaml': tokens.map((token) => ({
         token,
-        writer: servers[2].address,
+        writer: servers[2]?.address,
         readers: servers.slice(0, 2).map(({ address }) => address),
       })),
     }),
     async write({ client }, phase) {
-      const [text, bytes, empty, deleted] = keysOf(phase).map((key) => client.register(key));
+      const owned = (/** @type {string} */ name) => client.register(`owned/${phase}-${name}`);
+      const [text, bytes, empty, deleted] = [owned('text'), owned('bytes'), owned('empty'), owned('deleted')];
       await text.write('overwritten');
       await text.write(`größe ${phase}`);
       await bytes.write(Uint8Array.of(0, 255, 128, 10));
@@ -105,15 +116,16 @@ export function plain(value) {
   return JSON.parse(
     JSON.stringify(value, function (key, converted) {
       const own = this[key];
-      if (ArrayBuffer.isView(own)) return Buffer.from(own).toString('hex');
+      if (ArrayBuffer.isView(own)) return Buffer.from(own.buffer, own.byteOffset, own.byteLength).toString('hex');
       return typeof own === 'bigint' ? String(own) : converted;
     }),
   );
 }
 
-/** What `read` returns for every server, once it is the same for all. */
+/** What `read` returns for every server, once it is the same for all. @param {(id: string) => Promise<unknown>} read */
 async function agreed(read) {
-  let found;
+  /** @type {unknown[]} */
+  let found = [];
   await until('the servers agree', async () => {
     found = Object.values(plain(await each(ids, read)));
     return found.every((one) => isDeepStrictEqual(one, found[0]));
@@ -121,12 +133,18 @@ async function agreed(read) {
   return found[0];
 }
 
+/** @param {string[]} keys @param {(key: string) => Promise<unknown>} read */
 async function each(keys, read) {
+  /** @type {Record<string, unknown>} */
   const found = {};
   for (const key of keys) found[key] = await read(key);
   return found;
 }
 
+/**
+ * @template T
+ * @param {AsyncIterable<T> | Promise<AsyncIterable<T>>} items
+ */
 async function collect(items) {
   const all = [];
   for await (const item of await items) all.push(item);

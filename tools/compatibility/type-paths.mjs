@@ -4,6 +4,7 @@
 import ts from 'typescript';
 
 const maxDepth = 5;
+/** @param {ts.Symbol | undefined} symbol */
 const isLibrary = (symbol) =>
   symbol?.declarations?.every((node) => node.getSourceFile().fileName.includes('/node_modules/')) ?? false;
 
@@ -15,7 +16,9 @@ export function readTypes(files) {
   /** The exports of each file: name, the type that the name means, and the type of the value that it means. */
   const exports = new Map();
   for (const file of files) {
-    const module = checker.getSymbolAtLocation(program.getSourceFile(file));
+    const source = program.getSourceFile(file);
+    const module = source && checker.getSymbolAtLocation(source);
+    if (!module) throw new Error(`${file} is not a module`);
     const list = checker.getExportsOfModule(module).map((exported) => {
       const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
       return {
@@ -28,25 +31,34 @@ export function readTypes(files) {
   }
   const exported = new Set([...exports.values()].flat().flatMap(({ type }) => type?.aliasSymbol ?? type?.symbol ?? []));
 
-  /** Exported types have lines of their own. Options are repeated, to record which function takes them. */
+  /** Exported types have lines of their own. Options are repeated, to record which function takes them. @param {ts.Type} type */
   function isListedElsewhere(type) {
     const symbol = type.aliasSymbol ?? type.symbol;
     return exported.has(symbol) && !symbol.name.endsWith('Options');
   }
 
-  /** The steps that lead on from `types`, each with the types behind it. Unions, arrays and promises take no step. */
+  /**
+   * The steps that lead on from `types`, each with the types behind it. Unions, arrays and promises take no step.
+   *
+   * @param {ts.Type[]} types
+   * @param {(type: ts.Type) => boolean} [skip]
+   * @returns {Map<string, ts.Type[]>}
+   */
   function steps(types, skip = () => false) {
     const found = new Map();
-    const add = (step, ...behind) => found.set(step, [...(found.get(step) ?? []), ...behind]);
+    /** @type {(step: string, ...behind: ts.Type[]) => void} */
+    const add = (step, ...behind) => void found.set(step, [...(found.get(step) ?? []), ...behind]);
     const seen = new Set();
+    /** @type {(type: ts.Type) => void} */
     const visit = (type) => {
       if (seen.has(type) || skip(type)) return;
       seen.add(type);
       if (type.isUnion()) return type.types.forEach(visit);
       if (type.isStringLiteral()) return add(`=${JSON.stringify(type.value)}`);
       if (!(type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection))) return;
-      if (type.objectFlags & ts.ObjectFlags.Reference && (checker.isTupleType(type) || isLibrary(type.symbol))) {
-        return checker.getTypeArguments(type).forEach(visit);
+      const reference = /** @type {ts.TypeReference} */ (type);
+      if (reference.objectFlags & ts.ObjectFlags.Reference && (checker.isTupleType(type) || isLibrary(type.symbol))) {
+        return checker.getTypeArguments(reference).forEach(visit);
       }
       for (const { type: element } of checker.getIndexInfosOfType(type)) visit(element);
       for (const member of checker.getPropertiesOfType(type)) {
@@ -60,9 +72,11 @@ export function readTypes(files) {
       for (const [kind, overloads] of Object.entries(signatures)) {
         for (const signature of overloads) {
           add(`${kind}()`, ...(kind ? [] : [signature.getReturnType()]));
+          // The compiler has this count but does not declare it.
+          const { minArgumentCount } = /** @type {ts.Signature & { minArgumentCount: number }} */ (signature);
           signature.parameters.forEach((parameter, i) => {
             add(`${kind}(${i})`, checker.getTypeOfSymbol(parameter));
-            if (i >= signature.minArgumentCount) add(`${kind}(${i})?`);
+            if (i >= minArgumentCount) add(`${kind}(${i})?`);
           });
         }
       }
@@ -71,10 +85,17 @@ export function readTypes(files) {
     return found;
   }
 
-  /** The paths to record for `root`. `isInput`: programs write such values, so it matters what they may leave out. */
+  /**
+   * The paths to record for `root`.
+   *
+   * @param {ts.Type} root
+   * @param {boolean} isInput programs write such values, so it matters what they may leave out
+   */
   function paths(root, isInput) {
     if (root.isStringLiteral()) return [];
+    /** @type {(types: ts.Type[], above: ts.Type[][], input: boolean) => string[]} */
     const from = (types, above, input) => {
+      /** @param {ts.Type} type */
       const skip = (type) => above.length > 0 && (above.flat().includes(type) || isListedElsewhere(type));
       return [...steps(types, skip)].flatMap(([step, behind]) => {
         const isParameter = /\(\d+\)/.test(step);
@@ -86,7 +107,13 @@ export function readTypes(files) {
     return from([root], [], isInput);
   }
 
-  /** Whether `path` leads on from `types`, whichever types it passes today. */
+  /**
+   * Whether `path` leads on from `types`, whichever types it passes today.
+   *
+   * @param {ts.Type[]} types
+   * @param {string} path
+   * @returns {boolean}
+   */
   function has(types, path) {
     if (path === '') return true;
     return [...steps(types)].some(([step, behind]) => path.startsWith(step) && has(behind, path.slice(step.length)));
