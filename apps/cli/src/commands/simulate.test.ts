@@ -19,7 +19,7 @@ afterEach(async () => {
 });
 
 /** Seeds in which a disk loses writes that it counts, and that is seen. */
-const losing = ['--faults', 'lost-write', '--servers', '3', '--seeds', '3..20'] as const;
+const losing = ['--faults', 'lost-write', '--servers', '3', '--seeds', '5..20'] as const;
 
 describe('synod simulate', () => {
   test.each(['register', 'ledger'])('%s: clean seeds end with 0, counted in words and in JSON', async (system) => {

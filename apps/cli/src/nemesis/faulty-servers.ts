@@ -50,6 +50,8 @@ export class FaultyServers implements Breakable {
   /** Killed until that is healed. */
   readonly #out = new Set<NodeId>();
   readonly #paused = new Set<NodeId>();
+  /** Their disks are being swapped: a failpoint that was asked for now would be armed in a later process. */
+  readonly #swapping = new Set<NodeId>();
   /** Those that must end by themselves. */
   readonly #ending = new Map<NodeId, (how: string) => void>();
   #links: Fault | undefined;
@@ -62,7 +64,8 @@ export class FaultyServers implements Breakable {
     this.failed = new Promise((_, reject) => (this.#fail = reject));
     this.failed.catch(() => {});
     this.snares = new Snares({
-      isUp: (server) => local.isRunning(server) && !this.#out.has(server) && !this.#paused.has(server),
+      isUp: (server) =>
+        local.isRunning(server) && ![this.#out, this.#paused, this.#swapping].some((set) => set.has(server)),
       arm: (server, failpoint) =>
         this.#inTurn(server, () => this.#tell(server, (admin) => admin.setFailpoint(failpoint))),
       relaunched: (server) => this.#inTurn(server, async () => {}),
@@ -93,6 +96,7 @@ export class FaultyServers implements Breakable {
     if (isOfLinks(fault)) return this.#setLinks(undefined);
     const { node } = fault as Extract<Fault, { node: NodeId }>;
     if (this.lost.has(node)) return;
+    if (fault.kind === 'swapped-disk') this.#swapping.add(node);
     await this.#inTurn(node, async () => {
       this.#out.delete(node);
       if (fault.kind === 'silence') return this.#tell(node, (admin) => admin.unsilence({}));
@@ -102,6 +106,7 @@ export class FaultyServers implements Breakable {
       if (isOfDisk(fault)) await this.#untilTakingPart(node);
       if (fault.kind === 'swapped-disk') await this.#swapDisks(node);
     });
+    this.#swapping.delete(node);
   }
 
   /** Resolves when no server is about to be started any more. */

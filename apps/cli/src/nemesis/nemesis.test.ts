@@ -92,7 +92,7 @@ test('every kind of fault is seen, made and healed', async () => {
 test('no kind is seen that was not asked for', async () => {
   const { events } = await rage(100, { classes: ['pause', 'disk'] });
   const seen = new Set(events.map(({ fault }) => fault.kind));
-  expect([...seen].sort()).toEqual(['bit-flip', 'lost-disk', 'pause', 'truncation']);
+  expect([...seen].sort()).toEqual(['bit-flip', 'lost-disk', 'pause', 'swapped-disk', 'truncation']);
 });
 
 test('one seed gives one plan, another seed another', async () => {
