@@ -1,4 +1,4 @@
-import { compareNatural, type Effects, type NodeId } from '@synod/kernel';
+import { compareNatural, quorumSize, type Effects, type NodeId } from '@synod/kernel';
 import type { Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 import type { Acquainted, Introduce, Peer } from './messages.js';
@@ -28,6 +28,8 @@ export class Acquaintance {
   /** Peers that knew this disk and have another one since: they are told again, and nothing waits for it. */
   readonly #renewed = new Set<NodeId>();
   readonly #linked = new Set<NodeId>();
+  /** Peers that have welcomed this disk since the node started. */
+  readonly #met = new Set<NodeId>();
 
   constructor(others: readonly NodeId[], identity: Incarnation) {
     this.#others = new Set(others);
@@ -68,7 +70,14 @@ export class Acquaintance {
 
   link(peer: NodeId, up: boolean): void {
     if (!up) this.#linked.delete(peer);
-    else if (this.#others.has(peer)) this.#linked.add(peer);
+    else if (this.#others.has(peer)) this.#met.add(peer);
+    if (up && this.#met.has(peer)) this.#linked.add(peer);
+  }
+
+  /** Whether enough of the other replicas of a set have welcomed this disk, since the node started, to make a majority with it. */
+  hasMetMajority(others: readonly NodeId[]): boolean {
+    if (this.#met.size === this.#others.size) return true;
+    return others.filter((node) => this.#met.has(node)).length + 1 >= quorumSize(others.length + 1);
   }
 
   /** Of the peer's disk, as far as this node knows. */

@@ -140,9 +140,15 @@ test('who is about to write is told timestamps, and no values', () => {
 
 describe('who reads by himself is told', () => {
   const consult = (lone: LoneNode, keys = ['a'], timestampOnly = false): readonly (ReplicaReply | undefined)[] => {
+    for (const peer of ['S1', 'S2']) lone.turn([{ kind: 'link', peer, up: true }]);
     const answer = ask(lone, { type: 'consult', keys, timestampOnly });
     return answer?.type === 'consulted' ? answer.replies : [];
   };
+
+  test('nothing before a majority has welcomed this disk, which may be a backup', () => {
+    const answer = ask(node(), { type: 'consult', keys: ['a'], timestampOnly: false });
+    expect(answer).toEqual({ type: 'consulted', replies: [undefined] });
+  });
 
   test('what this replica holds, or when that was written', () => {
     const lone = node();

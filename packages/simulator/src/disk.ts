@@ -269,6 +269,7 @@ export class SimulatedDisk implements DiskFaults {
   /** Another disk takes its place: this image, or an empty one. */
   lose(image?: DiskImage): void {
     this.#own = undefined;
+    this.#shelf.delete(this.#name); // what stands there is older than the disk
     this.#change(image);
   }
 

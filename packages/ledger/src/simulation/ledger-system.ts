@@ -129,12 +129,19 @@ export const ledgerSystem: System<LedgerOperation> = {
 function isPromised(fault: Fault, bank: SimulatedBank): boolean {
   const { servers, firm, simulation } = bank;
   if (!forgetfulFaults.includes(fault.kind)) return true;
+  // A peer with an empty disk would welcome a backup, and then refuse the real disk.
+  if (bank.runsBackup && !('node' in fault && simulation.disk(fault.node).swapped && simulation.disk(fault.node).cut))
+    return false;
   if (fault.kind === 'swapped-disk') {
-    // What one empty disk answers to another could be delivered to the real one, which no real link does.
-    if (simulation.nodes.some((node) => node !== fault.node && simulation.disk(node).swapped)) return false;
     const others = firm.filter((server) => server !== fault.node).map((server) => bank.nodeOf(server));
-    const isDetected = !simulation.disk(fault.node).cut || simulation.isKnownOutdated(fault.node, others);
-    return isDetected && others.length >= quorumSize(servers.length);
+    if (!simulation.disk(fault.node).cut) return others.length >= quorumSize(servers.length);
+    const isAlone = simulation.nodes.every((node) => node === fault.node || !simulation.disk(node).swapped);
+    return (
+      isAlone &&
+      others.length === servers.length - 1 &&
+      bank.allReplaced &&
+      simulation.isKnownOutdated(fault.node, others)
+    );
   }
   if (firm.length <= quorumSize(servers.length)) return false;
   return fault.kind !== 'lying-fsync' || simulation.isWitnessed(fault.node, fault.kept, firm);

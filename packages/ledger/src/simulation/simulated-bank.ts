@@ -146,6 +146,7 @@ export class SimulatedBank {
     const others = this.firm.filter((other) => other !== server);
     if (next === undefined || this.#replacing.has(server) || others.length < quorumSize(this.servers.length))
       return false;
+    if (this.runsBackup) return false;
     const old = this.nodeOf(server);
     if (how.cutOff) this.#cutOff(old);
     else if (simulation.isUp(old)) this.#crash(old, Number.POSITIVE_INFINITY);
@@ -158,6 +159,11 @@ export class SimulatedBank {
     });
     this.#ask(server, next, done);
     return true;
+  }
+
+  /** A node has a backup in place of its own disk. */
+  get runsBackup(): boolean {
+    return this.simulation.nodes.some((node) => this.simulation.disk(node).swapped && this.simulation.disk(node).cut);
   }
 
   /** Nobody is being replaced any more. */

@@ -1,4 +1,4 @@
-import { invariant, SynodError, type NodeId } from '@synod/kernel';
+import { invariant, SynodError, type NodeId, type Observer } from '@synod/kernel';
 import { Simulation, type DiskImage, type SimulationOptions } from '@synod/simulator';
 import { registerMachine } from '../machine.js';
 import type { RegisterOptions, Replication } from '../options.js';
@@ -47,6 +47,8 @@ export class RegisterCluster {
   readonly #replication: ReadonlyMap<string, Replication>;
   readonly #witness = new Witness();
   readonly #moves: Moves;
+  /** Records of peers' disks that nodes act on and that are not durable yet, by place and key. */
+  readonly #writing = new Map<string, RegisterRecord>();
   #writes = 0;
 
   constructor({ seed, nodes, spares = [], limits, onConfirmed, ...conditions }: RegisterClusterOptions) {
@@ -57,6 +59,7 @@ export class RegisterCluster {
       seed,
       nodes: [...nodes, ...spares.map(sparePlace)],
       definition: (place, random) => {
+        for (const key of this.#writing.keys()) if (key.startsWith(`${place} `)) this.#writing.delete(key);
         const neighbourhood = new Neighbourhood(place);
         const self = nodeAt(place);
         return neighbourhood.house(
@@ -73,14 +76,7 @@ export class RegisterCluster {
           }),
         );
       },
-      observer: (place) =>
-        this.#witness.observer(place, {
-          isRefused: () => this.simulation.disk(place).cut,
-          cannotRefuse: (peer) => {
-            const isLater = place !== nodeAt(place) || this.simulation.disk(place).former.length > 0;
-            return isLater && this.isToBeGivenUp(peer) && !this.simulation.disk(peer).cut;
-          },
-        }),
+      observer: (place) => this.#observer(place),
       expected: (error, place) => {
         if (!(error instanceof SynodError)) return false;
         if (error.code === 'replaced') return this.#moves.isFormer(place);
@@ -141,6 +137,19 @@ export class RegisterCluster {
     this.simulation.loseDisk(node);
   }
 
+  #observer(place: Place): Observer<RegisterProtocol> {
+    const cannotRefuse = (peer: Place): boolean => {
+      const isLater = place !== nodeAt(place) || this.simulation.disk(place).former.length > 0;
+      return isLater && this.isToBeGivenUp(peer) && !this.simulation.disk(peer).cut;
+    };
+    return {
+      ...this.#witness.observer(place, { isRefused: () => this.isToBeGivenUp(place), cannotRefuse }),
+      stepped: (_input, { persist }) => {
+        for (const { key, value } of persist) if (value?.kind === 'peer') this.#writing.set(`${place} ${key}`, value);
+      },
+    };
+  }
+
   /** What an operator does with a disk that peers refuse. */
   #giveUp(node: NodeId): boolean {
     const { simulation } = this;
@@ -167,11 +176,13 @@ export class RegisterCluster {
 
   /** Its disk has lost writes, or has taken part before a peer accepted another one in its place. */
   isToBeGivenUp(place: Place): boolean {
-    if (this.simulation.disk(place).cut) return true;
+    const { cut, former } = this.simulation.disk(place);
+    if (cut || former.length === 0) return cut;
     const own = this.#record(place, registerKeys.node);
     if (own?.kind !== 'node' || own.standing !== 'member' || this.wasReplaced(nodeAt(place))) return false;
     return this.nodes.some((peer) => {
-      const known = this.#record(this.placeOf(peer), registerKeys.peer(place));
+      const key = registerKeys.peer(place);
+      const known = this.#writing.get(`${this.placeOf(peer)} ${key}`) ?? this.#record(this.placeOf(peer), key);
       const hasConfirmed = this.simulation.durable(place).has(registerKeys.known(peer));
       const isCurrent = !this.simulation.disk(this.placeOf(peer)).swapped && this.#isMember(this.placeOf(peer));
       return hasConfirmed && isCurrent && known?.kind === 'peer' && known.identity !== own.identity;
@@ -276,6 +287,8 @@ export class RegisterCluster {
 
   /** After healing every node takes part, every write and every read succeeds. */
   settle(): void {
+    // A disk that was superseded while it was linked is not refused: its peers only ignore it.
+    for (const ms of [0, 2000]) this.simulation.after(ms, () => this.nodes.forEach((node) => this.#giveUp(node)));
     this.simulation.runUntil(() => !this.#moves.underWay && !this.nodes.some((node) => this.isRecovering(node)), {
       within: 10_000,
       goal: 'that every node takes part',

@@ -129,7 +129,9 @@ function isPromised(fault: Fault, cluster: RegisterCluster): boolean {
     const others = by.filter((place) => place !== fault.node);
     if (cluster.isReplacing || others.some((place) => cluster.isToBeGivenUp(place))) return false;
     if (others.filter((place) => simulation.disk(place).swapped).length > (by.length < 5 ? 0 : 1)) return false;
-    return !simulation.disk(fault.node).cut || simulation.isKnownOutdated(fault.node, by);
+    if (!simulation.disk(fault.node).cut) return true;
+    // A peer with an empty disk would welcome a backup, and then refuse the real disk.
+    return !others.some((place) => cluster.isRecovering(nodeAt(place))) && simulation.isKnownOutdated(fault.node, by);
   }
   if (cluster.nodes.some((node) => cluster.isRecovering(node))) return false;
   return fault.kind !== 'lying-fsync' || cluster.simulation.isWitnessed(fault.node, fault.kept, by);
