@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { SynodError } from '@synod/kernel';
+import { readTextFile } from '@synod/kernel/text';
 import { readTransactionFile, type TransactionFile, type TransactionFileOptions } from '@synod/ledger/file';
 import { inFile } from './in-file.js';
 
@@ -18,7 +18,7 @@ export interface Transactions {
 /** Rejects with `SynodError` `invalid_argument`. */
 export async function readText(path: string): Promise<string> {
   try {
-    return await readFile(path, 'utf8');
+    return await readTextFile(path, { maxMiB: 128, format: 'CSV', lenient: true });
   } catch (error) {
     throw inFile(path, error, needed);
   }
@@ -29,7 +29,10 @@ export function readSets(source: string, text: string, names: TransactionFileOpt
   try {
     return readTransactionFile(text, names);
   } catch (error) {
-    throw inFile(source, error, needed);
+    // Another encoding does no harm in a title or a note. In a row that is refused, it is the cause.
+    const line = error instanceof SynodError ? /^line (\d+): .*\uFFFD/m.exec(error.message)?.[1] : undefined;
+    if (line === undefined) throw inFile(source, error, needed);
+    throw new SynodError('invalid_argument', `${source}: line ${line} is not UTF-8 text: save it as CSV in UTF-8`);
   }
 }
 

@@ -1,21 +1,15 @@
-import { readFile } from 'node:fs/promises';
+import { SynodError } from '@synod/kernel';
+import { readTextFile } from '@synod/kernel/text';
 import { LineCounter, parseAllDocuments } from 'yaml';
 import { configError } from './config-error.js';
+import { tooDeep, YamlValues } from './yaml-values.js';
 
-/** The text of a configuration file. Throws `SynodError` `config` if it can not be read or is not UTF-8. */
+/** The text of a configuration file. Throws `SynodError` `config` if it cannot be read, is too large or is not text. */
 export async function loadText(path: string): Promise<string> {
-  const bytes = await read(path);
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-  } catch {
-    throw configError(path, [], 'is not UTF-8 text');
-  }
-}
-
-async function read(path: string): Promise<Uint8Array> {
-  try {
-    return await readFile(path);
+    return await readTextFile(path, { maxMiB: 16, format: 'YAML' });
   } catch (error) {
+    if (error instanceof SynodError) throw configError(path, [], error.message);
     const { code } = error as NodeJS.ErrnoException;
     throw configError(path, [], code === 'ENOENT' ? 'there is no such file' : `can not be read (${code})`);
   }
@@ -27,24 +21,32 @@ async function read(path: string): Promise<Uint8Array> {
  */
 export function readYaml(text: string, file: string, { most }: { readonly most: number }): unknown[] {
   const lines = new LineCounter();
-  const documents = parseAllDocuments(text, {
-    schema: 'failsafe',
-    stringKeys: true,
-    lineCounter: lines,
-    prettyErrors: false,
-  });
   const refuse = (offset: number, what: string) => {
     const { line, col } = lines.linePos(offset);
     return configError(file, [], `line ${line}, column ${col}: ${what}`);
   };
-  return Array.from(documents, (document, i) => {
-    const problem = document.errors[0] ?? document.warnings[0];
-    if (problem) throw refuse(problem.pos[0], problem.message);
-    if (i === most) throw refuse(document.range[0], 'a second document begins: write one');
-    try {
-      return document.toJS() as unknown;
-    } catch (error) {
-      throw configError(file, [], (error as Error).message); // aliases without anchor, or too many of them
-    }
-  });
+  const values = new YamlValues(refuse);
+  try {
+    // Duplicate keys are found by `YamlValues`: the parser's own check takes quadratic time.
+    const documents = parseAllDocuments(text.replace(/\r(?!\n)/g, '\n'), {
+      schema: 'failsafe',
+      stringKeys: true,
+      uniqueKeys: false,
+      lineCounter: lines,
+      prettyErrors: false,
+    });
+    return Array.from(documents).flatMap((document, i) => {
+      const problem = document.errors[0] ?? document.warnings[0];
+      if (problem) throw refuse(problem.pos[0], problem.code === 'RESOURCE_EXHAUSTION' ? tooDeep : problem.message);
+      const value = values.of(document.contents);
+      if (i < most) return [value];
+      if (value === '' || value === null) return []; // after a last `---`
+      throw refuse(
+        document.range[0],
+        most === 1 ? 'a second document begins: write one' : `more than ${most} documents`,
+      );
+    });
+  } catch (error) {
+    throw error instanceof RangeError ? configError(file, [], tooDeep) : error;
+  }
 }

@@ -343,7 +343,7 @@ describe('refuses', () => {
     ['a second document', 'cluster: a\n---\ncluster: b', 'line 2, column 1: a second document begins: write one'],
     ['a tag', 'cluster: !secret x', 'line 1, column 10: Unresolved tag: !secret'],
     ['a key that is a list', '? [a]\n: b', 'line 1, column 3: With stringKeys, all keys must be strings'],
-    ['an alias of nothing', 'cluster: *x', 'Unresolved alias (the anchor must be set before the alias): x'],
+    ['an alias of nothing', 'cluster: *x', 'line 1, column 10: alias "x" has no anchor before it'],
   ])('%s', (_, text, expected) => {
     expect(refusal(text)).toBe(`cluster.yaml: ${expected}`);
   });
@@ -351,7 +351,7 @@ describe('refuses', () => {
   test('aliases that would unfold into gigabytes', () => {
     const levels = Array.from({ length: 30 }, (_, i) => `a${i + 1}: &a${i + 1} [${Array(9).fill(`*a${i}`).join()}]`);
     expect(refusal(`a0: &a0 x\n${levels.join('\n')}`)).toBe(
-      'cluster.yaml: Excessive alias count indicates a resource exhaustion attack',
+      'cluster.yaml: line 9, column 10: aliases expand to more than the limit of 10000000 values',
     );
   });
 
@@ -385,7 +385,7 @@ describe('loads', () => {
       const failure = (what: string) => expect.objectContaining({ code: 'config', message: `${path}: ${what}` });
       await expect(loadCluster(path)).rejects.toEqual(failure('there is no such file'));
       await writeFile(path, Buffer.from([0x61, 0x3a, 0x20, 0xff]));
-      await expect(loadCluster(path)).rejects.toEqual(failure('is not UTF-8 text'));
+      await expect(loadCluster(path)).rejects.toEqual(failure('is not UTF-8 text: save it as YAML in UTF-8'));
       await writeFile(path, 'cluster: c');
       await expect(loadCluster(path)).rejects.toEqual(
         failure('servers: is missing, for example [{id: S1, address: 127.0.0.1:7001}]'),

@@ -16,6 +16,9 @@ const spellings = {
   domain: ['domain'],
 } as const;
 
+/** Keys for what the servers compute themselves. A scheme may have them, and they are ignored. */
+export const derivedKeys: readonly string[] = ['state', 'timestamp'];
+
 type Field = keyof typeof spellings;
 type Fields = Readonly<Partial<Record<Field, { readonly path: FieldPath; readonly value: unknown }>>>;
 
@@ -34,6 +37,7 @@ function readFields(item: unknown, path: FieldPath, refuse: Refuse): Fields {
     throw refuse(path, `is not a mapping: ${known}`);
   const fields: Partial<Record<Field, { path: FieldPath; value: unknown }>> = {};
   for (const [key, value] of Object.entries(item)) {
+    if (derivedKeys.includes(key)) continue;
     const field = fieldNames.find((name) => spellings[name].some((spelling) => spelling === key));
     if (!field) throw refuse(path, `unknown key ${quote(key)}: ${known}`);
     if (fields[field]) throw refuse([...path, key], `says again what ${field} says: write one of them`);
@@ -65,7 +69,12 @@ function readReaders(fields: Fields, path: FieldPath, refuse: Refuse): NodeId[] 
   const { path: at = [...path, 'readers'], value } = fields.readers ?? {};
   const example = 'for example ["127.0.0.1:7002", "127.0.0.1:7003"]';
   if (value === undefined || value === '') throw refuse(at, `is missing, ${example}`);
-  if (typeof value === 'string') return [readAccessPoint(value, at, refuse)];
+  if (typeof value === 'string') {
+    return value
+      .trim()
+      .split(/[\s,;]+/)
+      .map((reader) => readAccessPoint(reader, at, refuse));
+  }
   if (!Array.isArray(value)) throw refuse(at, `is not a list, ${example}`);
   return value.map((reader, i) => readAccessPoint(reader, [...at, i], refuse));
 }
@@ -88,11 +97,19 @@ function readInitial(fields: Fields, path: FieldPath, refuse: Refuse): TokenConf
 function readDomain(fields: Fields, path: FieldPath, refuse: Refuse): Domain {
   const { path: at = [...path, 'domain'], value } = fields.domain ?? {};
   if (value === undefined) throw refuse(at, 'is missing, for example [1, 5, 25]');
-  const [low, mid, high, ...more] = Array.isArray(value) ? (value as unknown[]) : [];
+  const [low, mid, high, ...more] = boundsIn(value);
   if (typeof low !== 'string' || typeof mid !== 'string' || typeof high !== 'string' || more.length > 0) {
     throw refuse(at, 'is not [low, mid, high], for example [1, 5, 25]');
   }
   return asConfig(at, refuse, () => parseDomain(low, mid, high));
+}
+
+/** A domain is `[low, mid, high]`, or a mapping with these three keys. */
+function boundsIn(value: unknown): unknown[] {
+  if (Array.isArray(value)) return value;
+  if (typeof value !== 'object' || value === null) return [];
+  const { low, mid, high, ...others } = value as Record<string, unknown>;
+  return Object.keys(others).length === 0 ? [low, mid, high] : [];
 }
 
 /** What requests are refused for is refused in a file too, where the error says what the field is. */

@@ -16,6 +16,8 @@ export interface RegisterConfig {
   readonly registers: readonly KeyPattern[];
   /** Its nodes are ids of servers. */
   readonly tokens: readonly TokenConfig[];
+  /** What the file holds that was ignored, one line each; absent if nothing was. */
+  readonly notes?: readonly string[];
 }
 
 /** The cluster of a replication scheme that stands for itself. */
@@ -35,7 +37,9 @@ export async function loadRegisterConfig(path: string): Promise<RegisterConfig> 
   }
   if (cluster.tokens === undefined) return ofCluster(cluster, []);
   const file = resolve(dirname(path), cluster.tokens);
-  return ofCluster(cluster, withServerIds(await loadScheme(file), cluster.servers, file));
+  const scheme = await loadScheme(file);
+  const { notes } = scheme;
+  return { ...ofCluster(cluster, withServerIds(scheme, cluster.servers, file)), ...(notes && { notes }) };
 }
 
 /** Who holds and writes the register of a key; undefined: it is not configured. */
@@ -57,7 +61,7 @@ export function registerFingerprint({ id, servers, registers, tokens }: Register
   };
   list(servers.map((server) => server.id));
   const all = [...registers.map((pattern) => ['key', ...contentOf(pattern.key, pattern)])];
-  all.push(...tokens.map((token) => ['token', ...contentOf(token.id, token)]));
+  for (const token of tokens) all.push(['token', ...contentOf(token.id, token)]);
   writer.number(all.length);
   for (const one of all.sort((a, b) => compareNatural(a.join('\n'), b.join('\n')))) list(one);
   return hash('sha256', writer.finish(), 'hex');
@@ -72,9 +76,9 @@ function isCluster([document]: readonly unknown[]): boolean {
   return typeof document === 'object' && document !== null && ('cluster' in document || 'servers' in document);
 }
 
-function ofScheme({ tokens, nodes }: TokenScheme): RegisterConfig {
+function ofScheme({ tokens, nodes, notes }: TokenScheme): RegisterConfig {
   const servers = nodes.map((address) => ({ id: address, address, admin: undefined }));
-  return { id: schemeCluster, servers, registers: [], tokens };
+  return { id: schemeCluster, servers, registers: [], tokens, ...(notes && { notes }) };
 }
 
 function ofCluster({ id, servers, registers }: Cluster, tokens: readonly TokenConfig[]): RegisterConfig {

@@ -7,6 +7,8 @@ export interface TokenScheme {
   readonly tokens: readonly TokenConfig[];
   /** Every access point that some token names, in natural order. */
   readonly nodes: readonly NodeId[];
+  /** What the file holds that was ignored, one line each; absent if nothing was. */
+  readonly notes?: readonly string[];
 }
 
 export interface TokenConfig {

@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
+import { readTextFile } from '@synod/kernel/text';
 import type { Account } from '@synod/ledger';
 import { inFile } from '../in-file.js';
 import { auditDump } from './audit-dump.js';
@@ -24,7 +24,7 @@ export interface DumpJudgement {
  */
 export async function judgeDump(path: string): Promise<DumpJudgement> {
   try {
-    const text = await readFile(path, 'utf8');
+    const text = await readTextFile(path, { maxMiB: 500, format: 'JSON' });
     const dump = readDump(text);
     const problems = auditDump(dump, accountsOf(dump));
     const heights = Object.values(dump.servers).map((server) => server?.blocks.length ?? 0);

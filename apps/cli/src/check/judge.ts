@@ -1,4 +1,6 @@
 import { closeSync, openSync, readSync } from 'node:fs';
+import { SynodError } from '@synod/kernel';
+import { utf8Pieces } from '@synod/kernel/text';
 import { checkHistory, checkTags, HistoryReader, type PackedHistory, type SearchLimits } from '@synod/linearizability';
 import { inFile } from '../in-file.js';
 import type { Finding, Judgement } from './judgement.js';
@@ -9,7 +11,11 @@ const pieceBytes = 64 * 1024;
 /** Reads a history from a file, or from stdin if it is `-`, and decides it. Rejects with `SynodError` `invalid_argument`. */
 export async function judge(history: string, limits: SearchLimits): Promise<Judgement> {
   const began = performance.now();
-  return decide(history, await loadHistory(history), limits, began);
+  const operations = await loadHistory(history);
+  if (operations.length === 0) {
+    throw new SynodError('invalid_argument', `${history === '-' ? 'stdin' : history}: the history holds no operation`);
+  }
+  return decide(history, operations, limits, began);
 }
 
 /** Decides a history that was read already. `history`: where it came from; `began`: as `performance.now()` counts. */
@@ -42,8 +48,8 @@ export function decide(
 export async function loadHistory(history: string): Promise<PackedHistory> {
   const reader = new HistoryReader();
   try {
-    if (history === '-') for await (const bytes of process.stdin as AsyncIterable<Buffer>) reader.addBytes(bytes);
-    else for (const bytes of piecesOf(history)) reader.addBytes(bytes);
+    const source = history === '-' ? (process.stdin as AsyncIterable<Buffer>) : piecesOf(history);
+    for await (const bytes of utf8Pieces(source, 'JSON lines')) reader.addBytes(bytes);
     return reader.endPacked();
   } catch (error) {
     throw inFile(history === '-' ? 'stdin' : history, error, 'a history (JSON lines)');

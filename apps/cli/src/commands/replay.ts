@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
+import { readTextFile } from '@synod/kernel/text';
 import { readSchedule, Tape, type Schedule } from '@synod/simulator';
 import { emptied, openWritable } from '@synod/server/writable';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
@@ -43,7 +43,7 @@ async function replay(path: string, { step, timeline }: ReplayChoices): Promise<
 
 async function load(path: string): Promise<Schedule> {
   try {
-    const schedule = readSchedule(await readFile(path, 'utf8'));
+    const schedule = readSchedule(await readTextFile(path, { maxMiB: 128, format: 'JSON' }));
     const { operations } = systemNamed(schedule.system);
     for (const [i, { type }] of (schedule.operations as readonly { readonly type?: string }[]).entries()) {
       if (type !== undefined && operations.includes(type)) continue;

@@ -46,7 +46,7 @@ export function setupLines({ ledger, registers }: UpSetup, directory: string, ou
   if (registers) {
     const { servers } = registers.config;
     const names = servers.map(({ id, address }) => (id === address ? id : `${id} ${address}`));
-    lines.push(`${servers.length} register servers run: ${names.join(', ')}`);
+    lines.push(`${servers.length} register servers run: ${names.join(', ')}`, ...(registers.config.notes ?? []));
   }
   const file = ledger ? `Transactions: ${transactionsLine(ledger)}. ` : '';
   return [...lines, `Data: ${directory}`, `${file}Output: ${output}`];

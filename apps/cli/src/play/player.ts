@@ -135,7 +135,7 @@ export class Player {
       const { balances } = maps?.get(server) ?? (await this.#view.balanceMap(server));
       if (!balances.some((balance) => balance.home === server && balance.pending > 0)) continue;
       const log = await this.#view.log(server, Number.MAX_SAFE_INTEGER);
-      waiting.push(...log.pending);
+      for (const transfer of log.pending) waiting.push(transfer);
     }
     return waiting.sort((a, b) => compareNatural(a.from, b.from)).map(({ id }) => this.shortId(id));
   }

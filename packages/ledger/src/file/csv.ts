@@ -1,5 +1,5 @@
 import { CsvError, parse } from 'csv-parse/sync';
-import type { Problems } from './problems.js';
+import { refusal, type Problems } from './problems.js';
 
 /** The cells of one row. */
 export interface CsvRecord {
@@ -10,16 +10,31 @@ export interface CsvRecord {
 
 /** Each resumption reads the rest of the file again. */
 const resumptionsAtMost = 20;
+const maxLines = 4_000_000;
+const maxLineLength = 16_000_000;
 
 /**
- * Splits a file into rows and cells; blank lines are rows too. A row whose quotes do not match is a problem of the
+ * Splits a file into rows and cells; blank rows are left out. A row whose quotes do not match is a problem of the
  * line where it begins, and reading goes on at the line after that one: an open quote hides no other mistake.
  */
 export function readRecords(text: string, problems: Problems): CsvRecord[] {
   const records: CsvRecord[] = [];
-  // Spreadsheets leave tabs, no-break spaces and a byte order mark where people see a space or nothing.
-  let rest = text.replace(/\r\n?/g, '\n').replace(/[^\S\n]+/g, ' ');
-  const separator = separatorOf(rest);
+  checkLimits(text);
+  // Spreadsheets leave no-break spaces and a byte order mark where people see a space or nothing.
+  let rest = text
+    .replace(/\r\n?/g, '\n')
+    .replace(/[^\S\n\t ]/g, ' ')
+    .replace(/\u200b/g, '');
+  const declared = /^ *"?sep=([,;|\t])"?[,;\t ]*$/im.exec(rest.slice(0, 100).split('\n', 1)[0]!);
+  if (declared) rest = rest.slice(declared[0].length);
+  if (/[“”„#]|\/\//.test(rest)) rest = straightenQuotes(rest);
+  const separator = declared?.[1] ?? separatorOf(rest);
+  // Tabs are spaces, except between the cells of a tab-separated file.
+  rest =
+    separator === '\t'
+      ? rest.replace(/\([^()\n]*\)|\[[^[\]\n]*\]/g, (list) => (list.includes(',') ? list.replaceAll('\t', ' ') : list))
+      : rest.replaceAll('\t', ' ');
+  rest = rest.replace(/ {2,}/g, ' ');
   let first = 1;
   for (let resumption = 0; resumption <= resumptionsAtMost; resumption++) {
     const bad = readUntilBad(rest, separator, first, records);
@@ -35,12 +50,37 @@ export function readRecords(text: string, problems: Problems): CsvRecord[] {
   return records;
 }
 
+function checkLimits(text: string): void {
+  const ends = /\r\n?|\n|$/g;
+  for (let line = 1, start = 0; start < text.length; line++, start = ends.lastIndex) {
+    if (line > maxLines) throw refusal([`the file has more than the limit of ${maxLines} lines`]);
+    if (ends.exec(text)!.index - start > maxLineLength) {
+      throw refusal([`line ${line}: is longer than the limit of ${maxLineLength} characters`]);
+    }
+  }
+}
+
+/** Outside of quoted cells: curly quotes around a cell become straight, and comments lose their quotes. */
+function straightenQuotes(text: string): string {
+  return text.replace(
+    /^ *(?:#(?!\d)|\/\/).*|"[^"]*"|[“”„](?<=(?:^|[,;|\t]) *.)([^"“”„]*)[“”](?= *(?:[,;|\t]|$))/gm,
+    (found, cell: string | undefined) => {
+      if (cell !== undefined) return `"${cell}"`;
+      return found.startsWith('"') ? found : found.replaceAll('"', '');
+    },
+  );
+}
+
 /**
- * What stands between the cells of a whole file: `;` if it follows every set number, as spreadsheets write it where numbers
- * have a decimal comma. In a row that is split at commas it can never stand there.
+ * The separator of a whole file: the one that follows the set numbers. If rows begin with something else, it is the one
+ * that is most frequent outside of quotes, transactions and lists.
  */
-function separatorOf(text: string): ',' | ';' {
-  return /^[ "]*\d+[ "]*;/m.test(text) && !/^[ "]*\d+[ "]*,/m.test(text) ? ';' : ',';
+function separatorOf(text: string): string {
+  const separators = [',', ';', '|', '\t'];
+  const afterSet = separators.find((one) => new RegExp(`^[ \t"]*\\d+(\\.0+)?[ \t"]*[${one}]`, 'm').test(text));
+  const bare = text.slice(0, 65_536).replace(/"[^"]*"|\([^()]*\)(; *(?=\())?|\[[^[\]]*\]/g, '');
+  const count = (one: string): number => bare.split(one).length;
+  return afterSet ?? separators.reduce((best, one) => (count(one) > count(best) ? one : best));
 }
 
 /** Appends rows to `records`; returns the line of the first that can not be split, or undefined at the end. */
@@ -53,7 +93,7 @@ function readUntilBad(text: string, delimiter: string, firstLine: number, record
       relaxColumnCount: true,
       trim: true,
       onRecord: (cells: string[], { lines }) => {
-        records.push({ line, cells });
+        if (cells.some((cell) => cell.trim() !== '')) records.push({ line, cells });
         line = firstLine + lines; // `lines` is the last physical line of this row, in `text`
         return null;
       },

@@ -12,6 +12,9 @@
  * odd spaces, missing quotes, set number and live list repeated on every row, several transactions in one cell (line
  * breaks, `;` or `,`), and the flat form `1,s1,s3,45,s1,s2,s3`.
  *
+ * Also read: `;`, tabs or `|` between cells, a `sep=` line, titles, comments, curly quotes, and a header whose names
+ * decide the columns (docs/formats.md).
+ *
  * Choices of this reader:
  * - A server named twice in a live list counts once; the order in a live list means nothing.
  * - Set numbers are compared as numbers (`01` is `1`) and reported as first written; they need not ascend.

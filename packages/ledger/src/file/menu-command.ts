@@ -3,7 +3,7 @@ import type { NodeId } from '@synod/kernel';
 import type { CsvRecord } from './csv.js';
 import { Names } from './names.js';
 import { quote, type Problems } from './problems.js';
-import { readLive, type SetRow } from './row.js';
+import { readLive, withoutZeroFraction, type SetRow } from './row.js';
 
 /** A command of the menu that may stand in a transaction file. Each takes one argument. */
 export interface MenuCommand {
@@ -47,10 +47,16 @@ export class CommandReader {
     this.#names = { server: servers, account: accounts, 'server or account': new Names('server or account', all) };
   }
 
+  /** Whether a cell begins with the name of a command. */
+  isCommand(cell: string): boolean {
+    const word = /^[a-z]\w*/i.exec(cell)?.[0] ?? '';
+    return this.#commands.has(word.toLowerCase()) || isNextIteration(word);
+  }
+
   /** Whether a row begins with a command, or with a word and so little else that it can be nothing better. */
   recognises({ cells }: CsvRecord): boolean {
     const { word, written } = split(cells);
-    if (this.#commands.has(word.toLowerCase()) || isNextIteration(word)) return true;
+    if (this.isCommand(word)) return true;
     return word !== '' && /^\s*\D/.test(cells[0]!) && written.length <= 1 && !/[([]/.test(cells.join());
   }
 
@@ -99,7 +105,7 @@ export class CommandReader {
  */
 function split(cells: readonly string[]): { word: string; written: string[]; number: string; live: string[] } {
   const filled = cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
-  const number = /^\d+$/.test(filled[0] ?? '') ? filled.shift()! : '';
+  const number = /^\d+$/.test(withoutZeroFraction(filled[0] ?? '')) ? withoutZeroFraction(filled.shift()!) : '';
   const list = filled.at(-1)?.endsWith(']') ? filled.findIndex((cell) => cell.startsWith('[')) : -1;
   const live = list > 0 ? filled.splice(list) : [];
   const [first = '', ...more] = filled;

@@ -1,9 +1,10 @@
 import { compareNatural } from '@synod/kernel';
+import { foldName } from '@synod/kernel/text';
 import { quote, type Problems } from './problems.js';
 
 const listedAtMost = 10;
 
-/** The configured names of one kind, found as people write them: exactly, or else whatever the case. */
+/** The configured names of one kind, found as people write them: exactly, or else whatever the case and Unicode form. */
 export class Names {
   readonly #kind: string;
   readonly #exact: ReadonlySet<string>;
@@ -18,7 +19,7 @@ export class Names {
     this.#exact = new Set(names);
     this.#hint = hint;
     for (const name of this.#exact) {
-      const folded = name.toLowerCase();
+      const folded = foldName(name);
       const same = this.#folded.get(folded);
       if (same) same.push(name);
       else this.#folded.set(folded, [name]);
@@ -26,13 +27,18 @@ export class Names {
   }
 
   has(written: string): boolean {
-    return this.#exact.has(written) || this.#folded.has(written.toLowerCase());
+    return this.#exact.has(written) || this.#folded.has(foldName(written));
   }
 
-  /** The configured name, or undefined after the reason was added to `problems`. */
+  /**
+   * The configured name, or undefined after the reason was added to `problems`. `clientN` and `serverN` mean SN unless
+   * such a name is configured.
+   */
   resolve(written: string, line: number, problems: Problems): string | undefined {
     if (this.#exact.has(written)) return written;
-    const candidates = this.#folded.get(written.toLowerCase()) ?? [];
+    const folded = foldName(written);
+    const candidates =
+      this.#folded.get(folded) ?? this.#folded.get(folded.replace(/^(?:client|server) ?(?=\d+$)/, 's')) ?? [];
     if (candidates.length === 1) return candidates[0];
     if (candidates.length > 1) {
       problems.add(line, `${this.#kind} ${quote(written)} may be ${candidates.join(' or ')}: write it exactly`);

@@ -4,21 +4,31 @@ const listedAtMost = 20;
 
 /** Everything that is wrong with one file, by line, so that its author corrects it in one go. */
 export class Problems {
-  readonly #found: { readonly line: number; readonly what: string }[] = [];
+  #count = 0;
+  #found: { readonly line: number; readonly what: string }[] = [];
 
   add(line: number, what: string): void {
-    this.#found.push({ line, what });
+    this.#count++;
+    if (this.#found.push({ line, what }) > 50 * listedAtMost) this.#found = this.#first();
+  }
+
+  #first(): { readonly line: number; readonly what: string }[] {
+    return this.#found.toSorted((a, b) => a.line - b.line).slice(0, listedAtMost);
   }
 
   /** Throws `SynodError` `invalid_argument`, one line for each of the first 20 problems, if there are any. */
   throwIfAny(): void {
-    const count = this.#found.length;
+    const count = this.#count;
     if (count === 0) return;
-    const inOrder = this.#found.toSorted((a, b) => a.line - b.line);
-    const lines = inOrder.slice(0, listedAtMost).map(({ line, what }) => `line ${line}: ${what}`);
+    const lines = this.#first().map(({ line, what }) => `line ${line}: ${what}`);
     if (count > listedAtMost) lines.push(`and ${count - listedAtMost} more`);
-    throw new SynodError('invalid_argument', `transaction file refused, nothing was run:\n${lines.join('\n')}`);
+    throw refusal(lines);
   }
+}
+
+/** The error for a refused file, with one reason a line. */
+export function refusal(reasons: readonly string[]): SynodError {
+  return new SynodError('invalid_argument', `transaction file refused, nothing was run:\n${reasons.join('\n')}`);
 }
 
 /** Text from the file, made safe for one line of a terminal. */

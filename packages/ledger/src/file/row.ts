@@ -36,7 +36,7 @@ export function readSetRow({ line, cells }: CsvRecord, problems: Problems): SetR
   const close = bracket === -1 ? text.lastIndexOf(')') + 1 || text.length : bracket;
   return {
     line,
-    set: readSet(text.slice(0, open).replace(/^[\s,]+|[\s,]+$/g, ''), line, problems),
+    set: readSet(text.slice(0, open).replace(/^[\s,]+|(?<![\s,])[\s,]+$/g, ''), line, problems),
     transfers: readParenthesised(text.slice(open, close), line + newlines(text, 0, open), problems),
     live: readLive(text.slice(close), line, problems),
   };
@@ -51,7 +51,7 @@ function readFlatRow(text: string, line: number, problems: Problems): SetRow | u
   const movesNothing = bracket !== -1 && from + to + amount === '';
   if (!transfer && !movesNothing) {
     problems.add(line, `this row can not be read: ${shape}`);
-    if (!isSetNumber(set)) return undefined;
+    if (!isSetNumber(withoutZeroFraction(set))) return undefined;
   }
   return {
     line,
@@ -62,9 +62,14 @@ function readFlatRow(text: string, line: number, problems: Problems): SetRow | u
 }
 
 function readSet(written: string, line: number, problems: Problems): string {
-  const set = written.trim();
+  const set = withoutZeroFraction(written.trim());
   if (!isSetNumber(set)) problems.add(line, `set ${quote(set)} is not a whole number: ${shape}`);
   return set;
+}
+
+/** Spreadsheets write 45 as `45.0` or `45.00`. `45.000` stays as it is, because it may mean 45 thousand. */
+export function withoutZeroFraction(written: string): string {
+  return written.replace(/^(\d+)\.00?$/, '$1');
 }
 
 function isSetNumber(written: string): boolean {
@@ -96,7 +101,7 @@ function readParenthesised(body: string, line: number, problems: Problems): Writ
 
 /** `[S1, S2]`, or `S1,S2` where blank cells only pad the row. */
 export function readLive(written: string, line: number, problems: Problems): string[] | undefined {
-  const text = written.replace(/^[\s,;]+/, '').replace(/[\s,]+$/, '');
+  const text = written.replace(/^[\s,;]+/, '').replace(/(?<![\s,])[\s,]+$/, '');
   if (text === '') return undefined;
   const names = (list: string) => list.split(',').map((name) => name.trim());
   const bracketed = /^\[([^[\]]*)\]$/.exec(text)?.[1];
@@ -107,6 +112,6 @@ export function readLive(written: string, line: number, problems: Problems): str
 
 function newlines(text: string, from: number, to: number): number {
   let count = 0;
-  for (let at = text.indexOf('\n', from); at !== -1 && at < to; at = text.indexOf('\n', at + 1)) count++;
+  for (let at = from; at < to; at++) if (text[at] === '\n') count++;
   return count;
 }

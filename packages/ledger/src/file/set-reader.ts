@@ -3,7 +3,7 @@ import type { Transfer } from '../transfer.js';
 import type { FileCommand } from './menu-command.js';
 import type { Names } from './names.js';
 import { quote, type Problems } from './problems.js';
-import type { SetRow, WrittenTransfer } from './row.js';
+import { withoutZeroFraction, type SetRow, type WrittenTransfer } from './row.js';
 
 const maxAmount = 2n ** 64n - 1n;
 
@@ -132,7 +132,7 @@ export class SetReader {
   }
 
   #amount(written: string, line: number): bigint | undefined {
-    const digits = /^0*([1-9]\d{0,19})$/.exec(written)?.[1];
+    const digits = /^0*([1-9]\d{0,19})$/.exec(withoutZeroFraction(written))?.[1];
     const amount = digits === undefined ? 0n : BigInt(digits);
     if (amount > 0n && amount <= maxAmount) return amount;
     this.#problems.add(line, `amount ${quote(written)} is not a positive whole number: write 1 to ${maxAmount}`);

@@ -239,7 +239,7 @@ describe('refuses', () => {
     ['an unknown receiver', '1,s1,s33,45,s1', [`line 1: unknown account "s33": ${known}`]],
     ['a name that would break the line', '1,"(S1,""\n"",4)",[S1]', [`line 1: unknown account "\\"\\n\\"": ${known}`]],
     ['a place without name in a live list', '1,(S1,S3,45),"[S1,,S2]"', [`line 1: unknown server "": ${known}`]],
-    ...['0', '-5', '+5', '4.5', '45.0', '1e3', '0x10', 'ten', '18446744073709551616', '000', '٣', '5 5'].map(
+    ...['0', '-5', '+5', '4.5', '45.000', '1e3', '0x10', 'ten', '18446744073709551616', '000', '٣', '5 5'].map(
       (amount): [string, string, string[]] => [
         `the amount ${amount}`,
         `1,"(S1, S3, ${amount})",[S1]`,

@@ -1,9 +1,11 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { AccountId } from '../transfer.js';
-import { readRecords, type CsvRecord } from './csv.js';
+import { Columns, transferPattern } from './columns.js';
+import { readRecords } from './csv.js';
 import { CommandReader, menuCommands, type MenuCommand } from './menu-command.js';
 import { Names } from './names.js';
-import { Problems } from './problems.js';
+import { isComment, readPreamble } from './preamble.js';
+import { Problems, refusal } from './problems.js';
 import { readSetRow } from './row.js';
 import { SetReader, type TransactionSet } from './set-reader.js';
 
@@ -35,9 +37,26 @@ export function readTransactionFile(text: string, options: TransactionFileOption
   const commands = new CommandReader(options.commands ?? menuCommands, servers, accounts, everyName);
   const sets = new SetReader(servers, accounts, problems);
 
-  const records = readRecords(text, problems).filter(({ cells }) => cells.some((cell) => cell.trim() !== ''));
-  if (records[0] && isHeader(records[0], commands, servers, accounts)) records.shift();
-  for (const record of records) {
+  const isName = (word: string): boolean => servers.has(word) || accounts.has(word);
+  const isCommandCell = (cell: string): boolean => commands.isCommand(cell);
+  const records = readRecords(text, problems);
+  const { length, header } = readPreamble(records, isName, isCommandCell);
+  const columns = header && Columns.of(header, servers, accounts, problems);
+  const headerText = header?.cells.join();
+  const rows = records.slice(length).filter((record) => !isComment(record) && record.cells.join() !== headerText);
+  const isData = (cell: string): boolean =>
+    /^\s*[([]/.test(cell) ||
+    transferPattern.test(cell) ||
+    isCommandCell(cell) ||
+    cell.split(/[\s,;]+/).some(isName) ||
+    isName(cell);
+  if (!header && length > 0 && !rows.some(({ cells }) => /^\d/.test(cells[0]!) || cells.some(isData))) {
+    problems.throwIfAny();
+    throw refusal(['the file holds no transaction: write rows such as 1,"(S1, S3, 45)","[S1, S2, S3]"']);
+  }
+  for (const written of rows) {
+    const record = columns?.arrange(written, isCommandCell, problems) ?? written;
+    if (record.cells.every((cell) => cell === '')) continue;
     const isCommand = commands.recognises(record);
     const row = isCommand ? commands.besides(record, problems) : readSetRow(record, problems);
     if (row) sets.takeRow(row);
@@ -45,15 +64,6 @@ export function readTransactionFile(text: string, options: TransactionFileOption
   }
   problems.throwIfAny();
   return { sets: sets.finish() };
-}
-
-/** A first row of words: at least two cells, none that begins with a digit, no configured name, no command, no transfer. */
-function isHeader(record: CsvRecord, commands: CommandReader, servers: Names, accounts: Names): boolean {
-  const first = record.cells.find((cell) => cell.trim() !== '')!;
-  if (commands.recognises(record) || first.trimStart().startsWith('(')) return false;
-  const cells = record.cells.join(',').split(/[,;()[\]]/);
-  const words = cells.map((word) => word.trim()).filter((word) => word !== '');
-  return words.length > 1 && !words.some((word) => /^\d/.test(word) || servers.has(word) || accounts.has(word));
 }
 
 /** Where several accounts share a home, files written for one account per server name the server. */

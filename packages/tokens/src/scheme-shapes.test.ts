@@ -1,0 +1,41 @@
+import { expect, test } from '@jest/globals';
+import { readScheme } from './read-scheme.js';
+
+const read = (text: string) => readScheme(text, { file: 'f.yaml' });
+const token = { id: 'x', writer: 'a:1', replicas: ['a:1', 'b:1', 'c:1'], initial: undefined };
+const initial = { name: 'n', domain: { low: 2n, mid: 3n, high: 5n } };
+
+test.each([
+  ['readers separated by commas', 'token: x\nwriter: a:1\nreaders: b:1, c:1'],
+  ['lines that end with CR', 'token: x\rwriter: a:1\rreaders: [b:1, c:1]\r'],
+  ['a merge key', 'x-base: &b {writer: z:1, readers: [b:1, c:1]}\ntokens:\n- {writer: a:1, <<: *b, id: x}'],
+])('a scheme with %s is read', (_, text) => {
+  expect(read(text).tokens).toEqual([token]);
+});
+
+test('a list under tokens is read, and a domain as a mapping', () => {
+  const text = 'tokens:\n- {id: x, writer: a:1, readers: [b:1, c:1], name: n, domain: {high: 5, low: 2, mid: 3}}';
+  expect(read(text).tokens).toEqual([{ ...token, initial }]);
+  expect(() => read(`${text}\nwriter: a:1`)).toThrow('unknown key "writer" beside tokens');
+});
+
+test('state and timestamp are ignored with a note', () => {
+  expect(read('- {id: x, writer: a:1, reader: [b:1, c:1], state: [1, 1], timestamp: 4}')).toMatchObject({
+    tokens: [token],
+    notes: ['f.yaml: ignored, because the servers derive it: state, timestamp'],
+  });
+});
+
+test('hundreds of tokens share one anchor', () => {
+  const others = Array.from({ length: 300 }, (_, i) => `- {<<: *first, id: ${i}}`);
+  const { tokens } = read(['- &first {id: x, writer: a:1, readers: [b:1, c:1]}', ...others].join('\n'));
+  expect([tokens.length, tokens[300]]).toEqual([301, { ...token, id: '299' }]);
+});
+
+test.each([100, 5_000])('nesting of %i levels is refused with the limit', (depth) => {
+  expect(() => read('['.repeat(depth) + ']'.repeat(depth))).toThrow('nested deeper than the limit of 64');
+});
+
+test('an alias inside its own anchor is refused', () => {
+  expect(() => read('&a [*a]')).toThrow('alias "a" has no anchor before it');
+});
