@@ -1,6 +1,7 @@
 import type { CsvRecord } from './csv.js';
 import type { Names } from './names.js';
-import { quote, type Problems } from './problems.js';
+import { Problems, quote } from './problems.js';
+import { readSetRow } from './row.js';
 
 /** What a header may call each column, in the default order of the columns. */
 const spellings = {
@@ -28,11 +29,14 @@ export function namesColumns({ cells }: CsvRecord): boolean {
 export class Columns {
   /** By column; undefined: a column with an unknown name. It is ignored, like a note. */
   readonly #roles: readonly (Role | undefined)[];
+  /** Whether the header agrees with reading a row by position. */
+  readonly #allowsPositions: boolean;
   readonly #servers: Names;
   readonly #accounts: Names;
 
   private constructor(found: readonly (Role | undefined)[], servers: Names, accounts: Names) {
     this.#roles = found;
+    this.#allowsPositions = found[0] === 'set' && found[1] !== undefined && isDefaultOrder(found);
     this.#servers = servers;
     this.#accounts = accounts;
   }
@@ -49,6 +53,9 @@ export class Columns {
     }
     const found = names.map(roleOf);
     const count = (role: Role): number => found.filter((one) => one === role).length;
+    // In `Set,Server,Receiver,Amount,Live`, the first of the two is no live list.
+    if (found[1] === 'live' && found.lastIndexOf('live') > found.indexOf('amount') && found[3] === 'amount')
+      found[1] = undefined;
     // Under other names, the first column is the set and those after the transaction are the live servers.
     if (count('set') === 0) found[0] ??= 'set';
     if (count('live') === 0) {
@@ -56,9 +63,9 @@ export class Columns {
       for (let i = last + 1; i < found.length; i++) found[i] ??= 'live';
     }
     const isFlat = count('from') === 1 && count('to') === 1 && count('amount') === 1;
-    const ranks = found.flatMap((role) => (role && role !== 'note' ? roles.indexOf(role) : []));
-    const isInOrder = ranks.every((rank, i) => i === 0 || rank >= ranks[i - 1]!);
-    if (isInOrder && ranks.length === found.length && !(isFlat && count('transaction') > 0)) return undefined;
+    const isInOrder = isDefaultOrder(found);
+    const hasExtras = found.some((role, i) => role === 'note' || (role === undefined && (i === 0 || names[i] !== '')));
+    if (isInOrder && !hasExtras && !(isFlat && count('transaction') > 0)) return undefined;
     const hasParts = count('from') + count('to') > 0;
     if (count('set') === 1 && count('live') > 0 && (isFlat || (count('transaction') > 0 && !hasParts))) {
       const used = found.map((role) => (role === (isFlat ? 'transaction' : 'amount') ? undefined : role));
@@ -90,8 +97,6 @@ export class Columns {
       const live = of('live').filter((cell) => cell.startsWith('['));
       return { line, cells: [...set, cells[command]!, ...rest.filter((cell) => !set.includes(cell)), ...live] };
     }
-    // A row in the flat form, under a header for the other form.
-    if (found[1] === 'transaction' && this.#accounts.has(cells[1] ?? '')) return record;
 
     const parts = [of('from'), of('to'), of('amount')].map((part) => part.join());
     const isPlain = parts.some((part) => part !== '') && !parts.some((part) => part.startsWith('('));
@@ -99,9 +104,23 @@ export class Columns {
     const stray = cells.find(
       (cell, i) => isIgnored(i) && (found[i] !== 'note' || transfers === '') && transferPattern.test(cell),
     );
-    if (stray !== undefined) problems.add(line, `${quote(stray)} is not in the column of the transactions`);
     const live = of('live').join();
-    return { line, cells: [of('set').join(), transfers, live === '' || live.includes('[') ? live : `[${live}]`] };
+    const arranged = {
+      line,
+      cells: [of('set').join(), transfers, live === '' || live.includes('[') ? live : `[${live}]`],
+    };
+    // A row may have another form than its header shows, such as the flat one.
+    if (this.#allowsPositions && !this.#isValid(arranged) && this.#isValid(record)) return record;
+    if (stray !== undefined) problems.add(line, `${quote(stray)} is not in the column of the transactions`);
+    return arranged;
+  }
+
+  #isValid(record: CsvRecord): boolean {
+    const problems = new Problems();
+    const row = readSetRow(record, problems);
+    if (!row || !problems.isEmpty) return false;
+    const areKnown = row.transfers.every(({ from, to }) => this.#accounts.has(from) && this.#accounts.has(to));
+    return areKnown && (row.live ?? []).every((server) => this.#servers.has(server));
   }
 
   /** A live list without brackets or quotes spreads over several cells, and moves the columns after it. */
@@ -118,6 +137,11 @@ export class Columns {
     }
     return this.#roles.slice(0, after).concat(Array<Role>(end - after).fill('live'), later);
   }
+}
+
+function isDefaultOrder(found: readonly (Role | undefined)[]): boolean {
+  const ranks = found.flatMap((role) => (role && role !== 'note' ? roles.indexOf(role) : []));
+  return ranks.every((rank, i) => i === 0 || rank >= ranks[i - 1]!);
 }
 
 function roleOf(name: string): Role | undefined {

@@ -18,6 +18,11 @@ export function isComment({ cells }: CsvRecord): boolean {
   return /^(#(?!\d)|\/\/)/.test(first) && !isErrorValue;
 }
 
+/** One word, with or without a number: `Part 2`. */
+function isLabel(cell: string): boolean {
+  return /^\p{L}+ ?\d*$/u.test(cell);
+}
+
 /**
  * Finds where the data begins. A row that could be a mistyped transfer counts as data, so that it is refused instead
  * of skipped. `isName`: whether a word is a configured name. `isCommand`: whether a cell begins with a menu command.
@@ -49,7 +54,8 @@ export function readPreamble(
         const numbers = words.filter((word) => /^\d+$/.test(word)).length;
         if (transferPattern.test(text) || (mentionsName && numbers > 0 && cells.length > 1)) break;
         const hasValues =
-          cells.length > 1 && (cells.some((cell) => /^\d/.test(cell)) || (numbers > 1 && /\d/.test(first)));
+          cells.length > 1 &&
+          (cells.some((cell) => /^\d/.test(cell)) || (numbers > 1 && /\d/.test(first) && !cells.every(isLabel)));
         if (mentionsName || hasValues || (header && numbers > 0)) doubtful ??= length;
       }
     }

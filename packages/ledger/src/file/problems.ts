@@ -7,6 +7,10 @@ export class Problems {
   #count = 0;
   #found: { readonly line: number; readonly what: string }[] = [];
 
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
   add(line: number, what: string): void {
     this.#count++;
     if (this.#found.push({ line, what }) > 50 * listedAtMost) this.#found = this.#first();

@@ -31,6 +31,10 @@ const shape = 'write 1,"(S1, S3, 45)","[S1, S2, S3]" or 1,S1,S3,45,S1,S2,S3';
 export function readSetRow({ line, cells }: CsvRecord, problems: Problems): SetRow | undefined {
   const text = cells.join(',');
   const open = text.indexOf('(');
+  if (open === -1 && /\D/.test(cells[2] ?? '') && /^\d+(,\d+)+$/.test(cells[3] ?? '')) {
+    problems.add(line, `amount ${quote(cells[3]!)} has a comma: write a whole number in digits alone`);
+    return readFlatRow(cells.with(3, '1').join(','), line, problems);
+  }
   if (open === -1) return readFlatRow(text, line, problems);
   const bracket = text.indexOf('[', open);
   const close = bracket === -1 ? text.lastIndexOf(')') + 1 || text.length : bracket;
