@@ -1,8 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { text as textOf } from 'node:stream/consumers';
 import { afterAll, expect, test } from '@jest/globals';
 import { judge } from './check/judge.js';
+import { pipedText } from './menu/piped-text.js';
 import { readTransactions } from './transaction-source.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-saved-'));
@@ -37,4 +40,12 @@ test('a history in UTF-16 is checked', async () => {
 
 test('a history without operations is refused', async () => {
   await expect(judge(saved('\n', 'utf8'), {})).rejects.toThrow('the history holds no operation');
+});
+
+test('piped commands may be UTF-16, and their pipe may be destroyed while it is open', async () => {
+  expect(await textOf(pipedText(new PassThrough().end('\uFEFFquit\n', 'utf16le')))).toBe('quit\n');
+  const open = new PassThrough();
+  const read = textOf(pipedText(open));
+  open.destroy();
+  expect(await read).toBe('');
 });

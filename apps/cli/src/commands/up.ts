@@ -1,5 +1,3 @@
-import { Readable } from 'node:stream';
-import { utf8Pieces } from '@synod/kernel/text';
 import { resolve } from 'node:path';
 import { Option, type Command } from 'commander';
 import { escapeControls, SynodError } from '@synod/kernel';
@@ -7,6 +5,7 @@ import { isTerminal } from '@synod/tui';
 import { ensureWritable } from '@synod/server/writable';
 import { Interpreter } from '../menu/interpreter.js';
 import { LedgerOperator } from '../menu/ledger-operator.js';
+import { pipedText } from '../menu/piped-text.js';
 import { Menu } from '../menu/menu.js';
 import { Operator } from '../menu/operator.js';
 import { RegisterOperator } from '../menu/register-operator.js';
@@ -99,17 +98,11 @@ async function openMenu(opened: Opened): Promise<void> {
   const { setup, screen } = opened;
   const menu = new Menu(interpreterOf(opened, narrator(screen)), screen);
   menu.printMenu();
-  const given = isUnattended() ? 0 : await menu.run(menuInput(), process.stdin.isTTY);
+  const given = isUnattended()
+    ? 0
+    : await menu.run(process.stdin.isTTY ? process.stdin : pipedText(process.stdin), process.stdin.isTTY);
   if (given > 0 || process.stdin.isTTY || !hasSets(setup)) return;
   while (await menu.playSet()) screen.print('');
-}
-
-/** Piped commands may be UTF-16, as PowerShell writes them. */
-function menuInput(): NodeJS.ReadableStream {
-  if (process.stdin.isTTY) return process.stdin;
-  const input = Readable.from(utf8Pieces(process.stdin, 'plain text'), { objectMode: false });
-  // The menu reports errors while it reads. After `quit`, stdin is destroyed, which is no error.
-  return input.on('error', () => undefined);
 }
 
 function hasSets({ ledger }: UpSetup): boolean {
