@@ -141,8 +141,7 @@ export class Acquaintance<T> {
     const strangers = [...peers].filter((peer) => this.#others.includes(peer) && !this.#acquainted.has(peer));
     effects.toAll(strangers, {
       type: 'introduce',
-      // Answers repeat the ballot, which so shows whether they are meant for an established disk.
-      ballot: this.#standing === 'established' ? { round: 0, server: this.#self } : noBallot,
+      ballot: noBallot,
       height: this.since,
       identity: this.#identity,
       established: this.#standing === 'established',
@@ -165,10 +164,8 @@ export class Acquaintance<T> {
     effects.to(from, { type: 'acquainted', ballot: message.ballot, height, identity });
   }
 
-  acquainted(from: NodeId, { ballot, height, identity }: Acquainted, effects: PaxosEffects<T>): void {
+  acquainted(from: NodeId, { height, identity }: Acquainted, effects: PaxosEffects<T>): void {
     if (identity !== this.#identity) {
-      // A late answer to an empty disk that ran here in between.
-      if (this.#standing === 'established' && height === 0 && ballot.server !== this.#self) return;
       if (height < this.since) return; // it has not heard yet
       if (this.#standing === 'established' && height > 0) throw this.#replacedBy(`disk ${identity}`, height);
       throw new SynodError(

@@ -214,6 +214,12 @@ export class SimulatedBank {
   #mayEnd(node: NodeId, code: string): boolean {
     const server = this.#nameOf(node);
     if (this.#isWorthless(node) && (code === 'disk_lost' || code === 'disk_cut')) return true;
+    const hadOthers = this.simulation.nodes.filter((other) => this.simulation.disk(other).former.length > 0);
+    if (code === 'disk_lost' && this.nodeOf(server) === node && hadOthers.includes(node) && hadOthers.length > 1) {
+      // A late answer from one empty disk to another has reached the real one. Nothing is recorded, and a restart helps.
+      this.simulation.after(50, () => this.simulation.isUp(node) || this.simulation.restart(node));
+      return true;
+    }
     // Whoever has heard of its successor alone knows the former disk as little as a lost one.
     return this.nodeOf(server) !== node && (code === 'replaced' || code === 'disk_lost');
   }
