@@ -172,6 +172,7 @@ describe('as a process', () => {
   test('a reader that goes away ends it, and is told nothing', async () => {
     const synod = bench.start('check', '-', '-');
     synod.stopReading();
+    for (const text of good.trimEnd().split('\n')) synod.type(text);
     synod.end();
     expect(await synod.exit).toEqual({ code: exitCodes.failed, signal: null });
     expect(synod.stderr).toBe('');
