@@ -214,8 +214,9 @@ export class SimulatedBank {
   #mayEnd(node: NodeId, code: string): boolean {
     const server = this.#nameOf(node);
     if (this.#isWorthless(node) && (code === 'disk_lost' || code === 'disk_cut')) return true;
-    const hadOthers = this.simulation.nodes.filter((other) => this.simulation.disk(other).former.length > 0);
-    if (code === 'disk_lost' && this.nodeOf(server) === node && hadOthers.includes(node) && hadOthers.length > 1) {
+    const hadOthers = (one: NodeId): boolean => this.simulation.disk(one).former.length > 0 || this.#isWorthless(one);
+    const isOneOfTwo = hadOthers(node) && this.simulation.nodes.filter(hadOthers).length > 1;
+    if (code === 'disk_lost' && this.nodeOf(server) === node && isOneOfTwo) {
       // A late answer from one empty disk to another has reached the real one. Nothing is recorded, and a restart helps.
       this.simulation.after(50, () => this.simulation.isUp(node) || this.simulation.restart(node));
       return true;
