@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { SynodError, type NodeId } from '@synod/kernel';
+import { SynodError, warnOfUnknownOptions, type NodeId } from '@synod/kernel';
 import type {
   AccountBalance,
   AccountId,
@@ -14,6 +14,7 @@ import type { LedgerConnection, TransferResult } from '@synod/transport/client';
 import type { ClientCore } from './client-core.js';
 import type { Deadline } from './deadline.js';
 import { Homes } from './homes.js';
+import { callOptions, transferOptions } from './option-names.js';
 import type { CallOptions, TransferOptions, TransferRequest } from './options.js';
 import { retry } from './retry.js';
 import { TransferCall } from './transfer-call.js';
@@ -41,6 +42,7 @@ export class LedgerClient {
    * and the same id asks again. With `unavailable` and `definite: true` it was never sent.
    */
   transfer(transfer: TransferRequest, options: TransferOptions = {}): Promise<TransferOutcome> {
+    warnOfUnknownOptions('transfer', options, transferOptions);
     return new Promise((resolve, reject) => {
       this.#start(transfer, options, this.#core.deadline(options), (result) => {
         if (result instanceof SynodError) reject(result);
@@ -51,6 +53,7 @@ export class LedgerClient {
 
   /** One result for each, in order: an outcome or a `SynodError`. */
   async transferBatch(transfers: readonly TransferRequest[], options: TransferOptions = {}): Promise<TransferResult[]> {
+    warnOfUnknownOptions('transferBatch', options, transferOptions);
     const deadline = this.#core.deadline(options);
     if (transfers.length === 0) return [];
     return new Promise((resolve) => {
@@ -67,11 +70,13 @@ export class LedgerClient {
 
   /** As its home knows it: what can be spent now. */
   balance(account: AccountId, options: CallOptions = {}): Promise<AccountBalance> {
+    warnOfUnknownOptions('balance', options, callOptions);
     return this.#atHome(account, options, (calls, rest) => calls.balance(account, rest));
   }
 
   /** Every account as one server knows it; without a name, the first server that answers. */
   async balanceMap(server?: string, options: CallOptions = {}): Promise<BalanceMap> {
+    warnOfUnknownOptions('balanceMap', options, callOptions);
     const deadline = this.#core.deadline(options);
     if (server === undefined) {
       return retry(deadline, this.#core.closed, () => this.#homes.anyBalanceMap(deadline.rest()));
@@ -82,6 +87,7 @@ export class LedgerClient {
 
   /** What one server holds that no block does; without the entries up to sequence `after` (default 0). */
   async log(server: string, options: CallOptions & { readonly after?: number } = {}): Promise<LocalLog> {
+    warnOfUnknownOptions('log', options, { ...callOptions, after: true });
     mustBeWhole('after', options.after, 0);
     const deadline = this.#core.deadline(options);
     const { calls } = await this.#core.servers.named(server, deadline);
@@ -91,9 +97,12 @@ export class LedgerClient {
   /** Committed blocks from a height on (default 1), at most `limit` (default: all). */
   async *blocks(
     server: string,
-    { from = 1, limit }: { readonly from?: number; readonly limit?: number } = {},
+    range: { readonly from?: number; readonly limit?: number } = {},
     options: CallOptions = {},
   ): AsyncGenerator<LedgerBlock> {
+    warnOfUnknownOptions('blocks', options, callOptions);
+    warnOfUnknownOptions('blocks', range, { from: true, limit: true });
+    const { from = 1, limit } = range;
     mustBeWhole('from', from, 1);
     mustBeWhole('limit', limit, 1);
     const { calls } = await this.#core.servers.named(server, this.#core.deadline(options));
@@ -106,6 +115,7 @@ export class LedgerClient {
     gather?: readonly NodeId[],
     options: CallOptions = {},
   ): Promise<{ readonly executed: readonly string[]; readonly height: number }> {
+    warnOfUnknownOptions('attemptQueue', options, callOptions);
     return this.#atHome(account, options, (calls, rest) => calls.attemptQueue(account, gather, rest));
   }
 
@@ -114,10 +124,12 @@ export class LedgerClient {
    * answered as it is.
    */
   withdraw(account: AccountId, id: string, options: CallOptions = {}): Promise<TransferOutcome> {
+    warnOfUnknownOptions('withdraw', options, callOptions);
     return this.#atHome(account, options, (calls, rest) => calls.withdraw(account, id, rest));
   }
 
   async status(server: string, options: CallOptions = {}): Promise<ServerReport> {
+    warnOfUnknownOptions('status', options, callOptions);
     const deadline = this.#core.deadline(options);
     const { calls } = await this.#core.servers.named(server, deadline);
     return calls.ledger.status(deadline.rest());

@@ -78,7 +78,11 @@ export interface TransferRequest {
 export interface TransferOptions extends CallOptions {
   /** What becomes of it when the balance stays short. Default `queue`. */
   readonly short?: ShortPolicy;
-  /** When it is answered: durable on its home, or on a majority in a block. Default `local`. */
+  /**
+   * When it is answered: durable on its home (`local`, the default), or on a majority in a block (`committed`). If no
+   * majority can be reached, `committed` still resolves, with `committed: false`: the transfer is executed, but only its
+   * home has it. Check that field, and repeat the transfer under the same id to wait again.
+   */
   readonly durability?: Durability;
   /** Servers that a round must gather from. Default: a majority, and whoever else answers within 500 ms. */
   readonly gather?: readonly NodeId[];

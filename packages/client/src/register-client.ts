@@ -1,5 +1,5 @@
 import { inspect, types } from 'node:util';
-import { SynodError } from '@synod/kernel';
+import { SynodError, warnOfUnknownOptions } from '@synod/kernel';
 import type { Cell, KeyedCell, Tag } from '@synod/register';
 import type {
   OperationOutcome,
@@ -10,6 +10,7 @@ import type {
 } from '@synod/transport/client';
 import { ask, askMany, strange } from './ask.js';
 import type { ClientCore } from './client-core.js';
+import { callOptions, changeOptions } from './option-names.js';
 import type { CallOptions, ChangeOptions } from './options.js';
 import { registerTraffic } from './register-traffic.js';
 import { watchRegister } from './register-watch.js';
@@ -41,17 +42,20 @@ export class RegistersClient {
 
   /** One result for each key, in order. */
   readMany(keys: readonly string[], options: CallOptions = {}): Promise<(RegisterValue | SynodError)[]> {
+    warnOfUnknownOptions('readMany', options, callOptions);
     const commands = keys.map((key) => ({ type: 'read', key }) as const);
     return askMany(this.#core, registerTraffic, commands, options, valueOf);
   }
 
   /** One result for each write, in order. Two of the same key are both written, in no certain order. */
   writeMany(writes: readonly RegisterWrite[], options: ChangeOptions = {}): Promise<(RegisterWritten | SynodError)[]> {
+    warnOfUnknownOptions('writeMany', options, changeOptions);
     return askMany(this.#core, registerTraffic, writes.map(toCommand), options, writtenOf);
   }
 
   /** Which registers and tokens there are, and who may; without a name, as the first server that answers tells it. */
   async layout(server?: string, options: CallOptions = {}): Promise<RegisterLayout> {
+    warnOfUnknownOptions('layout', options, callOptions);
     const deadline = this.#core.deadline(options);
     if (server === undefined) {
       return retry(deadline, this.#core.closed, () => this.#core.layout.ask(deadline.rest()));
@@ -62,6 +66,7 @@ export class RegistersClient {
 
   /** The cell of one register that a server itself holds, which may be old; undefined: none. */
   async inspect(server: string, key: string, options: CallOptions = {}): Promise<Cell | undefined> {
+    warnOfUnknownOptions('inspect', options, callOptions);
     const deadline = this.#core.deadline(options);
     const { calls } = await this.#core.servers.named(server, deadline);
     return calls.registers.inspect(key, deadline.rest());
@@ -69,12 +74,14 @@ export class RegistersClient {
 
   /** All cells that a server itself holds, those of deleted registers and of tokens included. */
   async *cells(server: string, options: CallOptions = {}): AsyncGenerator<KeyedCell> {
+    warnOfUnknownOptions('cells', options, callOptions);
     const deadline = this.#core.deadline(options);
     const { calls } = await this.#core.servers.named(server, deadline);
     yield* calls.registers.cells(deadline.rest());
   }
 
   async status(server: string, options: CallOptions = {}): Promise<RegisterReport> {
+    warnOfUnknownOptions('status', options, callOptions);
     const deadline = this.#core.deadline(options);
     const { calls } = await this.#core.servers.named(server, deadline);
     return calls.registers.status(deadline.rest());
@@ -101,6 +108,7 @@ export class RegisterHandle {
    * deadline; fails definite.
    */
   read(options: CallOptions = {}): Promise<RegisterValue> {
+    warnOfUnknownOptions('read', options, callOptions);
     return ask(this.#core, registerTraffic, { type: 'read', key: this.key }, options, valueOf);
   }
 
@@ -109,6 +117,7 @@ export class RegisterHandle {
    * be written still. Text is written as UTF-8.
    */
   write(value: Uint8Array | string, options: ChangeOptions = {}): Promise<RegisterWritten> {
+    warnOfUnknownOptions('write', options, changeOptions);
     const command = toCommand({ key: this.key, value });
     if (command instanceof SynodError) return Promise.reject(command);
     return ask(this.#core, registerTraffic, command, options, writtenOf);
@@ -116,6 +125,7 @@ export class RegisterHandle {
 
   /** Leaves a tombstone, written before or not; otherwise as `write`. */
   delete(options: ChangeOptions = {}): Promise<RegisterWritten> {
+    warnOfUnknownOptions('delete', options, changeOptions);
     return ask(this.#core, registerTraffic, { type: 'delete', key: this.key }, options, writtenOf);
   }
 
@@ -123,8 +133,9 @@ export class RegisterHandle {
    * The current value, then newer ones as majorities hold them; not all of them. Tags rise. When its replica goes away
    * or lags behind, it goes on at another one, for as long as it takes. Ends with the signal.
    */
-  watch({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<RegisterValue> {
-    return whileListening(signal, (until) => watchRegister(this.#core, this.key, { signal: until }));
+  watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<RegisterValue> {
+    warnOfUnknownOptions('watch', options, { signal: true });
+    return whileListening(options.signal, (until) => watchRegister(this.#core, this.key, { signal: until }));
   }
 }
 

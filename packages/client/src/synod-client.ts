@@ -1,7 +1,8 @@
-import type { PerformanceReport } from '@synod/kernel';
+import { warnOfUnknownOptions, type PerformanceReport } from '@synod/kernel';
 import type { NodeDescription, WatchedEvent, WatchedMessage } from '@synod/transport/client';
 import { ClientCore } from './client-core.js';
 import { LedgerClient } from './ledger-client.js';
+import { callOptions } from './option-names.js';
 import type { CallOptions, ConnectOptions, ServerAddress } from './options.js';
 import { RegisterHandle, RegistersClient } from './register-client.js';
 import { TokenHandle, TokensClient } from './token-client.js';
@@ -42,6 +43,7 @@ export class SynodClient {
 
   /** Who a server is, which others there are, and what it serves. The others are known from then on. */
   async describe(server: string, options: CallOptions = {}): Promise<NodeDescription> {
+    warnOfUnknownOptions('describe', options, callOptions);
     const { servers } = this.#core;
     const deadline = this.#core.deadline(options);
     const link = await servers.named(server, deadline);
@@ -56,6 +58,7 @@ export class SynodClient {
     server: string,
     options: CallOptions & { readonly recent?: number } = {},
   ): Promise<PerformanceReport> {
+    warnOfUnknownOptions('performance', options, { ...callOptions, recent: true });
     const deadline = this.#core.deadline(options);
     const { calls } = await this.#core.servers.named(server, deadline);
     return calls.node.performance({ ...deadline.rest(), recent: options.recent });

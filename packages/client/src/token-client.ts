@@ -1,4 +1,4 @@
-import type { SynodError } from '@synod/kernel';
+import { warnOfUnknownOptions, type SynodError } from '@synod/kernel';
 import type { Domain } from '@synod/tokens/vocabulary';
 import type {
   TokenChanged,
@@ -10,6 +10,7 @@ import type {
 } from '@synod/transport/client';
 import { ask, strange } from './ask.js';
 import type { ClientCore } from './client-core.js';
+import { callOptions, changeOptions } from './option-names.js';
 import type { CallOptions, ChangeOptions } from './options.js';
 import { retry } from './retry.js';
 import { tokenTraffic } from './token-traffic.js';
@@ -24,6 +25,7 @@ export class TokensClient {
 
   /** Those that are configured now, and the nodes that may write and read each. Rejects with `SynodError`. */
   async list(options: CallOptions = {}): Promise<readonly TokenLayout[]> {
+    warnOfUnknownOptions('list', options, callOptions);
     const deadline = this.#core.deadline(options);
     const { tokens } = await retry(deadline, this.#core.closed, () => this.#core.layout.learn(deadline.rest()));
     return tokens;
@@ -45,11 +47,13 @@ export class TokenHandle {
 
   /** Creates it anew after it was dropped. Configured tokens exist from the start: `exists`. */
   create(options: ChangeOptions = {}): Promise<TokenChanged> {
+    warnOfUnknownOptions('create', options, changeOptions);
     return this.#ask({ type: 'create', id: this.id }, options, changedAs('created'));
   }
 
   /** It has neither name nor domain nor state any more, until it is created. */
   drop(options: ChangeOptions = {}): Promise<TokenChanged> {
+    warnOfUnknownOptions('drop', options, changeOptions);
     return this.#ask({ type: 'drop', id: this.id }, options, changedAs('dropped'));
   }
 
@@ -58,6 +62,7 @@ export class TokenHandle {
     { name, domain }: { readonly name: string; readonly domain: Domain },
     options: ChangeOptions = {},
   ): Promise<TokenWritten> {
+    warnOfUnknownOptions('write', options, changeOptions);
     return this.#ask({ type: 'write', id: this.id, name, domain }, options, (outcome) =>
       outcome.type === 'written' ? { partial: outcome.partial, tag: outcome.tag } : strange(outcome),
     );
@@ -65,6 +70,7 @@ export class TokenHandle {
 
   /** The whole token with its final state. Repeated at other readers until the deadline; fails definite. */
   read(options: CallOptions = {}): Promise<TokenRead> {
+    warnOfUnknownOptions('read', options, callOptions);
     return this.#ask({ type: 'read', id: this.id }, options, (outcome) =>
       outcome.type === 'read' ? { token: outcome.token, tag: outcome.tag } : strange(outcome),
     );

@@ -26,5 +26,6 @@ export * from './reports.js';
 export * from './standing.js';
 export * from './system-clock.js';
 export { texts } from './texts.js';
+export * from './unknown-options.js';
 export * from './varint.js';
 export * from './witness.js';

@@ -1,6 +1,6 @@
 import { checkCluster } from '@synod/cluster';
-import { SynodError, type ServerEvent } from '@synod/kernel';
-import { startServer, type Door, type Instruments } from '@synod/server';
+import { SynodError, warnOfUnknownOptions, type OptionNames, type ServerEvent } from '@synod/kernel';
+import { startServer, type Door, type Instruments, type RunOptions } from '@synod/server';
 import { Follower } from './follower.js';
 import { logApplication } from './log-application.js';
 import type { ReplicaOptions } from './options.js';
@@ -13,6 +13,26 @@ const defaultPatienceMs = 60_000;
 const refusalsAmong = 1_000;
 /** A round may take as long as this to begin. */
 const leastPatienceMs = 2_000;
+/** Those of `RunOptions` are passed on to the server. */
+const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
+  cluster: true,
+  servers: true,
+  id: true,
+  apply: true,
+  after: true,
+  acceptChangedOutcomes: true,
+  replacement: true,
+  patienceMs: true,
+  dataDirectory: true,
+  listen: true,
+  admin: true,
+  allowFaults: true,
+  failpoints: true,
+  links: true,
+  logLevel: true,
+  console: true,
+  diskIo: true,
+};
 
 /**
  * Starts one server of a replicated state machine. Resolves when it serves and its state holds what was on its disk; the
@@ -23,6 +43,7 @@ const leastPatienceMs = 2_000;
 export async function startReplica<Command, Result>(
   options: ReplicaOptions<Command, Result>,
 ): Promise<Replica<Command, Result>> {
+  warnOfUnknownOptions('startReplica', options, knownOptions);
   const { cluster: name, apply, after = 0, patienceMs = defaultPatienceMs } = options;
   if (typeof apply !== 'function') throw new SynodError('config', `apply: a function, not ${String(apply)}`);
   if (!Number.isSafeInteger(after) || after < 0) {

@@ -29,7 +29,7 @@ export interface Ways<T> {
 /** Makes one request, and leaves no connection behind. */
 export async function reach<T>(target: Target, ways: Ways<T>): Promise<T> {
   if (target.kind === 'server') return reachServer(target, ways.server);
-  const client = connect(target);
+  const client = connect({ servers: target.servers, cluster: target.cluster, timeoutMs: target.timeoutMs });
   try {
     return await ways.cluster(client, { timeoutMs: target.timeoutMs });
   } finally {

@@ -1,0 +1,81 @@
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { connect } from './connect.js';
+
+const emitWarning = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
+const warnings = () => emitWarning.mock.calls.map(([message]) => message);
+afterEach(() => void emitWarning.mockClear());
+
+/** Its calls fail at once, without a connection. */
+function closedClient() {
+  const client = connect('127.0.0.1:1');
+  client.close();
+  return client;
+}
+
+test.each([
+  ['a:1', ['a:1']],
+  ['a:1, b:2', ['a:1', 'b:2']],
+  [
+    ['a:1', { address: 'b:2' }],
+    ['a:1', 'b:2'],
+  ],
+  [{ servers: 'a:1' }, ['a:1']],
+])('connect accepts %j', (given, addresses) => {
+  const client = connect(given as string);
+  expect(client.servers.map(({ address }) => address)).toEqual(addresses);
+  client.close();
+  expect(warnings()).toEqual([]);
+});
+
+test.each([[undefined], [null], [7001], [''], ['a'], [{}], [[]], [[null]], [{ servers: [{}] }]])(
+  'connect refuses %j with invalid_argument',
+  (given) => {
+    expect(() => connect(given as string)).toThrow(expect.objectContaining({ code: 'invalid_argument' }));
+  },
+);
+
+test('an unknown option causes one warning, which names the nearest known option', () => {
+  const options = { servers: ['a:1'], timeout: 5, useProxy: false, absent: undefined };
+  connect(options).close();
+  connect(options).close();
+  expect(warnings()).toEqual(['connect: unknown option "timeout" is ignored; the nearest known option is "timeoutMs"']);
+});
+
+const client = closedClient();
+const { ledger, registers, tokens } = client;
+const [register, token] = [client.register('k'), client.token('t')];
+const transfer = { from: 'A', to: 'B', amount: 1n };
+const calls: Record<string, (options: object) => unknown> = {
+  describe: (o) => client.describe('S', o),
+  performance: (o) => client.performance('S', { recent: 1, ...o }),
+  transfer: (o) => ledger.transfer(transfer, { short: 'reject', durability: 'local', gather: [], ...o }),
+  transferBatch: (o) => ledger.transferBatch([], o),
+  balance: (o) => ledger.balance('A', o),
+  balanceMap: (o) => ledger.balanceMap('S', o),
+  log: (o) => ledger.log('S', { after: 1, ...o }),
+  blocks: (o) => ledger.blocks('S', { from: 1, limit: 1 }, o).next(),
+  blocksRange: (o) => ledger.blocks('S', o).next(),
+  attemptQueue: (o) => ledger.attemptQueue('A', undefined, o),
+  withdraw: (o) => ledger.withdraw('A', 'id', o),
+  ledgerStatus: (o) => ledger.status('S', o),
+  readMany: (o) => registers.readMany([], o),
+  writeMany: (o) => registers.writeMany([], o),
+  layout: (o) => registers.layout('S', o),
+  inspect: (o) => registers.inspect('S', 'k', o),
+  cells: (o) => registers.cells('S', o).next(),
+  registersStatus: (o) => registers.status('S', o),
+  read: (o) => register.read({ timeoutMs: 5, ...o }),
+  write: (o) => register.write('v', { retryIndefinite: true, ...o }),
+  delete: (o) => register.delete(o),
+  watch: (o) => register.watch(o),
+  list: (o) => tokens.list(o),
+  create: (o) => token.create(o),
+  drop: (o) => token.drop(o),
+  tokenWrite: (o) => token.write({ name: 'n', domain: { low: 1n, mid: 2n, high: 3n } }, o),
+  tokenRead: (o) => token.read(o),
+};
+
+test.each(Object.keys(calls))('%s warns of an unknown option, and of no other', async (name) => {
+  await Promise.allSettled([calls[name]!({ [`${name}Typo`]: 1 })]);
+  expect(warnings()).toEqual([expect.stringContaining(`"${name}Typo"`)]);
+});

@@ -1,0 +1,21 @@
+import type { OptionNames } from '@synod/kernel';
+import type { CallOptions, ChangeOptions, ConnectOptions, TransferOptions } from './options.js';
+
+export const connectOptions: OptionNames<ConnectOptions> = {
+  servers: true,
+  cluster: true,
+  timeoutMs: true,
+  hedgeMs: true,
+  prefer: true,
+  readFrom: true,
+  lifeSignMs: true,
+  useProxy: true,
+};
+export const callOptions: OptionNames<CallOptions> = { timeoutMs: true, signal: true };
+export const changeOptions: OptionNames<ChangeOptions> = { ...callOptions, retryIndefinite: true };
+export const transferOptions: OptionNames<TransferOptions> = {
+  ...callOptions,
+  short: true,
+  durability: true,
+  gather: true,
+};

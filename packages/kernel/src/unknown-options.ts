@@ -1,0 +1,32 @@
+/** The names of all options of `Options`; the compiler refuses a table that lacks one. */
+export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
+
+const warned = new Set<string>();
+
+/**
+ * Emits a process warning with the code `SYNOD_UNKNOWN_OPTION` for each option that `method` does not know, once per
+ * option name and process. An option whose value is `undefined` counts as absent.
+ */
+export function warnOfUnknownOptions(method: string, options: unknown, known: Readonly<Record<string, true>>): void {
+  if (typeof options !== 'object' || options === null) return;
+  for (const name in options) {
+    if (known[name] === true || warned.has(name) || (options as Record<string, unknown>)[name] === undefined) continue;
+    warned.add(name);
+    const [nearest] = Object.keys(known).sort((a, b) => editDistance(name, a) - editDistance(name, b));
+    const message = `${method}: unknown option ${JSON.stringify(name)} is ignored; the nearest known option is "${nearest}"`;
+    process.emitWarning(message, { code: 'SYNOD_UNKNOWN_OPTION' });
+  }
+}
+
+/** Insertions and deletions that turn one name into the other, per character and ignoring case: 0 to 1. */
+function editDistance(a: string, b: string): number {
+  let row = Array.from({ length: b.length + 1 }, (_, j) => j);
+  for (let i = 0; i < a.length; i++) {
+    const next = [i + 1];
+    for (let j = 0; j < b.length; j++) {
+      next.push(a[i]!.toLowerCase() === b[j]!.toLowerCase() ? row[j]! : Math.min(row[j + 1]!, next[j]!) + 1);
+    }
+    row = next;
+  }
+  return row[b.length]! / (a.length + b.length);
+}
