@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { ServerConnection, type AdminConnection } from '@synod/transport/client';
+import { serverDirectory } from './server-directory.js';
 import { ServerProcess } from './server-process.js';
 
 export interface LocalServersOptions {
@@ -55,7 +55,7 @@ export class LocalServers {
   }
 
   directoryOf(server: NodeId): string {
-    return join(this.#options.directory, server);
+    return serverDirectory(this.#options.directory, server);
   }
 
   /** Of its process; undefined if it does not run. */

@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { SynodError } from '@synod/kernel';
 import { mostTelling } from './last-words.js';
 
 /** How long a server may take to end by itself before it is killed. */
@@ -55,12 +56,16 @@ export class ServerProcess {
 
   /** SIGSTOP: it stands still, with its connections open, and does not know. */
   pause(): void {
+    if (process.platform === 'win32') {
+      throw new SynodError('invalid_argument', 'cannot pause a server: Windows has no SIGSTOP');
+    }
     this.#child.kill('SIGSTOP');
   }
 
   /** SIGCONT: it goes on where it stood. */
   resume(): void {
-    this.#child.kill('SIGCONT');
+    // Windows has no such signal, and Node throws there.
+    if (process.platform !== 'win32') this.#child.kill('SIGCONT');
   }
 
   /** SIGTERM, and SIGKILL if that does not end it in time. */
