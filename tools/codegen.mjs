@@ -23,6 +23,10 @@ const sets = ['proto', 'node_modules/grpc-health-check/proto'].map((folder, i) =
   return set;
 });
 writeFileSync(`${shipped}/descriptors.binpb`, Buffer.concat(sets));
+writeFileSync(
+  path('packages/transport/src/gen/descriptors.ts'),
+  `export const descriptors: string = '${Buffer.concat(sets).toString('base64')}';\n`,
+);
 
 function buf(...args) {
   const { status, error } = spawnSync(process.execPath, [path('node_modules/@bufbuild/buf/bin/buf'), ...args], {

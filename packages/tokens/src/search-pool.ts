@@ -27,7 +27,7 @@ const inlineRange = 300n;
 const partRange = 100_000n;
 
 /** The compiled worker, also when the sources run by themselves: threads load plain JavaScript. */
-const workerFile = createRequire(import.meta.url).resolve('@synod/tokens/search-worker');
+const workerFile = (): string => createRequire(import.meta.url).resolve('@synod/tokens/search-worker');
 
 /** Searches ranges for the least hash, in parallel parts, off the event loop. */
 export class SearchPool {
@@ -40,7 +40,7 @@ export class SearchPool {
   constructor({ threads = availableParallelism(), maxRange = defaultMaxRange }: SearchPoolOptions = {}) {
     this.maxRange = maxRange;
     this.#threads = threads;
-    this.#pool = new Tinypool({ filename: workerFile, minThreads: 0, maxThreads: threads, idleTimeout: 10_000 });
+    this.#pool = new Tinypool({ filename: workerFile(), minThreads: 0, maxThreads: threads, idleTimeout: 10_000 });
   }
 
   /**

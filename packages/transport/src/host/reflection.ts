@@ -1,5 +1,4 @@
 import { EventEmitter } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import type {
   MethodDefinition,
@@ -9,13 +8,6 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { fail } from './handlers.js';
-
-/**
- * A FileDescriptorSet of every shipped service, made by buf beside the copies of the proto files. (Descriptors that are
- * made from proto files at run time name their types relatively, and strict clients refuse them.)
- * `src` and `dist` are equally deep.
- */
-const descriptors = new URL('../../proto/descriptors.binpb', import.meta.url);
 
 type Answered = ServerDuplexStream<Buffer, Buffer>;
 
@@ -48,8 +40,11 @@ interface Reflection {
 /** By path. */
 async function loadReflection(services: readonly string[]): Promise<ReadonlyMap<string, Reflection>> {
   const { ReflectionService } = await import('@grpc/reflection');
+  // Made by buf: descriptors made from proto files at run time name their types relatively, which strict clients
+  // refuse. They are a module, not a file, so that they travel with a bundle.
+  const { descriptors } = await import('../gen/descriptors.js');
   // The service reads the files of a definition, whatever kind of definition it is.
-  const fileDescriptorProtos = filesIn(readFileSync(descriptors));
+  const fileDescriptorProtos = filesIn(Buffer.from(descriptors, 'base64'));
   const shipped = { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos } as const;
   const loaded = new Map<string, Reflection>();
   const addService = (definition: ServiceDefinition, implementation: UntypedServiceImplementation): void => {
