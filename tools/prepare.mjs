@@ -1,0 +1,77 @@
+// npm's `prepare` script: builds the workspaces and copies them into dist/, the content of the package `synod`.
+// Each goes to dist/node_modules as it would be published, so that they find each other, their workers and their protos
+// by name, and exist once. dist/<name>.js re-exports `@synod/<name>` as `synod/<name>`.
+// SYNOD_SKIP_BUILD=1 packs the build that is there. Plain Node: it may run before there are dependencies.
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, lstatSync, mkdirSync, realpathSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { repository, shippedWorkspaces } from './shipped.mjs';
+
+const { env } = process;
+const isWindows = process.platform === 'win32';
+const isOwnProject = realpathSync(env.npm_config_local_prefix ?? repository) === repository;
+const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global';
+
+if (isOwnProject && isGlobal && env._PACOTE_NO_PREPARE_) removeLinkToClone();
+// `npm ci`, `npm install` and `npx synod` in a checkout run this script too, and need nothing from it.
+else if (!isOwnProject || isGlobal || !['ci', 'install', 'exec'].includes(env.npm_command ?? '')) {
+  if (!env.SYNOD_SKIP_BUILD) build();
+  assemble();
+}
+
+/**
+ * For `npm install -g <git URL>`, npm runs `npm install` in a temporary clone, which inherits `-g`: it installs no
+ * dependencies, and links the global folder to the clone, which is deleted afterwards. This puts an empty folder back.
+ * Nothing else is in that folder yet, because npm unpacks a package with `bundleDependencies` before its dependencies;
+ * that is the only reason why package.json has this field.
+ */
+function removeLinkToClone() {
+  const link = join(env.npm_config_global_prefix ?? '', isWindows ? '' : 'lib', 'node_modules', 'synod');
+  if (!lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() || realpathSync(link) !== repository) return;
+  unlinkSync(link);
+  mkdirSync(link);
+}
+
+function build() {
+  const tsc = join(repository, 'node_modules', 'typescript', 'bin', 'tsc');
+  if (!existsSync(tsc)) run('npm', ['ci', '--include=dev', '--include=optional', '--prefer-offline']);
+  run('npm', ['run', 'codegen', '--workspaces', '--if-present']);
+  run(process.execPath, [tsc, '-b', '--noCheck']);
+}
+
+function assemble() {
+  const dist = join(repository, 'dist');
+  rmSync(dist, { recursive: true, force: true });
+  /** @type {{ name: string, files: { path: string }[] }[]} */
+  const packed = Object.values(JSON.parse(run('npm', ['pack', '--workspaces', '--dry-run', '--json'])));
+  for (const { folder, manifest, entryPoints } of shippedWorkspaces()) {
+    const report = packed.find(({ name }) => name === manifest.name);
+    if (!report) throw new Error(`npm pack did not list ${manifest.name}`);
+    for (const { path } of report.files) cpSync(join(folder, path), join(dist, 'node_modules', manifest.name, path));
+    for (const entryPoint of entryPoints) {
+      const stem = join(dist, entryPoint);
+      mkdirSync(dirname(stem), { recursive: true });
+      for (const suffix of ['.js', '.d.ts']) writeFileSync(stem + suffix, `export * from '@synod/${entryPoint}';\n`);
+    }
+  }
+}
+
+/**
+ * Runs a command at the root, without the npm settings that say where and how the calling npm installs.
+ *
+ * @param {string} command
+ * @param {string[]} args
+ * @returns {string} what it printed on stdout
+ */
+function run(command, args) {
+  const inherited = /^npm_config_(global|location|(\w+_)?prefix|omit|dry_run|json|workspaces?|package_lock\w*)$/i;
+  const { status, stdout, stderr, error } = spawnSync(command, args, {
+    cwd: repository,
+    env: Object.fromEntries(Object.entries(env).filter(([name]) => !inherited.test(name))),
+    shell: isWindows && command === 'npm',
+    encoding: 'utf8',
+    maxBuffer: 64 * 2 ** 20,
+  });
+  if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed: ${error?.message ?? stdout + stderr}`);
+  return stdout;
+}
