@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
-import { SynodError, warnOfUnknownOptions } from '@synod/kernel';
-import { connectOptions } from './option-names.js';
+import { SynodError } from '@synod/kernel';
+import { connectOptions, warnOfUnknownOptions } from './option-names.js';
 import type { ConnectOptions } from './options.js';
 import { SynodClient } from './synod-client.js';
 

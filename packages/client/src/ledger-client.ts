@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { SynodError, warnOfUnknownOptions, type NodeId } from '@synod/kernel';
+import { SynodError, type NodeId } from '@synod/kernel';
 import type {
   AccountBalance,
   AccountId,
@@ -14,7 +14,7 @@ import type { LedgerConnection, TransferResult } from '@synod/transport/client';
 import type { ClientCore } from './client-core.js';
 import type { Deadline } from './deadline.js';
 import { Homes } from './homes.js';
-import { callOptions, transferOptions } from './option-names.js';
+import { callOptions, transferOptions, warnOfUnknownOptions } from './option-names.js';
 import type { CallOptions, TransferOptions, TransferRequest } from './options.js';
 import { retry } from './retry.js';
 import { TransferCall } from './transfer-call.js';

@@ -1,5 +1,7 @@
-import type { OptionNames } from '@synod/kernel';
+import { unknownOptionCheck, type OptionNames } from '@synod/kernel';
 import type { CallOptions, ChangeOptions, ConnectOptions, TransferOptions } from './options.js';
+
+export const warnOfUnknownOptions = unknownOptionCheck(process);
 
 export const connectOptions: OptionNames<ConnectOptions> = {
   servers: true,

@@ -1,5 +1,5 @@
 import { inspect, types } from 'node:util';
-import { SynodError, warnOfUnknownOptions } from '@synod/kernel';
+import { SynodError } from '@synod/kernel';
 import type { Cell, KeyedCell, Tag } from '@synod/register';
 import type {
   OperationOutcome,
@@ -10,7 +10,7 @@ import type {
 } from '@synod/transport/client';
 import { ask, askMany, strange } from './ask.js';
 import type { ClientCore } from './client-core.js';
-import { callOptions, changeOptions } from './option-names.js';
+import { callOptions, changeOptions, warnOfUnknownOptions } from './option-names.js';
 import type { CallOptions, ChangeOptions } from './options.js';
 import { registerTraffic } from './register-traffic.js';
 import { watchRegister } from './register-watch.js';

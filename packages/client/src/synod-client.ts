@@ -1,8 +1,8 @@
-import { warnOfUnknownOptions, type PerformanceReport } from '@synod/kernel';
+import type { PerformanceReport } from '@synod/kernel';
 import type { NodeDescription, WatchedEvent, WatchedMessage } from '@synod/transport/client';
 import { ClientCore } from './client-core.js';
 import { LedgerClient } from './ledger-client.js';
-import { callOptions } from './option-names.js';
+import { callOptions, warnOfUnknownOptions } from './option-names.js';
 import type { CallOptions, ConnectOptions, ServerAddress } from './options.js';
 import { RegisterHandle, RegistersClient } from './register-client.js';
 import { TokenHandle, TokensClient } from './token-client.js';

@@ -10,7 +10,7 @@ import type {
 } from '@synod/transport/client';
 import { ask, strange } from './ask.js';
 import type { ClientCore } from './client-core.js';
-import { callOptions, changeOptions } from './option-names.js';
+import { callOptions, changeOptions, warnOfUnknownOptions } from './option-names.js';
 import type { CallOptions, ChangeOptions } from './options.js';
 import { retry } from './retry.js';
 import { tokenTraffic } from './token-traffic.js';

@@ -1,5 +1,5 @@
 import { checkCluster } from '@synod/cluster';
-import { SynodError, warnOfUnknownOptions, type OptionNames, type ServerEvent } from '@synod/kernel';
+import { SynodError, unknownOptionCheck, type OptionNames, type ServerEvent } from '@synod/kernel';
 import { startServer, type Door, type Instruments, type RunOptions } from '@synod/server';
 import { Follower } from './follower.js';
 import { logApplication } from './log-application.js';
@@ -13,6 +13,7 @@ const defaultPatienceMs = 60_000;
 const refusalsAmong = 1_000;
 /** A round may take as long as this to begin. */
 const leastPatienceMs = 2_000;
+const warnOfUnknownOptions = unknownOptionCheck(process);
 /** Those of `RunOptions` are passed on to the server. */
 const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
   cluster: true,
