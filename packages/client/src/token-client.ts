@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions, type SynodError } from '@synod/kernel';
+import type { SynodError } from '@synod/kernel';
 import type { Domain } from '@synod/tokens/vocabulary';
 import type {
   TokenChanged,
