@@ -115,8 +115,8 @@ describe('refuses', () => {
     ['a list of words', '- 101', '[0]: is not a mapping: known keys are token, writer, readers, name, domain'],
     [
       'an unknown key',
-      token('Reader: x'),
-      '[0]: unknown key "Reader": known keys are token, writer, readers, name, domain',
+      token('Raeder: x'),
+      '[0]: unknown key "Raeder": known keys are token, writer, readers, name, domain',
     ],
     ['two spellings at once', token('id: 2'), '[0].id: says again what token says: write one of them'],
     ['a token without id', '- {writer: "a:1", readers: ["b:1"]}', '[0].token: is missing, for example 101'],

@@ -1,6 +1,6 @@
 import { configError, loadText, quote, readYaml, type FieldPath } from '@synod/cluster';
 import { compareNatural } from '@synod/kernel';
-import { checkToken, derivedKeys, type Refuse } from './check-scheme.js';
+import { checkToken, derivedKeys, fieldOf, foldKey, isMapping, type Refuse } from './check-scheme.js';
 import type { TokenConfig, TokenScheme } from './scheme.js';
 
 /** The tokens of one scheme; more are a mistake, or an attack. */
@@ -23,10 +23,10 @@ export function checkScheme(documents: readonly unknown[], file: string): TokenS
   for (const [i, document] of documents.entries()) {
     const place: FieldPath = documents.length > 1 ? [`document ${i + 1}`] : [];
     const refuse: Refuse = (path, what) => configError(file, [...place, ...path], what);
-    for (const [path, item] of itemsOf(document, refuse)) {
-      const token = checkToken(item, path, refuse);
+    for (const [path, item, key] of itemsOf(document, refuse)) {
+      const token = checkToken(item, path, refuse, key);
       if (seen.has(token.id)) throw refuse(path, `token ${JSON.stringify(token.id)} stands twice: each id is unique`);
-      for (const key of derivedKeys) if (Object.hasOwn(item as object, key)) ignored.add(key);
+      for (const name of Object.keys(item as object)) if (derivedKeys.includes(foldKey(name))) ignored.add(name);
       seen.add(token.id);
       tokens.push(token);
     }
@@ -44,16 +44,36 @@ export async function loadScheme(path: string): Promise<TokenScheme> {
 
 const example = '- {token: 101, writer: "127.0.0.1:7001", readers: ["127.0.0.1:7002"]}';
 
-/** A document is a list of tokens, such a list under `tokens`, one token, or empty (such as after a last `---`). */
-function itemsOf(document: unknown, refuse: Refuse): [path: FieldPath, item: unknown][] {
-  if (Array.isArray(document)) return document.map((item, i) => [[i], item]);
+/** One token as written. `key`: what it stands under in a mapping of tokens. */
+type Item = [path: FieldPath, item: unknown, key?: string];
+
+/** A document holds tokens, directly or under `tokens`, or is empty (such as after a last `---`). */
+function itemsOf(document: unknown, refuse: Refuse): Item[] {
   if (document === null || document === undefined || document === '') return [];
-  if (typeof document === 'object') {
-    const { tokens, ...others } = document as Record<string, unknown>;
-    if (!Array.isArray(tokens)) return [[[], document]];
-    const [other] = Object.keys(others);
-    if (other !== undefined) throw refuse([], `unknown key ${quote(other)} beside tokens`);
-    return tokens.map((item, i) => [['tokens', i], item]);
-  }
-  throw refuse([], `is not a list of tokens, for example ${example}`);
+  if (typeof document !== 'object') throw refuse([], `is not a list of tokens, for example ${example}`);
+  const entries: [string, unknown][] = isMapping(document) ? Object.entries(document) : [];
+  const wrapper = entries.find(
+    ([key, value]) =>
+      (foldKey(key) === 'tokens' && typeof value === 'object') ||
+      (entries.length === 1 && Array.isArray(value) && isMapping(value[0])),
+  );
+  if (!wrapper) return tokensIn(document, []);
+  const [name, tokens] = wrapper;
+  const other = entries.find(([key]) => key !== name);
+  if (other) throw refuse([], `unknown key ${quote(other[0])} beside ${name}`);
+  return tokensIn(tokens, [name]);
+}
+
+function tokensIn(value: unknown, path: FieldPath): Item[] {
+  return Array.isArray(value) ? value.flatMap((item, i) => keyed(item, [...path, i])) : keyed(value, path);
+}
+
+/** One token, or a mapping of tokens by id or label. The label `token` is no id. */
+function keyed(value: unknown, path: FieldPath): Item[] {
+  const entries = isMapping(value) ? Object.entries(value) : [];
+  const isToken = (item: unknown): boolean =>
+    isMapping(item) && Object.keys(item).some((key) => ['token', 'writer', 'readers'].includes(fieldOf(key) ?? ''));
+  if (isToken(value) && entries.length > 1) return [[path, value]];
+  if (!entries.some(([, item]) => isToken(item))) return [[path, value]];
+  return entries.map(([key, item]) => [[...path, key], item, foldKey(key) === 'token' ? undefined : key]);
 }

@@ -8,6 +8,18 @@ const initial = { name: 'n', domain: { low: 2n, mid: 3n, high: 5n } };
 test.each([
   ['readers separated by commas', 'token: x\nwriter: a:1\nreaders: b:1, c:1'],
   ['lines that end with CR', 'token: x\rwriter: a:1\rreaders: [b:1, c:1]\r'],
+  ['readers separated by spaces', 'token: x\nwriter: a:1\nreaders: b:1 c:1'],
+  ['several readers in one item', 'token: x\nwriter: a:1\nreaders:\n- b:1, c:1,'],
+  ['capitalised keys', 'Tokens:\n- {TokenID: x, Writer: a:1, READERS: [b:1, c:1]}'],
+  ['a list of one writer', '- {token-id: x, writers: [a:1], readers: [b:1, c:1]}'],
+  ['host and port apart', '- {id: x, writer: {IP: a, Port: 1}, readers: [{port: 1, host: b}, c:1]}'],
+  ['ids as keys', 'x: {writer: a:1, readers: [b:1, c:1]}'],
+  ['ids as keys under tokens', 'tokens:\n  x: {writer: a:1, readers: [b:1, c:1]}'],
+  ['ids as keys in a list', '- x: {writer: a:1, readers: [b:1, c:1]}'],
+  ['labels as keys', 'first: {id: x, writer: a:1, readers: [b:1, c:1]}'],
+  ['fields under token', '- token: {id: x, writer: a:1, readers: [b:1, c:1]}'],
+  ['fields after an empty token', '- token:\n  id: x\n  writer: a:1\n  readers: [b:1, c:1]'],
+  ['a list under another name', 'replication:\n- {id: x, writer: a:1, readers: [b:1, c:1]}'],
   ['a merge key', 'x-base: &b {writer: z:1, readers: [b:1, c:1]}\ntokens:\n- {writer: a:1, <<: *b, id: x}'],
 ])('a scheme with %s is read', (_, text) => {
   expect(read(text).tokens).toEqual([token]);
@@ -17,6 +29,20 @@ test('a list under tokens is read, and a domain as a mapping', () => {
   const text = 'tokens:\n- {id: x, writer: a:1, readers: [b:1, c:1], name: n, domain: {high: 5, low: 2, mid: 3}}';
   expect(read(text).tokens).toEqual([{ ...token, initial }]);
   expect(() => read(`${text}\nwriter: a:1`)).toThrow('unknown key "writer" beside tokens');
+});
+
+test('low, mid and high may stand beside the name', () => {
+  const text = '{id: x, writer: a:1, readers: [b:1, c:1], name: n, low: 2, mid: 3, high: 5, Final: 0}';
+  expect(read(text).tokens).toEqual([{ ...token, initial }]);
+});
+
+test.each([
+  ['- token: {writer: a:1, readers: []}', '[0].token.token: is missing'],
+  ['x: {writer: a:1, readers: []}\ny: {readers: []}', 'y.writer: is missing'],
+  ['{id: x, writer: 5000, readers: []}', 'writer: "5000" is not host:port'],
+  ['{id: x, writer: a:1, readers: [], name: n, low: 1, domain: [1, 2, 3]}', 'low: repeats a part of domain'],
+])('%j is refused with the cause', (text, cause) => {
+  expect(() => read(text)).toThrow(cause);
 });
 
 test('state and timestamp are ignored with a note', () => {
