@@ -1,5 +1,5 @@
 import { toJson } from '@synod/client';
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { writeErr, writeOut } from './write-out.js';
 
 /** What is told by its message alone. Anything else is a mistake in the program, and keeps its stack trace. */
@@ -12,7 +12,9 @@ export function isFailure(error: unknown): error is Failure {
 
 /** Says on stderr what failed, but for a reader that went away, such as `head -1`; with `json` also on stdout. */
 export async function tellFailure(failure: Failure, json: boolean): Promise<void> {
-  if (failure.code !== 'EPIPE') writeErr(`synod: ${failure.message}\n`);
+  // The system's message is one line, with a path in it. Ours may list several problems.
+  const message = failure instanceof SynodError ? failure.message : escapeLine(failure.message);
+  if (failure.code !== 'EPIPE') writeErr(`synod: ${message}\n`);
   if (json) await writeFailure(failure);
 }
 

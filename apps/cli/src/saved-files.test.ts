@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { afterAll, expect, test } from '@jest/globals';
+import { loadCluster } from '@synod/cluster';
 import { judge } from './check/judge.js';
 import { pipedText } from './menu/piped-text.js';
 import { readTransactions } from './transaction-source.js';
@@ -36,6 +37,23 @@ test('a history in UTF-16 is checked', async () => {
   );
   const path = saved(`\uFEFF${lines.join('\r\n')}`, 'utf16le');
   expect(await judge(path, {})).toMatchObject({ verdict: 'linearizable', operations: 1 });
+});
+
+test('a history with CR line ends is checked, and one JSON array is refused with the cause', async () => {
+  const events = ['invoke', 'ok'].map((type, time) => ({ process: 0, type, f: 'write', key: 'k', value: 'v', time }));
+  const lines = events.map((event) => `${JSON.stringify(event)}\r`);
+  expect(await judge(saved(lines.join(''), 'utf8'), {})).toMatchObject({ verdict: 'linearizable', operations: 1 });
+  for (const indent of [0, 2]) {
+    await expect(judge(saved(JSON.stringify(events, null, indent), 'utf8'), {})).rejects.toThrow(
+      'line 1: this is a JSON array',
+    );
+  }
+});
+
+test('a line feed in a file name does not split the error', async () => {
+  const path = join(folder, 'a\nb');
+  await expect(transfersIn(path)).rejects.toThrow('a\\u000ab: there is no such file');
+  await expect(loadCluster(path)).rejects.toThrow('a\\u000ab: there is no such file');
 });
 
 test('a history without operations is refused', async () => {

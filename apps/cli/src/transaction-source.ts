@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { readTextFile } from '@synod/kernel/text';
 import { readTransactionFile, type TransactionFile, type TransactionFileOptions } from '@synod/ledger/file';
 import { inFile } from './in-file.js';
@@ -32,13 +32,21 @@ export function readSets(source: string, text: string, names: TransactionFileOpt
     // Another encoding does no harm in a title or a note. In a row that is refused, it is the cause.
     const line = error instanceof SynodError ? /^line (\d+): .*\uFFFD/m.exec(error.message)?.[1] : undefined;
     if (line === undefined) throw inFile(source, error, needed);
-    throw new SynodError('invalid_argument', `${source}: line ${line} is not UTF-8 text: save it as CSV in UTF-8`);
+    throw new SynodError(
+      'invalid_argument',
+      `${escapeLine(source)}: line ${line} is not UTF-8 text: save it as CSV in UTF-8`,
+    );
   }
 }
 
 /** Rejects with `SynodError` `invalid_argument`. */
 export async function readTransactions(source: string, names: TransactionFileOptions): Promise<Transactions> {
   return { source, file: readSets(source, await readText(source), names) };
+}
+
+/** What the reader assumed about the file, as lines to print. */
+export function notesOn({ source, file }: Transactions): string[] {
+  return (file.notes ?? []).map((note) => `${escapeLine(source)}: ${note}`);
 }
 
 /** The bundled example; undefined if it names servers or accounts that are not there: nobody has asked for it. */

@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 
 /** Where in a configuration something stands: `['servers', 2, 'address']`. */
 export type FieldPath = readonly PropertyKey[];
@@ -9,7 +9,7 @@ export function configError(file: string, path: FieldPath, what: string): SynodE
     (text, key) => (typeof key === 'number' ? `${text}[${key}]` : text === '' ? String(key) : `${text}.${String(key)}`),
     '',
   );
-  return new SynodError('config', field === '' ? `${file}: ${what}` : `${file}: ${field}: ${what}`);
+  return new SynodError('config', escapeLine(field === '' ? `${file}: ${what}` : `${file}: ${field}: ${what}`));
 }
 
 /** Text of a configuration, made safe for one line of a terminal. */

@@ -8,3 +8,8 @@ const controls = /[^\P{Cc}\t\n]|[\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g
 export function escapeControls(text: string): string {
   return text.replace(controls, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
+
+/** Like `escapeControls`, and line feeds too: for text that must stay on one line, such as a file name. */
+export function escapeLine(text: string): string {
+  return escapeControls(text).replaceAll('\n', '\\u000a');
+}

@@ -5,7 +5,7 @@
  */
 export * from './bytes.js';
 export * from './errors.js';
-export { escapeControls } from './escape-controls.js';
+export { escapeControls, escapeLine } from './escape-controls.js';
 export * from './fifo.js';
 export * from './grown.js';
 export * from './invariant.js';

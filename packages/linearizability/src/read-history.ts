@@ -49,8 +49,16 @@ export class HistoryReader {
 
   /** Takes the next line, with or without what ended it. */
   add(text: string): void {
+    // A file with CR line ends arrives as one line. No JSON value holds a CR between `}` and `{`.
+    if (/\}[ \t]*\r\s*\{/.test(text)) {
+      for (const part of text.split('\r')) this.add(part);
+      return;
+    }
     this.#line++;
     const line = (this.#line === 1 ? text.replace(/^\uFEFF/, '') : text).trim();
+    if (this.#processes.size === 0 && /^\[\s*(\{|$)/.test(line)) {
+      throw this.#error("this is a JSON array: write one object a line, for example with jq -c '.[]'");
+    }
     if (line !== '') this.#take(packEvent(readEvent(line, this.#line), this.#words));
   }
 

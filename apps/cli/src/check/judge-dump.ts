@@ -1,5 +1,5 @@
 import { quote } from '@synod/cluster/vocabulary';
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { readTextFile } from '@synod/kernel/text';
 import type { Account } from '@synod/ledger';
 import { inFile } from '../in-file.js';
@@ -46,7 +46,7 @@ export function renderDumpJudgement({ dump, verdict, transfers, blocks, problems
     `${dump}: ${verdict}`,
     `  ${transfers.toLocaleString('en')} transfers, ${blocks.toLocaleString('en')} blocks`,
     ...problems.map((problem) => `  ${problem}`),
-  ];
+  ].map(escapeLine);
 }
 
 function accountsOf({ initial, homes, servers }: ReadDump): Account[] {

@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs';
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { utf8Pieces } from '@synod/kernel/text';
 import { checkHistory, checkTags, HistoryReader, type PackedHistory, type SearchLimits } from '@synod/linearizability';
 import { inFile } from '../in-file.js';
@@ -13,7 +13,10 @@ export async function judge(history: string, limits: SearchLimits): Promise<Judg
   const began = performance.now();
   const operations = await loadHistory(history);
   if (operations.length === 0) {
-    throw new SynodError('invalid_argument', `${history === '-' ? 'stdin' : history}: the history holds no operation`);
+    throw new SynodError(
+      'invalid_argument',
+      `${history === '-' ? 'stdin' : escapeLine(history)}: the history holds no operation`,
+    );
   }
   return decide(history, operations, limits, began);
 }

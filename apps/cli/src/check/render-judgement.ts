@@ -1,3 +1,4 @@
+import { escapeLine } from '@synod/kernel';
 import { shownName } from '../answers/one-line.js';
 import type { Finding, Judgement } from './judgement.js';
 
@@ -6,7 +7,7 @@ export function renderJudgement(judgement: Judgement): string[] {
   const { history, verdict, operations, keys, violated, unknown, tags, milliseconds } = judgement;
   const counted = `${count(operations, 'operation')} on ${count(keys, 'key')}, ${count(tags.checked, 'tag')}`;
   return [
-    `${history}: ${verdict}`,
+    `${escapeLine(history)}: ${verdict}`,
     `  ${counted}; ${(milliseconds / 1000).toFixed(2)} s`,
     ...violated.flatMap((finding) => renderFinding('', finding)),
     ...unknown.map((key) => `  key ${shownName(key)}: unknown, not decided within the limit`),

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { quote } from '@synod/cluster/vocabulary';
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { readTextFile } from '@synod/kernel/text';
 import { readSchedule, Tape, type Schedule } from '@synod/simulator';
 import { emptied, openWritable } from '@synod/server/writable';
@@ -37,7 +37,7 @@ async function replay(path: string, { step, timeline }: ReplayChoices): Promise<
     await timelineFile.close();
   }
   if (step) await stepThrough(tape);
-  await writeOut(`${tape.violation?.message ?? `${path}: no violation in ${tape.length} steps`}\n`);
+  await writeOut(`${tape.violation?.message ?? `${escapeLine(path)}: no violation in ${tape.length} steps`}\n`);
   return tape.violation ? exitCodes.failed : exitCodes.done;
 }
 

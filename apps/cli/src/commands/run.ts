@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { toJson } from '@synod/client';
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { emptied, ensureWritable, openWritable } from '@synod/server/writable';
 import { LedgerView } from '../cluster/ledger-view.js';
 import { Interpreter } from '../menu/interpreter.js';
@@ -14,6 +14,7 @@ import type { SetResult } from '../play/run-result.js';
 import { setUp } from '../run-setup.js';
 import { Screen } from '../screen.js';
 import { startLedger } from '../start-servers.js';
+import { notesOn } from '../transaction-source.js';
 import { withServers, type Place } from '../with-servers.js';
 import { withPlayOptions, type PlayChoices } from './play-options.js';
 
@@ -47,12 +48,13 @@ async function run(file: string | undefined, choices: RunChoices): Promise<void>
   const screen = new Screen(process.cwd(), { toStderr: choices.json });
   const start = (place: Place) => startLedger(setup.cluster, place);
   await withServers({ data: setup.data, screen }, start, async (local) => {
+    for (const note of notesOn(transactions)) screen.print(note);
     const player = new Player(local, transactions.file, { ...choices, observer: narrator(screen) });
     const operator = new Operator({ ledger: new LedgerOperator({ cluster: local, processes: local, player }) });
     const menu = new Menu(new Interpreter(operator), screen);
     const sets: SetResult[] = [];
     for (let result = await menu.playSet(); result; result = await menu.playSet()) sets.push(result);
-    if (sets.length === 0) screen.print(`${transactions.source} holds no set: nothing was played`);
+    if (sets.length === 0) screen.print(`${escapeLine(transactions.source)} holds no set: nothing was played`);
     if (dumpFile) {
       const dump = await dumpLedger(new LedgerView(local), player.played, {
         shortId: (id) => player.shortId(id),

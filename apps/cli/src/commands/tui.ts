@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { loadCluster } from '@synod/cluster';
-import { escapeControls, SynodError } from '@synod/kernel';
+import { escapeControls, escapeLine, SynodError } from '@synod/kernel';
 import { loadRegisterConfig } from '@synod/tokens';
 import { isTerminal } from '@synod/tui';
 import { Interpreter } from '../menu/interpreter.js';
@@ -85,7 +85,7 @@ async function serversIn({ connect, config }: ClusterChoices): Promise<NamedServ
 }
 
 function sourceFor({ ledger }: RemoteCluster, path: string, text: string): Source {
-  if (!ledger) throw new SynodError('config', `no ledger runs there: nobody plays ${path}: leave it out`);
+  if (!ledger) throw new SynodError('config', `no ledger runs there: nobody plays ${escapeLine(path)}: leave it out`);
   return { path, file: readSets(path, text, { servers: ledger.servers, accounts: ledger.homes }) };
 }
 

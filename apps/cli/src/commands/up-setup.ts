@@ -1,8 +1,9 @@
 import { resolve } from 'node:path';
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { loadRegisterConfig } from '@synod/tokens';
 import { setUp, type Setup } from '../run-setup.js';
 import type { RegisterSetup } from '../start-servers.js';
+import { notesOn } from '../transaction-source.js';
 import type { PlayChoices } from './play-options.js';
 import { count } from '../menu/count.js';
 
@@ -27,7 +28,7 @@ export async function readSetup(file: string | undefined, choices: UpChoices): P
     throw new SynodError('config', '--no-ledger: nothing is left to start: --registers <file> is missing');
   }
   if (!choices.ledger && file !== undefined) {
-    throw new SynodError('config', `--no-ledger: nobody plays ${file}: leave it out`);
+    throw new SynodError('config', `--no-ledger: nobody plays ${escapeLine(file)}: leave it out`);
   }
   const registers =
     path === undefined ? undefined : { config: await loadRegisterConfig(path), configFile: resolve(path) };
@@ -42,6 +43,7 @@ export function setupLines({ ledger, registers }: UpSetup, directory: string, ou
   if (ledger) {
     const { servers } = ledger.cluster;
     lines.push(`${servers.length} servers run: ${servers.map(({ id, address }) => `${id} ${address}`).join(', ')}`);
+    if (ledger.transactions) lines.push(...notesOn(ledger.transactions));
   }
   if (registers) {
     const { servers } = registers.config;
@@ -49,7 +51,7 @@ export function setupLines({ ledger, registers }: UpSetup, directory: string, ou
     lines.push(`${servers.length} register servers run: ${names.join(', ')}`, ...(registers.config.notes ?? []));
   }
   const file = ledger ? `Transactions: ${transactionsLine(ledger)}. ` : '';
-  return [...lines, `Data: ${directory}`, `${file}Output: ${output}`];
+  return [...lines, `Data: ${directory}`, `${file}Output: ${output}`].map(escapeLine);
 }
 
 function transactionsLine({ transactions }: Setup): string {

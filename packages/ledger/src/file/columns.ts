@@ -25,6 +25,13 @@ export function namesColumns({ cells }: CsvRecord): boolean {
   return new Set(regroup(cells, false).flatMap((cell) => roleOf(cell) ?? [])).size > 1;
 }
 
+/** Whether a header names the transactions, or their sender or receiver. */
+export function namesTransfers({ cells }: CsvRecord): boolean {
+  return regroup(cells, false)
+    .map(roleOf)
+    .some((role) => role === 'transaction' || role === 'from' || role === 'to');
+}
+
 /** The columns of a file whose header changes their order or adds others. */
 export class Columns {
   /** By column; undefined: a column with an unknown name. It is ignored, like a note. */

@@ -16,7 +16,7 @@ export interface MenuCommand {
 /** A command as written in a file, its names resolved. */
 export interface FileCommand {
   readonly line: number;
-  /** As in `MenuCommand.name`. */
+  /** As in `MenuCommand.name`, or `all`, which has no argument. */
   readonly name: string;
   /** One configured name, `all`, or `account:<name>` where a server has the same name. */
   readonly args: readonly string[];
@@ -53,10 +53,18 @@ export class CommandReader {
     return this.#commands.has(word.toLowerCase()) || isNextIteration(word);
   }
 
-  /** Whether a row begins with a command, or with a word and so little else that it can be nothing better. */
-  recognises({ cells }: CsvRecord): boolean {
+  /** Whether a row is the command `all`. It stands alone, because the word also begins titles and names. */
+  isAll({ cells }: CsvRecord): boolean {
+    if (!cells.some((cell) => /^\s*all\s*$/i.test(cell))) return false;
     const { word, written } = split(cells);
-    if (this.isCommand(word)) return true;
+    return word.toLowerCase() === 'all' && written.length === 0;
+  }
+
+  /** Whether a row begins with a command, or with a word and so little else that it can be nothing better. */
+  recognises(record: CsvRecord): boolean {
+    const { cells } = record;
+    const { word, written } = split(cells);
+    if (this.isCommand(word) || this.isAll(record)) return true;
     return word !== '' && /^\s*\D/.test(cells[0]!) && written.length <= 1 && !/[([]/.test(cells.join());
   }
 
@@ -68,7 +76,9 @@ export class CommandReader {
   }
 
   /** Reads `PrintLog`, `PrintLog S1` or `PrintLog,S1`; undefined after the reason was added to `problems`. */
-  read({ line, cells }: CsvRecord, problems: Problems): FileCommand | undefined {
+  read(record: CsvRecord, problems: Problems): FileCommand | undefined {
+    const { line, cells } = record;
+    if (this.isAll(record)) return { line, name: 'all', args: [] };
     const { word, written } = split(cells);
     if (isNextIteration(word)) {
       problems.add(line, 'NextIteration has no place in a file: the next set begins by itself');

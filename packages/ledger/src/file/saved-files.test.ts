@@ -67,3 +67,23 @@ test.each([
 ])('a file with %s is refused with the cause', (_, text, cause) => {
   expect(() => read(text)).toThrow(cause);
 });
+
+test.each(['all', ',ALL,', '4,all,"[S1, S2]"'])('the row %s is the menu command all', (row) => {
+  expect(read(`All transfers\n${rows}${row}`)).toBe(`${clean} all()`);
+  expect(read(`Set,Transactions,Live,Notes\n${rows}${row}`)).toBe(`${clean} all()`);
+});
+
+test('all in place of a live list is no command', () => {
+  expect(() => read('Set,Transactions,Live,Notes\n1,"(S1, S2, 3)",all')).toThrow('unknown server "all"');
+});
+
+test.each([
+  ['Satz,Von,An,Betrag,Aktiv', 1],
+  ['Set,Von,An,Amount,Live', 1],
+  ['Set,From,To,Amount,Live', 0],
+  ['A title', 0],
+])('the header %s gets %i notes about reading by position', (header, count) => {
+  const accounts = new Map(servers.map((id) => [id, id]));
+  const { notes = [] } = readTransactionFile(`${header}\n1,S1,S2,3,S1`, { servers, accounts });
+  expect(notes).toEqual(Array(count).fill(expect.stringMatching(/^line 1: unknown column names, read by position/)));
+});

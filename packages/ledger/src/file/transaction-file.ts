@@ -1,6 +1,6 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { AccountId } from '../transfer.js';
-import { Columns, transferPattern } from './columns.js';
+import { Columns, namesTransfers, transferPattern } from './columns.js';
 import { readRecords } from './csv.js';
 import { CommandReader, menuCommands, type MenuCommand } from './menu-command.js';
 import { Names } from './names.js';
@@ -12,6 +12,8 @@ import { SetReader, type TransactionSet } from './set-reader.js';
 /** In file order; empty for a file without rows. */
 export interface TransactionFile {
   readonly sets: readonly TransactionSet[];
+  /** What the reader had to assume, one line each; absent if nothing. */
+  readonly notes?: readonly string[];
 }
 
 export interface TransactionFileOptions {
@@ -55,7 +57,7 @@ export function readTransactionFile(text: string, options: TransactionFileOption
     throw refusal(['the file holds no transaction: write rows such as 1,"(S1, S3, 45)","[S1, S2, S3]"']);
   }
   for (const written of rows) {
-    const record = columns?.arrange(written, isCommandCell, problems) ?? written;
+    const record = columns && !commands.isAll(written) ? columns.arrange(written, isCommandCell, problems) : written;
     if (record.cells.every((cell) => cell === '')) continue;
     const isCommand = commands.recognises(record);
     const row = isCommand ? commands.besides(record, problems) : readSetRow(record, problems);
@@ -63,7 +65,15 @@ export function readTransactionFile(text: string, options: TransactionFileOption
     if (isCommand) sets.takeCommand(record.line, commands.read(record, problems));
   }
   problems.throwIfAny();
-  return { sets: sets.finish() };
+  const file = { sets: sets.finish() };
+  const heading =
+    header ??
+    records
+      .slice(0, length)
+      .findLast((record) => !isComment(record) && record.cells.filter((cell) => cell.trim() !== '').length >= 3);
+  if (!heading || namesTransfers(heading)) return file;
+  const note = `line ${heading.line}: unknown column names, read by position: set, sender, receiver, amount, live servers`;
+  return { ...file, notes: [note] };
 }
 
 /** Where several accounts share a home, files written for one account per server name the server. */
