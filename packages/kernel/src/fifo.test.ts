@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
 import { Fifo } from './fifo.js';
 
@@ -12,9 +13,9 @@ test('is a queue in which every item has its place, however many have gone befor
     [2000, 0],
   ] as const) {
     for (let i = 0; i < push; i++) fifo.push(pushed++);
-    for (let i = 0; i < shift; i++) expect(fifo.shift()).toBe(shifted++);
+    for (let i = 0; i < shift; i++) assert.equal(fifo.shift(), shifted++);
     const { length } = fifo;
-    expect(length).toBe(pushed - shifted);
+    assert.equal(length, pushed - shifted);
     expect([-1, 0, length - 1, length].map((place) => fifo.at(place))).toEqual(
       [undefined, shifted, pushed - 1, undefined].map((item) => (length === 0 ? undefined : item)),
     );

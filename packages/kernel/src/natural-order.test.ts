@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { compareNatural } from './natural-order.js';
@@ -33,8 +34,8 @@ const sign = (a: string, b: string): number => Math.sign(compareNatural(a, b));
 test('is a total order: antisymmetric, and only equal names compare equal', () => {
   fc.assert(
     fc.property(name, name, (a, b) => {
-      expect(sign(a, b) + sign(b, a)).toBe(0);
-      expect(compareNatural(a, b) === 0).toBe(a === b);
+      assert.equal(sign(a, b) + sign(b, a), 0);
+      assert.equal(compareNatural(a, b) === 0, a === b);
     }),
     { numRuns: 2000 },
   );
@@ -44,9 +45,9 @@ test('is transitive', () => {
   fc.assert(
     fc.property(fc.tuple(name, name, name), (names) => {
       const [a, b, c] = names.sort(compareNatural);
-      expect(sign(a, b)).toBeLessThanOrEqual(0);
-      expect(sign(b, c)).toBeLessThanOrEqual(0);
-      expect(sign(a, c)).toBeLessThanOrEqual(0);
+      assert.ok(sign(a, b) <= 0);
+      assert.ok(sign(b, c) <= 0);
+      assert.ok(sign(a, c) <= 0);
     }),
     { numRuns: 5000 },
   );

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
 import { PassingMap } from './passing-map.js';
 
@@ -6,14 +7,14 @@ test('is a map, whatever comes and goes, in order of arrival', () => {
   const map = new Map<number, string>();
   for (let i = 0; i < 10_000; i++) {
     const key = (i * 7919) % 1500;
-    expect(passing.get(key)).toBe(map.get(key));
+    assert.equal(passing.get(key), map.get(key));
     if (i % 3 === 2) {
-      expect(passing.delete(key)).toBe(map.delete(key));
+      assert.equal(passing.delete(key), map.delete(key));
     } else {
       passing.set(key, `${i}`);
       map.set(key, `${i}`);
     }
-    expect(passing.size).toBe(map.size);
+    assert.equal(passing.size, map.size);
   }
   expect([...passing]).toEqual([...map]);
   expect([...passing.keys()]).toEqual([...map.keys()]);

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { checkBySearch } from './check-by-search.js';
@@ -44,9 +45,9 @@ describe('on small histories of any kind', () => {
     fc.assert(
       fc.property(arbitrary({ uniqueWrites, maxLength: 6 }), (operations) => {
         const expected = bruteForce(operations, null);
-        expect(checkHistory(operations).verdict).toBe(expected ? 'linearizable' : 'violated');
-        expect(bySearch(operations)).toBe(expected);
-        if (uniqueWrites) expect([bySurvey(operations), byZones(operations)]).toEqual([expected, expected]);
+        assert.equal(checkHistory(operations).verdict, expected ? 'linearizable' : 'violated');
+        assert.equal(bySearch(operations), expected);
+        if (uniqueWrites) assert.deepEqual([bySurvey(operations), byZones(operations)], [expected, expected]);
         if (!expected) violated++;
       }),
       { seed, numRuns },
@@ -64,14 +65,14 @@ describe('on small histories of any kind', () => {
       fc.property(arbitrary({ uniqueWrites, maxLength: 7 }), (operations) => {
         const counterexample = checkHistory(operations).keys[0]?.counterexample?.operations;
         if (!counterexample) return;
-        expect(bruteForce(counterexample, null)).toBe(false);
+        assert.equal(bruteForce(counterexample, null), false);
         const read = valuesOf(counterexample.filter(({ f }) => f === 'read'));
         const needed = operations.filter(
           ({ f, outcome, value }) => f === 'write' && outcome !== 'fail' && read.includes(value),
         );
         expect(counterexample).toEqual(expect.arrayContaining(needed));
         for (const fewer of parts(counterexample)) {
-          if (fewer.length < counterexample.length) expect(bruteForce(fewer, null)).toBe(true);
+          if (fewer.length < counterexample.length) assert.equal(bruteForce(fewer, null), true);
         }
       }),
       { seed, numRuns: 2000 },
@@ -84,7 +85,7 @@ describe('on small histories of any kind', () => {
         const counterexample = checkHistory(operations).keys[0]?.counterexample?.operations;
         if (!counterexample) return;
         for (const part of parts(operations.filter(({ f, outcome }) => f === 'write' || outcome === 'ok'))) {
-          if (part.length < counterexample.length) expect(bruteForce(part, null)).toBe(true);
+          if (part.length < counterexample.length) assert.equal(bruteForce(part, null), true);
         }
       }),
       { seed, numRuns: 1000 },
@@ -99,8 +100,8 @@ describe('on histories that follow a hidden order', () => {
   ])('%s: they pass', (_, uniqueWrites) => {
     fc.assert(
       fc.property(linearizable({ uniqueWrites, maxLength: 60 }), (operations) => {
-        expect(checkHistory(operations).verdict).toBe('linearizable');
-        expect(bySearch(operations)).toBe(true);
+        assert.equal(checkHistory(operations).verdict, 'linearizable');
+        assert.equal(bySearch(operations), true);
       }),
       { seed, numRuns: 500 },
     );

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { findViolation, type Tagged } from './check-tags.js';
@@ -65,7 +66,7 @@ test('tags are acquitted exactly if no violation can be shown', () => {
     });
     const packed = PackedHistory.of(operations);
     const isAcquitted = acquitsTags(packed, packed.byKey[0]!.tagged);
-    expect(isAcquitted).toBe(findViolation(operations) === undefined);
+    assert.equal(isAcquitted, findViolation(operations) === undefined);
     if (isAcquitted) acquitted++;
   });
   fc.assert(property, { seed, numRuns });

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { drawTimeline } from './index.js';
@@ -39,7 +40,7 @@ test('operations overlap in the picture exactly if neither precedes the other', 
         to: row.includes('?') ? Infinity : row.search(/[┤╳]/),
       }));
       for (const [i, a] of operations.entries()) {
-        for (const [j, b] of operations.entries()) expect(bars[i]!.to < bars[j]!.from).toBe(precedes(a, b));
+        for (const [j, b] of operations.entries()) assert.equal(bars[i]!.to < bars[j]!.from, precedes(a, b));
       }
     }),
     { seed: 7, numRuns: 500 },

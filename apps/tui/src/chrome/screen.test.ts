@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { describe, expect, test } from '@jest/globals';
 import { after, failover, five, freshBank, played, playing, report } from '../testing/bank.js';
 import { NotedCommands, rows } from '../testing/commands.js';
@@ -70,10 +71,10 @@ describe.each([
             const lines = screen(model, { ...newUi(size), view, mode, result }, new NotedCommands());
             expect(lines).toHaveLength(size.rows);
             for (const one of lines) {
-              expect(lineWidth(one)).toBe(size.columns);
-              expect(textOf(one)).not.toMatch(/[\p{Cc}\u202e]/u);
+              assert.equal(lineWidth(one), size.columns);
+              assert.doesNotMatch(textOf(one), /[\p{Cc}\u202e]/u);
               // Some terminals draw these wide, and some of their fonts in colours.
-              expect(textOf(one)).not.toMatch(/\p{Extended_Pictographic}/u);
+              assert.doesNotMatch(textOf(one), /\p{Extended_Pictographic}/u);
             }
           }
         }

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { describe, expect, test } from '@jest/globals';
 import { Sequence } from './sequence.js';
 
@@ -32,9 +33,9 @@ describe('the newest are kept', () => {
     let list = Sequence.empty<number>();
     for (const i of numbers(5000)) {
       list = list.append(i).keepNewest(1000);
-      expect(list.last).toBe(i);
-      expect(list.length).toBeGreaterThanOrEqual(Math.min(i + 1, 1000));
-      expect(list.length).toBeLessThan(1128);
+      assert.equal(list.last, i);
+      assert.ok(list.length >= Math.min(i + 1, 1000));
+      assert.ok(list.length < 1128);
     }
     expect(list.at(0)).toBe(5000 - list.length);
   });

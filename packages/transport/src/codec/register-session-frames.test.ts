@@ -187,10 +187,14 @@ afterEach(() => {
 
 /** What becomes of it: what is decoded, or why it is not. */
 function outcomeOf(decode: () => unknown): unknown {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0; // capturing stacks that nobody reads would take most of the time
   try {
     return decode();
   } catch (error) {
     return String(error);
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
 }
 

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
 import { Agenda } from './agenda.js';
 import { Backlog } from './backlog.js';
@@ -15,7 +16,7 @@ const numbers = (from: number, to: number): number[] => Array.from({ length: to 
 
 function agendaOf(count: number): { readonly agenda: Agenda<string>; readonly left: () => number[] } {
   const agenda = new Agenda<string>({ backlog: new Backlog(), askedBytes: () => 0 });
-  for (const number of numbers(0, count)) expect(agenda.add({ number, request: '' })).toBe(true);
+  for (const number of numbers(0, count)) assert.equal(agenda.add({ number, request: '' }), true);
   const left: number[] = [];
   return {
     agenda,
