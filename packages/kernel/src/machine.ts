@@ -6,10 +6,15 @@
  * same code. (The shape follows etcd-io/raft's `Ready`: effects whose fields state their obligations.)
  */
 
-import type { Admission } from './standing.js';
-
 /** A member's name, unique in its cluster: `S1`, or an access point such as `127.0.0.20:8000`. */
 export type NodeId = string;
+
+/** A disk's claim that peers have admitted it: they have recorded it as the disk that votes under its node's name. */
+export interface Admission {
+  /** What the protocol knows the disk by. */
+  readonly identity: string;
+  readonly by: readonly NodeId[];
+}
 
 /** Milliseconds on the node's monotonic clock. Only differences mean anything. */
 export type Time = number;

@@ -1,4 +1,4 @@
-import type { NodeId } from './machine.js';
+import type { Admission } from './machine.js';
 
 /** One opening of a disk by one process. */
 export interface Opening {
@@ -15,13 +15,6 @@ export interface EarlierOpening {
   readonly incarnation: bigint;
   /** The number of the last write before its first. */
   readonly after: number;
-}
-
-/** A disk's claim that peers have admitted it: they have recorded it as the disk that votes under its node's name. */
-export interface Admission {
-  /** What the protocol knows the disk by. */
-  readonly identity: string;
-  readonly by: readonly NodeId[];
 }
 
 /** What a node says of its disk to a peer before anything else. */
