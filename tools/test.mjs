@@ -16,8 +16,8 @@ const totalsFile = `${root}.nx/totals.json`;
 const isRest = process.argv[2] === '--rest';
 const options = process.argv.slice(isRest ? 3 : 2);
 const targets = isRest
-  ? ['longest', ...suites.filter((suite) => suite !== 'test')]
-  : ['compile', 'test', 'eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
+  ? ['longest-e2e', ...suites.filter((suite) => suite !== 'test')]
+  : ['compile', 'longest-test', 'test', 'eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
 
 const none = { passed: 0, skipped: 0, failures: [] };
 const before = isRest ? (readJson(totalsFile) ?? { ...none, failures: ['npm test left no totals'] }) : none;
@@ -28,7 +28,7 @@ nx([...options, `--graph=${planFile}`], 'ignore');
 const exitCode = nx([...options, '--outputStyle=static-failures-only'], 'inherit');
 
 const tasks = Object.values(readJson(planFile)?.tasks.tasks ?? {});
-const planned = tasks.filter(({ target }) => target.target !== 'longest'); // which does nothing
+const planned = tasks.filter(({ target }) => !target.target.startsWith('longest-')); // these do nothing
 const statuses = new Map((readJson(runFile)?.tasks ?? []).map(({ taskId, status }) => [taskId, status]));
 
 let { passed, skipped } = before;
