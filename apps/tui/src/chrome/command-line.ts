@@ -21,10 +21,10 @@ export function commandLine({ mode, editor, note, size }: Ui): Line {
 
 /** The text around the cursor, which is shown as the character it stands on. */
 function withCursor(editor: Editor, columns: number): Line {
-  const text = clean(editor.text);
+  const { text } = editor;
   const next = edit(editor, 'right').cursor;
-  const at = text.slice(editor.cursor, next) || ' ';
-  const before = end(text.slice(0, editor.cursor), columns - widthOf(at));
-  const after = begin(text.slice(next), columns - widthOf(before) - widthOf(at));
+  const at = clean(text.slice(editor.cursor, next)) || ' ';
+  const before = end(clean(text.slice(0, editor.cursor)), columns - widthOf(at));
+  const after = begin(clean(text.slice(next)), columns - widthOf(before) - widthOf(at));
   return join(before, { ...span(at), inverse: true }, after);
 }

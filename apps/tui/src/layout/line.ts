@@ -23,7 +23,7 @@ export interface Size {
 
 export const blank: Line = [];
 
-/** Text from anywhere: what would move the cursor or break the line is replaced. */
+/** Text from anywhere: what would move the cursor or break the line is escaped. */
 export function span(text: string, style?: Style): Span {
   return { text: clean(text), style };
 }
