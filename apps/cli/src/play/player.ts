@@ -25,6 +25,8 @@ export class Player {
   readonly #prefix = `${randomBytes(6).toString('hex')}/`;
   /** Everything played so far, in file order, by id. */
   readonly #played = new Map<string, PlayedTransfer>();
+  /** Those of `#played` that are pending, so that the end of a set does not visit all earlier sets. */
+  readonly #waiting = new Map<string, PlayedTransfer>();
   /** What the next set has decided already, if it was begun and stopped. */
   readonly #earlier = new Map<string, PlayedTransfer>();
   #next = 0;
@@ -57,7 +59,7 @@ export class Player {
 
   /** Those of them that wait for money. */
   get pending(): PlayedTransfer[] {
-    return [...this.#played.values()].filter(({ fate }) => fate === 'pending');
+    return [...this.#waiting.values()];
   }
 
   /** The id of the file for an id on the wire; ids of other runs and clients stay as they are. */
@@ -78,7 +80,12 @@ export class Player {
     observer.setBegan?.({ name: set.set, number, live: play.live, total: set.transfers.length });
     try {
       await play.play();
-      for (const played of play.played) this.#played.set(played.transfer.id, played);
+      for (const played of play.played) {
+        const { id } = played.transfer;
+        this.#played.set(id, played);
+        if (played.fate === 'pending') this.#waiting.set(id, played);
+        else this.#waiting.delete(id);
+      }
       this.#earlier.clear();
       const result = await this.#result(set, play);
       observer.setEnded?.();
@@ -147,8 +154,9 @@ export class Player {
       if (!stillPending.has(id) && !this.#played.has(id)) late[id] = 'consensus';
     }
     const ofThisSet = new Set(set.transfers.map(({ id }) => id));
-    for (const played of this.#played.values()) {
-      if (played.fate !== 'pending' || stillPending.has(played.transfer.id)) continue;
+    for (const played of this.#waiting.values()) {
+      if (stillPending.has(played.transfer.id)) continue;
+      this.#waiting.delete(played.transfer.id);
       played.fate = 'consensus';
       played.reason = '';
       const isOfThisSet = ofThisSet.has(played.transfer.id);
