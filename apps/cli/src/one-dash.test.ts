@@ -11,6 +11,7 @@ test.each([
   ['token -write -id 1 -name abc -low 0 -mid 1 -high 2', 'token write --id 1 --name abc --low 0 --mid 1 --high 2'],
   ['token -id=1 -host h -port 8000 -read', 'token read --id=1 --host h --port 8000'],
   ['token -create -id 1', 'token create --id 1'],
+  ['token -create -id 101', 'token create --id 101'],
   ['token -drop -id -read', 'token drop --id -read'],
   ['token write --name -port -h', 'token write --name -port -h'],
   ['token read -- -id', 'token read -- -id'],

@@ -6,6 +6,7 @@ import { text as textOf } from 'node:stream/consumers';
 import { afterAll, expect, test } from '@jest/globals';
 import { loadCluster } from '@synod/cluster';
 import { judge } from './check/judge.js';
+import { readDump } from './check/read-dump.js';
 import { pipedText } from './menu/piped-text.js';
 import { readTransactions } from './transaction-source.js';
 
@@ -54,6 +55,10 @@ test('a line feed in a file name does not split the error', async () => {
   const path = join(folder, 'a\nb');
   await expect(transfersIn(path)).rejects.toThrow('a\\u000ab: there is no such file');
   await expect(loadCluster(path)).rejects.toThrow('a\\u000ab: there is no such file');
+});
+
+test('a dump that is not JSON is refused in one line', () => {
+  expect(() => readDump('```json\n{\n}')).toThrow(/^it is no JSON: .*$/);
 });
 
 test('a history without operations is refused', async () => {

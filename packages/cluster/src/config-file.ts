@@ -11,6 +11,7 @@ export async function loadText(path: string): Promise<string> {
   } catch (error) {
     if (error instanceof SynodError) throw configError(path, [], error.message);
     const { code } = error as NodeJS.ErrnoException;
+    if (code === 'EISDIR') throw configError(path, [], 'is a folder: a YAML file is needed');
     throw configError(path, [], code === 'ENOENT' ? 'there is no such file' : `can not be read (${code})`);
   }
 }
@@ -37,7 +38,8 @@ export function readYaml(text: string, file: string, { most }: { readonly most: 
     });
     return Array.from(documents).flatMap((document, i) => {
       const problem = document.errors[0] ?? document.warnings[0];
-      if (problem) throw refuse(problem.pos[0], problem.code === 'RESOURCE_EXHAUSTION' ? tooDeep : problem.message);
+      if (problem?.code === 'RESOURCE_EXHAUSTION') throw refuse(problem.pos[0], tooDeep);
+      if (problem) throw refuse(problem.pos[0], pastedCause(text, problem.pos[0]) ?? problem.message);
       const value = values.of(document.contents);
       if (i < most) return [value];
       if (value === '' || value === null) return []; // after a last `---`
@@ -49,4 +51,11 @@ export function readYaml(text: string, file: string, { most }: { readonly most: 
   } catch (error) {
     throw error instanceof RangeError ? configError(file, [], tooDeep) : error;
   }
+}
+
+/** What copying from a web page or a document left in the line at `offset`. The parser's message would not show it. */
+function pastedCause(text: string, offset: number): string | undefined {
+  const line = text.slice(text.lastIndexOf('\n', offset) + 1).split('\n', 1)[0]!;
+  if (line.startsWith('```')) return 'this is a Markdown code fence: remove the lines with ```';
+  return line.includes('\u00a0') ? 'this line holds a no-break space (U+00A0): write an ordinary space' : undefined;
 }

@@ -391,7 +391,7 @@ describe('loads', () => {
         failure('servers: is missing, for example [{id: S1, address: 127.0.0.1:7001}]'),
       );
       await expect(loadCluster(folder)).rejects.toEqual(
-        expect.objectContaining({ message: `${folder}: can not be read (EISDIR)` }),
+        expect.objectContaining({ message: `${folder}: is a folder: a YAML file is needed` }),
       );
     }));
 });

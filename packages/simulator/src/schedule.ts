@@ -1,4 +1,4 @@
-import { SynodError, type NodeId } from '@synod/kernel';
+import { escapeLine, SynodError, type NodeId } from '@synod/kernel';
 import type { DiskConditions } from './disk.js';
 import { faultKinds, type Fault, type Timed } from './fault.js';
 import type { NetworkConditions } from './network.js';
@@ -90,5 +90,5 @@ function demand(holds: boolean, complaint: string): asserts holds {
 }
 
 function refused(complaint: string): SynodError {
-  return new SynodError('invalid_argument', `schedule: ${complaint}`);
+  return new SynodError('invalid_argument', `schedule: ${escapeLine(complaint)}`);
 }

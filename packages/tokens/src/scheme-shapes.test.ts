@@ -65,3 +65,10 @@ test.each([100, 5_000])('nesting of %i levels is refused with the limit', (depth
 test('an alias inside its own anchor is refused', () => {
   expect(() => read('&a [*a]')).toThrow('alias "a" has no anchor before it');
 });
+
+test.each([
+  ['a Markdown code fence', '```yaml\ntoken: x\nwriter: a:1\n```'],
+  ['a no-break space', 'token:\u00a0x\nwriter: a:1'],
+])('%s is named as the cause', (cause, text) => {
+  expect(() => read(text)).toThrow(cause);
+});

@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/kernel';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { z } from 'zod';
 
 const notWhole = 'is no whole number';
@@ -71,10 +71,10 @@ function parse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw new SynodError('invalid_argument', `it is no JSON: ${(cause as Error).message}`, { cause });
+    throw new SynodError('invalid_argument', `it is no JSON: ${escapeLine((cause as Error).message)}`, { cause });
   }
 }
 
 function wrong(what: string): SynodError {
-  return new SynodError('invalid_argument', what);
+  return new SynodError('invalid_argument', escapeLine(what));
 }
