@@ -51,7 +51,7 @@ describe('docs/guarantees.md', () => {
   test.each(promises.map((line) => [line.split('|')[1].trim(), line]))(
     '%s: a test of that name shows it',
     (_, promise) => {
-      const shown = [...promise.matchAll(/\[([^\]]+)\]\(\.\.\/([^)]+\.test\.ts)\)/g)];
+      const shown = [...promise.matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/([^)]+\.test\.ts)\)/g)];
       expect(shown.length).toBeGreaterThan(0);
       expect(shown.filter(([, name, file]) => !read(file).includes(name)).map(([, name]) => name)).toEqual([]);
     },
