@@ -1,4 +1,4 @@
-// The walls of the house (docs/architecture.md). Each package's build runs this in its own folder over its `src` and `e2e`.
+// The walls of the house (docs/concepts/architecture.md). Each package's build runs this in its own folder over its `src` and `e2e`.
 // A package may import only the packages listed here; nothing below knows what is above.
 const { basename, join } = require('node:path');
 

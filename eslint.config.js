@@ -50,7 +50,7 @@ export default tseslint.config(
   { files: tests, rules: { 'max-lines': ['error', { max: 500, skipBlankLines: true, skipComments: true }] } },
   { files: ['apps/**', 'examples/**'], rules: { 'no-console': 'off' } },
   {
-    // "Synchronous and deterministic" (docs/architecture.md): what the simulator replays must be all there is.
+    // "Synchronous and deterministic" (docs/concepts/architecture.md): what the simulator replays must be all there is.
     files: ['packages/{register,paxos,ledger,kernel,simulator}/src/**'],
     ignores: [
       ...tests,

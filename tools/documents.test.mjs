@@ -16,7 +16,7 @@ const documents = documentsIn('');
 const { scripts } = JSON.parse(read('package.json'));
 
 test('there are documents to check', () => {
-  expect(documents).toEqual(expect.arrayContaining(['README.md', 'docs/ledger.md', 'packages/kernel/README.md']));
+  expect(documents).toEqual(expect.arrayContaining(['README.md', 'docs/concepts/ledger.md', 'packages/kernel/README.md']));
 });
 
 describe.each(documents)('%s', (document) => {
@@ -42,8 +42,8 @@ test('every decision stands in the list of decisions', () => {
   expect(records.filter((path) => !list.includes(`(${path.split('/').at(-1)})`))).toEqual([]);
 });
 
-describe('docs/guarantees.md', () => {
-  const promises = read('docs/guarantees.md')
+describe('docs/concepts/guarantees.md', () => {
+  const promises = read('docs/concepts/guarantees.md')
     .split('\n')
     .filter((line) => line.startsWith('|'))
     .filter((line, i, lines) => !/^[| -]+$/.test(line) && !/^[| -]+$/.test(lines[i + 1] ?? ''));

@@ -12,7 +12,7 @@ const tokens: TokenScheme = {
   ],
 };
 const abc = { name: 'abc', domain: { low: 1n, mid: 5n, high: 25n } };
-// The golden values of docs/registers.md.
+// The golden values of docs/concepts/registers.md.
 const partial = { x: 4n, hash: 2207634929195471568n };
 const final = { x: 15n, hash: 902613196918738813n };
 

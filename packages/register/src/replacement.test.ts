@@ -1,4 +1,4 @@
-// What the argument of docs/registers.md claims about disks that replace others, with whole clusters.
+// What the argument of docs/concepts/registers.md claims about disks that replace others, with whole clusters.
 import { describe, expect, test } from '@jest/globals';
 import { nodesUpTo } from '@synod/simulator';
 import type { RegisterResult } from './protocol.js';

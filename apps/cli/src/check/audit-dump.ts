@@ -13,7 +13,7 @@ import type { ReadDump, ReadTransfer } from './read-dump.js';
 
 type Held = NonNullable<ReadDump['servers'][string]>;
 
-/** Holds a dump against what is always true of a ledger (docs/ledger.md); returns what is wrong. */
+/** Holds a dump against what is always true of a ledger (docs/concepts/ledger.md); returns what is wrong. */
 export function auditDump(dump: ReadDump, accounts: readonly Account[]): readonly string[] {
   const homes = new Map(accounts.map(({ id, home }) => [id, home]));
   const audit = new LedgerAudit(accounts);

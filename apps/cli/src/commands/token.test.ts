@@ -15,7 +15,7 @@ afterAll(() => servers.close());
 const domain = ['--name', 'abc', '--low', '1', '--mid', '5', '--high', '25'];
 const token = (what: string, id: string, ...flags: string[]) => runMain('token', what, '--id', id, ...flags);
 const done = (stdout: string) => ({ code: exitCodes.done, stdout, stderr: '' });
-// The checks of docs/registers.md.
+// The checks of docs/concepts/registers.md.
 const partial = 'partial x=4 (hash 2207634929195471568)';
 const final = 'final x=15 (hash 902613196918738813)';
 

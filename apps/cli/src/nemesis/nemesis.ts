@@ -92,7 +92,7 @@ export class Nemesis {
   }
 
   /**
-   * One disk at a time: who copies its registers needs all others, none of which may be copying (docs/registers.md).
+   * One disk at a time: who copies its registers needs all others, none of which may be copying (docs/concepts/registers.md).
    */
   #mayMake(fault: Fault, others: readonly Fault[]): boolean {
     const { replicaSets, mayTakeMajority = false } = this.#options;

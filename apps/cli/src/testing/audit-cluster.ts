@@ -26,7 +26,7 @@ interface Shown {
 }
 
 /**
- * Holds a healed cluster against what is always true of it (docs/ledger.md), and against what its clients were told;
+ * Holds a healed cluster against what is always true of it (docs/concepts/ledger.md), and against what its clients were told;
  * returns what is wrong.
  */
 export async function auditCluster(cluster: LocalCluster, { executed, refused }: Told): Promise<readonly string[]> {

@@ -6,7 +6,7 @@ import { checkBlock, checkEntry } from './ledger-types.js';
 import { reject } from './wire-checks.js';
 
 /*
- * What each round carries, in the bytes that are hashed and stored (docs/ledger.md, "Blocks as bytes"): a block is encoded
+ * What each round carries, in the bytes that are hashed and stored (docs/concepts/ledger.md, "Blocks as bytes"): a block is encoded
  * once, by its proposer. Readers throw `SynodError` `invalid_argument`.
  */
 

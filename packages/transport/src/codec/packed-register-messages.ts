@@ -22,7 +22,7 @@ import { nonEmpty, positive, reject } from './wire-checks.js';
 export type PackedMessage = ReadMessage | ValueMessage | WriteMessage | AckMessage;
 
 /*
- * One byte for the type, then its fields, as docs/registers.md has them. No Protobuf message begins with such a byte: the
+ * One byte for the type, then its fields, as docs/concepts/registers.md has them. No Protobuf message begins with such a byte: the
  * lowest three bits of a Protobuf tag are never all set. As Protobuf these messages cost four times the processor time.
  */
 const types = { read: 0x0f, value: 0x17, write: 0x1f, ack: 0x27, timestamp: 0x2f } as const;

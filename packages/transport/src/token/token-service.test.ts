@@ -14,7 +14,7 @@ const replicas = ['S1', 'S2'];
 const strange = 'a/../b"';
 const tokens = ['10', '9', '__proto__', strange].map((id) => ({ id, writer: 'S1', replicas, initial: undefined }));
 const domain = { low: 1n, mid: 5n, high: 25n };
-// The checks of docs/registers.md: abc [1,5) and, as [5,25) has the least hash of all, abc [1,25).
+// The checks of docs/concepts/registers.md: abc [1,5) and, as [5,25) has the least hash of all, abc [1,25).
 const partial = { x: 4n, hash: 2207634929195471568n };
 const final = { x: 15n, hash: 902613196918738813n };
 const maxUint64 = 2n ** 64n - 1n;
