@@ -4,7 +4,7 @@
 const loop = 'src/loop.test.ts';
 const loopEnd = 'src/loop-end.test.ts';
 const loopWitness = 'src/loop-witness.test.ts';
-const witness = 'src/witness.test.ts';
+const witness = 'src/disk/witness.test.ts';
 const naturalOrder = 'src/natural-order.test.ts';
 const quorum = 'src/quorum.test.ts';
 
@@ -60,7 +60,7 @@ export const mutants = [
   {
     name: 'a disk that is forgotten when another one says hello',
     rule: 'another disk never erases the memory of this one',
-    file: 'src/witness.ts',
+    file: 'src/disk/witness.ts',
     find: 'this.#peers.set(peer, [...others, known]);',
     replace: 'this.#peers.set(peer, [known]);',
     killedBy: { file: witness, test: 'from a backup is refused after any number of starts on empty disks' },

@@ -7,14 +7,14 @@ const committed = 'src/committed.test.ts';
 const deciding = 'src/deciding.test.ts';
 const gather = 'src/gather.test.ts';
 const pending = 'src/pending.test.ts';
-const snapshot = 'src/snapshot.test.ts';
+const snapshot = 'src/encoding/snapshot.test.ts';
 const sharedRounds = 'src/shared-rounds.test.ts';
 
 export const mutants = [
   {
     name: 'a step that does not see the outcomes that it has put itself',
     rule: 'a transfer is decided at most once',
-    file: 'src/outcomes.ts',
+    file: 'src/state/outcomes.ts',
     find: 'this.#recent.set(key, record);',
     replace: 'this.#recent.delete(key);',
     killedBy: { file: 'src/lobby.test.ts', test: 'executes a transfer once that is repeated while it waits' },
@@ -22,23 +22,23 @@ export const mutants = [
   {
     name: 'lists of balances that stay when they are folded',
     rule: 'a start finds the balances of the last block',
-    file: 'src/stored-balances.ts',
+    file: 'src/state/stored-balances.ts',
     find: 'effects.put(ledgerKeys.balances(--this.#lists), undefined)',
     replace: '--this.#lists',
-    killedBy: { file: 'src/stored-balances.test.ts', test: 'finds the balances of the last block' },
+    killedBy: { file: 'src/state/stored-balances.test.ts', test: 'finds the balances of the last block' },
   },
   {
     name: 'a fold that forgets whom lists named before a restart',
     rule: 'a start finds the balances of the last block',
-    file: 'src/stored-balances.ts',
+    file: 'src/state/stored-balances.ts',
     find: '      this.#listed.push(account);',
     replace: '',
-    killedBy: { file: 'src/stored-balances.test.ts', test: 'finds the balances of the last block' },
+    killedBy: { file: 'src/state/stored-balances.test.ts', test: 'finds the balances of the last block' },
   },
   {
     name: 'a replacement that executes again what the disk before it has executed',
     rule: 'at most once: what a block holds is known to the server that replaces its home',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: 'if (waits) this.#inherit(block, effects);',
     replace: '',
     killedBy: { file: 'src/replacing.test.ts', test: 'is not executed again' },
@@ -54,7 +54,7 @@ export const mutants = [
   {
     name: 'a commit that clears the whole local log',
     rule: 'remove *exactly* its (owner, sequence) pairs from the local log',
-    file: '../paxos/src/local-log.ts',
+    file: '../paxos/src/log/local-log.ts',
     find: '    for (const { owner, sequence } of committed) {',
     replace: '    for (const { owner, sequence } of [...committed, ...this.entries()]) {',
     killedBy: { file: deciding, test: 'a block takes exactly its own entries out of the log' },
@@ -62,7 +62,7 @@ export const mutants = [
   {
     name: 'sequence numbers reused after a commit',
     rule: 'one sequence of numbers for all its accounts',
-    file: '../paxos/src/local-log.ts',
+    file: '../paxos/src/log/local-log.ts',
     find: 'sequence: ++this.#last, value',
     replace: 'sequence: (this.#last = this.length + 1), value',
     killedBy: { file: deciding, test: 'numbers go on where the last block ended' },
@@ -70,7 +70,7 @@ export const mutants = [
   {
     name: 'a block applied twice when it arrives twice',
     rule: 'known mistake: sync that applies a block twice',
-    file: '../paxos/src/learner.ts',
+    file: '../paxos/src/learner/learner.ts',
     find: 'if (block.height <= this.#chain.height) continue;',
     replace: `if (block.height <= this.#chain.height) {
         this.#options.application.apply(block, effects, now);
@@ -81,7 +81,7 @@ export const mutants = [
   {
     name: 'spendable without the uncommitted outgoing',
     rule: 'spendable = committed balance − own uncommitted outgoing',
-    file: 'src/accounts.ts',
+    file: 'src/state/accounts.ts',
     find: 'return committed - outgoing;',
     replace: 'return committed;',
     killedBy: { file: deciding, test: 'spendable is what no transfer of the log has taken' },
@@ -89,7 +89,7 @@ export const mutants = [
   {
     name: 'check and append apart, so that another is decided between',
     rule: 'check and append are one step; appended but not yet durable entries included',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: '    this.accounts.reserve(transfer);\n    const',
     replace: '    setImmediate(() => this.accounts.reserve(transfer));\n    const',
     killedBy: { file: deciding, test: 'check and append are one step' },
@@ -97,7 +97,7 @@ export const mutants = [
   {
     name: 'money that is free until the entry is durable',
     rule: 'entries appended but not yet durable included (1,780 of 2,500)',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: '    this.accounts.reserve(transfer);\n    const { sequence } = this.#consensus.append(transfer, effects);',
     replace: `    const { sequence } = this.#consensus.append(transfer, effects);
     setTimeout(() => this.accounts.reserve(transfer), 5);`,
@@ -106,7 +106,7 @@ export const mutants = [
   {
     name: 'a log whose money is free again after a restart',
     rule: 'spendable = committed balance − own uncommitted outgoing',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: '{ outgoing: value.amount }',
     replace: '{}',
     killedBy: { file: deciding, test: 'what a log held before a restart is still spent after it' },
@@ -114,7 +114,7 @@ export const mutants = [
   {
     name: 'a receiver credited before the block commits',
     rule: "the receiver is credited when the transfer's block commits, not before",
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: '    this.accounts.reserve(transfer);\n    const',
     replace:
       '    this.accounts.reserve(transfer);\n    this.accounts.reserve({ ...transfer, from: transfer.to, amount: -transfer.amount });\n    const',
@@ -123,7 +123,7 @@ export const mutants = [
   {
     name: 'money that is credited and not taken',
     rule: 'the sum of all balances is constant',
-    file: 'src/accounts.ts',
+    file: 'src/state/accounts.ts',
     find: '      sender.committed -= amount;\n',
     replace: '',
     killedBy: { file: deciding, test: 'the receiver is credited when the block commits' },
@@ -139,7 +139,7 @@ export const mutants = [
   {
     name: 'a foreign block that makes a transfer rejected',
     rule: 'only its *own* fresh round makes a transfer pending or refused',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: "  if ((end.kind !== 'empty' &&",
     replace: "  if (end.kind === 'other') return true;\n  if ((end.kind !== 'empty' &&",
     killedBy: { file: deciding, test: 'a foreign block decides nothing but what it covers' },
@@ -147,7 +147,7 @@ export const mutants = [
   {
     name: 'a round that decides who came after it started',
     rule: 'only its *own* fresh round makes a transfer pending or refused',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: 'return asked <= end.asked &&',
     replace: 'return asked - 1 <= end.asked &&',
     killedBy: { file: deciding, test: 'a round that started before a transfer arrived does not decide it' },
@@ -155,7 +155,7 @@ export const mutants = [
   {
     name: 'an account that counts as short before all logs are gathered',
     rule: 'rounds repeat until all is gathered before an account counts as short',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: "(end.kind !== 'empty' && end.kind !== 'fresh') || end.more",
     replace: "end.kind !== 'empty' && end.kind !== 'fresh'",
     killedBy: { file: deciding, test: 'a log longer than a promise carries' },
@@ -163,7 +163,7 @@ export const mutants = [
   {
     name: 'a silent minority that hangs its clients',
     rule: 'no majority: pending or refused in bounded time',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: "else if (end.kind === 'no-quorum' && !gather) this.#decideShort(item, this.#noMajority(), effects);",
     replace: '',
     killedBy: { file: deciding, test: 'in less than 3 s, when nobody answers' },
@@ -171,7 +171,7 @@ export const mutants = [
   {
     name: 'a refusal answered and not durable',
     rule: 'every outcome, refusals for money or majority included, is durable before it is answered',
-    file: 'src/outcomes.ts',
+    file: 'src/state/outcomes.ts',
     find: '    effects.put(key,',
     replace: "    if (outcome.status !== 'rejected') effects.put(key,",
     killedBy: { file: deciding, test: 'the answer of reject is durable first' },
@@ -179,7 +179,7 @@ export const mutants = [
   {
     name: 'a pending transfer answered and not durable',
     rule: 'queue order durable before `pending` is answered',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: '    effects.put(ledgerKeys.pending(record.number), record);',
     replace: '',
     killedBy: { file: deciding, test: 'the answer of queue is durable first' },
@@ -187,7 +187,7 @@ export const mutants = [
   {
     name: 'an outcome that is not kept',
     rule: 'kept for a documented window, across restarts and compaction: for ever',
-    file: 'src/outcomes.ts',
+    file: 'src/state/outcomes.ts',
     find: 'effects.put(key, record);',
     replace: '',
     killedBy: { file: atMostOnce, test: 'after it was executed, before and after its block and a restart' },
@@ -219,15 +219,15 @@ export const mutants = [
   {
     name: 'an outcome forgotten because its bucket was full',
     rule: 'a transfer is decided at most once',
-    file: 'src/outcomes.ts',
+    file: 'src/state/outcomes.ts',
     find: 'this.#read(overflowKey(account, id))',
     replace: 'undefined',
-    killedBy: { file: 'src/outcomes.test.ts', test: 'overflow, and none is forgotten' },
+    killedBy: { file: 'src/state/outcomes.test.ts', test: 'overflow, and none is forgotten' },
   },
   {
     name: 'an id that all accounts share',
     rule: 'an id belongs to the sending account',
-    file: 'src/outcomes.ts',
+    file: 'src/state/outcomes.ts',
     find: 'outcome.transfer.from === account && ',
     replace: '',
     killedBy: { file: atMostOnce, test: 'another account may use it' },
@@ -235,7 +235,7 @@ export const mutants = [
   {
     name: 'a head that enters the log and leaves the queue in two writes',
     rule: 'leaving the queue and entering the log is *one* durable write',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: '      effects.put(ledgerKeys.pending(head.number), undefined);',
     replace: '      setImmediate(() => effects.put(ledgerKeys.pending(head.number), undefined));',
     killedBy: { file: pending, test: 'a received block executes the covered heads' },
@@ -243,7 +243,7 @@ export const mutants = [
   {
     name: 'heads left waiting after a received block',
     rule: 'after every block heads that are covered execute, without a round',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: 'const waiting = this.queues.isEmpty ?',
     replace: 'const waiting = block.ballot.server !== this.#self ?',
     killedBy: { file: pending, test: 'a received block executes the covered heads' },
@@ -251,7 +251,7 @@ export const mutants = [
   {
     name: 'a covered transfer that overtakes the head of its queue',
     rule: 'first in first out per account',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: 'return this.queues.lengthOf(transfer.from) === 0 && this.accounts.covers(transfer);',
     replace: 'return this.accounts.covers(transfer);',
     killedBy: { file: pending, test: 'a transfer behind a pending one joins at once' },
@@ -259,7 +259,7 @@ export const mutants = [
   {
     name: 'a queue that never starts a round by itself',
     rule: 'a server with a queue also starts a round for its head, periodically with backoff',
-    file: 'src/queue-rounds.ts',
+    file: 'src/rounds/queue-rounds.ts',
     find: '    this.#dueAt = now + this.#retryMs * (0.5 + this.#random() / 2);',
     replace: '',
     killedBy: { file: pending, test: 'the queue itself starts one, later and later' },
@@ -283,7 +283,7 @@ export const mutants = [
   {
     name: 'a round for queues that a block has emptied',
     rule: 'consensus starts only on shortage',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: 'gather: undefined }) || this.#books.queues.isEmpty)',
     replace: 'gather: undefined }))',
     killedBy: { file: pending, test: 'none follows when a block has emptied the queue' },
@@ -331,7 +331,7 @@ export const mutants = [
   {
     name: 'one who asks for committed answered like the first, who did not',
     rule: '`durability: committed` are answered when the block is',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: "const committed = wants('committed');",
     replace: "const committed: OperationId[] = [];\n    this.#replies.decided(wants('committed'), outcome, effects);",
     killedBy: { file: committed, test: 'each who asks under one id gets what it asked for' },
@@ -339,7 +339,7 @@ export const mutants = [
   {
     name: 'one silent server that fails those who did not name it',
     rule: 'one silent for 10 s fails the run with its name',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: "return end.kind === 'silent' && gather !== undefined && gather.some((server) => end.missing.includes(server));",
     replace: "return end.kind === 'silent';",
     killedBy: { file: gather, test: 'fails nobody who named others' },
@@ -347,7 +347,7 @@ export const mutants = [
   {
     name: 'a lack of a majority that decides for who named servers',
     rule: 'a slow machine must not change what is decided',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: "else if (end.kind === 'no-quorum' && !gather)",
     replace: "else if (end.kind === 'no-quorum')",
     killedBy: { file: gather, test: 'is decided by no lack of a majority' },
@@ -355,7 +355,7 @@ export const mutants = [
   {
     name: 'a round without a named server that decides for who named it',
     rule: 'here the proposer waits for each',
-    file: 'src/shortage.ts',
+    file: 'src/rounds/shortage.ts',
     find: ' && (!gather || gather.every((server) => end.gathered.includes(server)))',
     replace: '',
     killedBy: { file: gather, test: 'holds up nobody who did not name the silent one' },
@@ -363,7 +363,7 @@ export const mutants = [
   {
     name: 'a reserve that stays when a snapshot commits what it is for',
     rule: 'spendable = committed balance − own uncommitted outgoing',
-    file: 'src/accounts.ts',
+    file: 'src/state/accounts.ts',
     find: '    for (const { value } of own) this.#holding(value.from).outgoing -= value.amount;',
     replace: '',
     killedBy: { file: snapshot, test: 'takes over the balances' },
@@ -379,7 +379,7 @@ export const mutants = [
   {
     name: 'balances of a snapshot that are not durable',
     rule: 'a snapshot is adopted in one atomic durable write',
-    file: 'src/books.ts',
+    file: 'src/state/books.ts',
     find: 'return this.#committed(changed, this.queues.accounts(), effects);',
     replace: 'return this.#committed([], this.queues.accounts(), effects);',
     killedBy: { file: snapshot, test: 'goes on with the numbers and balances after a restart' },
@@ -387,7 +387,7 @@ export const mutants = [
   {
     name: 'a wait for the outcome of who can not be heard',
     rule: 'who sees a higher ballot waits for its outcome: if it can be heard',
-    file: '../paxos/src/proposer.ts',
+    file: '../paxos/src/proposer/proposer.ts',
     find: 'if (this.#context.linked.has(message.promised.server)) ',
     replace: '',
     killedBy: { file: sharedRounds, test: 'the link between two homes that lead is broken' },

@@ -1,13 +1,13 @@
 // Known mistakes of implementations in the field, and rules whose absence was seen to break safety or liveness
 // (docs/concepts/ledger.md). Each, put into the source, must be noticed by the test it names; see tools/mutants.mjs.
 
-const acceptor = 'src/acceptor.test.ts';
-const acquaintance = 'src/acquaintance.test.ts';
-const acquaintanceSource = 'src/acquaintance.ts';
-const attempt = 'src/attempt.test.ts';
+const acceptor = 'src/acceptor/acceptor.test.ts';
+const acquaintance = 'src/membership/acquaintance.test.ts';
+const acquaintanceSource = 'src/membership/acquaintance.ts';
+const attempt = 'src/proposer/attempt.test.ts';
 const bounded = 'src/bounded.test.ts';
 const consensus = 'src/consensus.test.ts';
-const localLog = 'src/local-log.test.ts';
+const localLog = 'src/log/local-log.test.ts';
 const paper = 'src/paxos-made-simple.test.ts';
 const scenarios = 'src/scenarios.test.ts';
 const slowLinks = 'src/slow-links.test.ts';
@@ -16,10 +16,10 @@ export const mutants = [
   {
     name: 'a run of the log that goes with its first entry',
     rule: 'a block removes exactly its entries from the log',
-    file: 'src/stored-log.ts',
+    file: 'src/log/stored-log.ts',
     find: 'paxosKeys.entry(cut), record',
     replace: 'paxosKeys.entry(cut), undefined',
-    killedBy: { file: 'src/stored-log.test.ts', test: 'the disk holds exactly the log' },
+    killedBy: { file: 'src/log/stored-log.test.ts', test: 'the disk holds exactly the log' },
   },
   {
     name: 'a quorum of half the servers',
@@ -32,7 +32,7 @@ export const mutants = [
   {
     name: 'a quorum of the live servers',
     rule: 'known mistake: quorum of the *live* servers',
-    file: 'src/gathering.ts',
+    file: 'src/proposer/gathering.ts',
     find: '    if (!attempt.heard.reached) return false;\n',
     replace: '',
     killedBy: { file: consensus, test: 'a quorum of all servers, whoever is connected' },
@@ -48,7 +48,7 @@ export const mutants = [
   {
     name: 'a commit that clears the whole local log',
     rule: 'known mistake: commit clearing the whole local log',
-    file: 'src/local-log.ts',
+    file: 'src/log/local-log.ts',
     find: '    for (const { owner, sequence } of committed) {',
     replace: '    for (const { owner, sequence } of [...committed, ...this.entries()]) {',
     killedBy: { file: localLog, test: 'removes exactly what a block holds' },
@@ -64,7 +64,7 @@ export const mutants = [
   {
     name: 'sequence numbers that start again after a commit',
     rule: 'known mistake: sequence numbers reused after a commit',
-    file: 'src/local-log.ts',
+    file: 'src/log/local-log.ts',
     find: 'sequence: ++this.#last, value',
     replace: 'sequence: (this.#last = this.length + 1), value',
     killedBy: { file: localLog, test: 'never uses a number twice' },
@@ -72,7 +72,7 @@ export const mutants = [
   {
     name: 'sequence numbers that start again after a restart',
     rule: 'known mistake: sequence numbers reused after a commit',
-    file: 'src/recovery.ts',
+    file: 'src/encoding/recovery.ts',
     find: 'if (nodeOfKey(key) === parts.log.owner) parts.log.recoverCommitted(record.sequence);',
     replace: '',
     killedBy: { file: scenarios, test: '12-restart' },
@@ -80,7 +80,7 @@ export const mutants = [
   {
     name: 'an accepted value forgotten when a higher ballot is promised',
     rule: 'known mistake: accepted values reset too early, forking the chain',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: `    this.#promise(ballot, height, effects);
     return true;`,
     replace: `    this.#promise(ballot, height, effects);
@@ -91,7 +91,7 @@ export const mutants = [
   {
     name: 'an accepted value lost in a crash',
     rule: 'known mistake: accepted values reset too early, forking the chain',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: "    effects.put(paxosKeys.accepted, { kind: 'accepted', ballot, block });",
     replace: '',
     killedBy: { file: scenarios, test: '05-acceptor' },
@@ -99,7 +99,7 @@ export const mutants = [
   {
     name: 'an accepted value never forgotten',
     rule: 'at commit … forget the accepted value of that height',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: '    if (this.#accepted === undefined) return;',
     replace: '    return;',
     killedBy: { file: acceptor, test: 'what was accepted for it is forgotten' },
@@ -107,7 +107,7 @@ export const mutants = [
   {
     name: 'a promise forgotten at commit',
     rule: 'at commit … keep the promise',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: '    this.#accepted = undefined;\n    effects.put(paxosKeys.accepted, undefined);',
     replace:
       '    this.#accepted = undefined;\n    this.#promised = noBallot;\n    effects.put(paxosKeys.accepted, undefined);',
@@ -116,7 +116,7 @@ export const mutants = [
   {
     name: 'accepted values merged with fresh logs',
     rule: 'known mistake: merging accepted values with fresh logs',
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: `    if (highest) return { kind: 'accepted', block: highest.block };
     const entries: Entry<T>[] = [];`,
     replace: '    const entries: Entry<T>[] = [...(highest?.block.entries ?? [])];',
@@ -125,7 +125,7 @@ export const mutants = [
   {
     name: 'a value rule that takes the first accepted block, not the one of the highest ballot',
     rule: 'propose the one of the highest ballot, unchanged',
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: 'if (accepted && (!highest || compareBallots(accepted.ballot, highest.ballot) > 0)) highest = accepted;',
     replace: 'if (accepted && !highest) highest = accepted;',
     killedBy: { file: scenarios, test: '03-value-rule' },
@@ -133,7 +133,7 @@ export const mutants = [
   {
     name: "a value rule without the proposer's own promise",
     rule: "any promise, the proposer's own included (8 forks)",
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: 'for (const { accepted } of this.promises.values()) {',
     replace: `for (const [server, { accepted }] of this.promises) {
       if (server === this.ballot.server) continue;`,
@@ -142,7 +142,7 @@ export const mutants = [
   {
     name: 'a block whose ballot is rewritten when it is proposed again',
     rule: 'ballot and proposer of its first proposal … never rewritten: 92 forks',
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: 'this.proposal = { block: chosen.block, fresh: false };',
     replace: 'this.proposal = { block: makeBlock({ ...chosen.block, ballot }, codec), fresh: false };',
     killedBy: { file: scenarios, test: '03-value-rule' },
@@ -166,7 +166,7 @@ export const mutants = [
   {
     name: 'an empty block',
     rule: 'never an empty block; a proposer that ends without a block says so',
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: 'if (entries.length === 0 && !change) return undefined;',
     replace: '',
     killedBy: { file: consensus, test: 'empty: nobody has anything' },
@@ -174,7 +174,7 @@ export const mutants = [
   {
     name: 'a proposer that ends in silence',
     rule: 'a proposer that ends without a block says so',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: "      this.#tellOthers({ type: 'withdraw', ballot, height, survey: isEmpty ? survey : undefined }, effects);",
     replace: '',
     killedBy: { file: consensus, test: 'empty: nobody has anything' },
@@ -182,7 +182,7 @@ export const mutants = [
   {
     name: 'who is behind decided by ballots',
     rule: 'known mistake: comparing ballots to decide who is behind',
-    file: 'src/informant.ts',
+    file: 'src/learner/informant.ts',
     find: `    if (height > chain.height) return catchUp.fetch(from, height, ballot, effects, now);
     if (height < chain.height) return effects.to(from, this.status());`,
     replace: `    const order = compareBallots(ballot, this.#context.acceptor.promised);
@@ -193,7 +193,7 @@ export const mutants = [
   {
     name: 'the default reply of a dead server counted as a promise',
     rule: "known mistake: a dead server's default reply counted as a promise",
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: 'return reply.height === this.height && sameBallot(reply.ballot, this.ballot);',
     replace: `return (
       reply.ballot.round === 0 || (reply.height === this.height && sameBallot(reply.ballot, this.ballot))
@@ -203,7 +203,7 @@ export const mutants = [
   {
     name: 'late replies counted: the ballot is not looked at',
     rule: 'every message names ballot and height; a reply counts only if both match the running phase (290)',
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: 'return reply.height === this.height && sameBallot(reply.ballot, this.ballot);',
     replace: 'return reply.height === this.height;',
     killedBy: { file: attempt, test: 'it answers an earlier attempt' },
@@ -211,7 +211,7 @@ export const mutants = [
   {
     name: 'late replies counted: the height is not looked at',
     rule: 'every message names ballot and height; a reply counts only if both match the running phase (290)',
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: 'return reply.height === this.height && sameBallot(reply.ballot, this.ballot);',
     replace: 'return sameBallot(reply.ballot, this.ballot);',
     killedBy: { file: attempt, test: 'it answers another height' },
@@ -219,7 +219,7 @@ export const mutants = [
   {
     name: 'a reply counted twice',
     rule: 'Chosen at a quorum, each server once',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: 'if (!attempt.heard.add(from) || !attempt.heard.reached) return;',
     replace: `attempt.heard.add(attempt.heard.has(from) ? attempt.missing(this.#context.members)[0]! : from);
     if (!attempt.heard.reached) return;`,
@@ -228,7 +228,7 @@ export const mutants = [
   {
     name: 'sync that applies a block twice',
     rule: 'known mistake: sync that applies a block twice',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: `      if (block.height <= this.#chain.height) continue;
       if (block.height > this.#chain.height + 1 || this.#acquaintance.replaced) break;
       invariant(this.#chain.fits(block), \`committed block \${block.height} does not continue our chain\`);
@@ -241,15 +241,15 @@ export const mutants = [
   {
     name: 'a chain that takes a block twice',
     rule: 'each (owner, sequence) in one block at most, without gaps per owner',
-    file: 'src/chain.ts',
+    file: 'src/log/chain.ts',
     find: 'sequence === before + 1,\n        () => `block',
     replace: 'sequence > 0,\n        () => `block',
-    killedBy: { file: 'src/chain.test.ts', test: 'an entry twice' },
+    killedBy: { file: 'src/log/chain.test.ts', test: 'an entry twice' },
   },
   {
     name: 'a promise that is never durable',
     rule: 'known mistake: state persisted after the answer',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: "    effects.put(paxosKeys.promised, { kind: 'promised', ballot, height });",
     replace: '',
     killedBy: { file: scenarios, test: '05-acceptor' },
@@ -271,7 +271,7 @@ export const mutants = [
   {
     name: 'a round number that is not durable',
     rule: 'a round number is never reused, restarts included',
-    file: 'src/ballots.ts',
+    file: 'src/proposer/ballots.ts',
     find: "      effects.put(paxosKeys.round, { kind: 'round', round: this.#reserved });",
     replace: '',
     killedBy: { file: consensus, test: 'a round is durable before the ballot is sent' },
@@ -279,7 +279,7 @@ export const mutants = [
   {
     name: 'a round number that is not read at start',
     rule: 'a round number is never reused, restarts included',
-    file: 'src/ballots.ts',
+    file: 'src/proposer/ballots.ts',
     find: '    this.#issued = round;',
     replace: '    void round;',
     killedBy: { file: consensus, test: 'a round is durable before the ballot is sent' },
@@ -287,7 +287,7 @@ export const mutants = [
   {
     name: 'an attempt that takes the ballot of the one before',
     rule: 'each attempt takes a new ballot and prepares again',
-    file: 'src/ballots.ts',
+    file: 'src/proposer/ballots.ts',
     find: 'this.#issued = Math.max(this.#issued, this.#highestSeen.round) + 1 + ahead;',
     replace: 'this.#issued = Math.max(this.#issued, this.#highestSeen.round, 1);',
     killedBy: { file: consensus, test: 'each attempt takes a new one' },
@@ -295,7 +295,7 @@ export const mutants = [
   {
     name: 'an Accept that does not raise the promise',
     rule: 'raising the promise to it in the same durable write (forks without)',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: `    this.#promise(ballot, height, effects);
     this.#accepted = { ballot, block };`,
     replace: '    this.#accepted = { ballot, block };',
@@ -304,7 +304,7 @@ export const mutants = [
   {
     name: 'an Accept that raises the promise in memory only',
     rule: 'raising the promise to it in the same durable write (forks without)',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: `    this.#promise(ballot, height, effects);
     this.#accepted = { ballot, block };`,
     replace: `    this.#promised = ballot;
@@ -314,7 +314,7 @@ export const mutants = [
   {
     name: 'an Accept below the promise',
     rule: 'accepted if ballot >= promised',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: 'if (compareBallots(ballot, this.#promised) < 0) return false;',
     replace: '',
     killedBy: { file: scenarios, test: '05-acceptor' },
@@ -322,7 +322,7 @@ export const mutants = [
   {
     name: 'a ballot promised twice, for two heights',
     rule: 'given only to a ballot *greater* than promised',
-    file: 'src/acceptor.ts',
+    file: 'src/acceptor/acceptor.ts',
     find: 'if (compareBallots(ballot, this.#promised) <= 0) return false;',
     replace: 'if (compareBallots(ballot, this.#promised) < 0) return false;',
     killedBy: { file: acceptor, test: 'one ballot is promised for one height only' },
@@ -330,7 +330,7 @@ export const mutants = [
   {
     name: 'a vote for a height above the own',
     rule: 'a server promises and accepts only for its own committed height + 1: … for a higher one it catches up first',
-    file: 'src/voter.ts',
+    file: 'src/acceptor/voter.ts',
     find: '    if (height > chain.height + 1) {',
     replace: '    if (height > chain.height + 9) {',
     killedBy: { file: scenarios, test: '06-heights' },
@@ -338,7 +338,7 @@ export const mutants = [
   {
     name: 'a vote for a height that is committed',
     rule: 'a server promises and accepts only for its own committed height + 1: for a lower one it answers Nack',
-    file: 'src/voter.ts',
+    file: 'src/acceptor/voter.ts',
     find: 'if (height <= chain.height) {',
     replace: 'if (height < chain.height) {',
     killedBy: { file: scenarios, test: '06-heights' },
@@ -346,7 +346,7 @@ export const mutants = [
   {
     name: 'a Nack without the blocks that are missing',
     rule: 'for a lower one it answers Nack with the blocks',
-    file: 'src/voter.ts',
+    file: 'src/acceptor/voter.ts',
     find: '      blocks: chain.page(height, limits),\n    });',
     replace: '      blocks: [],\n    });',
     killedBy: { file: scenarios, test: '06-heights' },
@@ -354,7 +354,7 @@ export const mutants = [
   {
     name: 'a commit of whatever block was accepted',
     rule: 'a server without that very block fetches it (42 forks)',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: 'accepted?.height === height && accepted.hash === hash ?',
     replace: 'accepted?.height === height ?',
     killedBy: { file: scenarios, test: '07-commit' },
@@ -362,7 +362,7 @@ export const mutants = [
   {
     name: 'a fork that nobody notices',
     rule: 'committed chains are prefixes of one another',
-    file: 'src/informant.ts',
+    file: 'src/learner/informant.ts',
     find: 'invariant(hash === chain.hash,',
     replace: 'invariant(hash.length > 0,',
     killedBy: { file: scenarios, test: '08-catch-up' },
@@ -370,7 +370,7 @@ export const mutants = [
   {
     name: 'a block that does not wait for the connected rest',
     rule: 'then up to 500 ms for the rest that are connected, so that a block gathers every reachable log',
-    file: 'src/demand.ts',
+    file: 'src/proposer/demand.ts',
     find: '[...named, ...attempt.missing(responsive)]',
     replace: 'named',
     killedBy: { file: scenarios, test: '02-gathers-who-is-connected' },
@@ -378,7 +378,7 @@ export const mutants = [
   {
     name: 'a block whose entries stay in the log',
     rule: 'at commit, in one atomic durable write: … remove its (owner, sequence) pairs from the local log',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: 'else this.#log.remove(block.entries, effects);',
     replace: 'else setImmediate(() => this.#log.remove(block.entries, effects));',
     killedBy: { file: scenarios, test: '01-one-round' },
@@ -394,7 +394,7 @@ export const mutants = [
   {
     name: 'a phase that is sent once',
     rule: 'phases are re-sent until they end',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: 'attempt.missing(this.#context.members)',
     replace: '[]',
     killedBy: { file: scenarios, test: '02-gathers-who-is-connected' },
@@ -402,7 +402,7 @@ export const mutants = [
   {
     name: 'patience that starts again with every attempt of a minority',
     rule: 'known mistake: a silent minority hanging its clients for ever',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: '    this.#context.answers.asked(members, ballot, now);',
     replace: '    this.#context.answers.asked(members, ballot, now);\n    this.#demand.heard([], now);',
     killedBy: { file: bounded, test: 'two of five that beat one another' },
@@ -410,7 +410,7 @@ export const mutants = [
   {
     name: 'patience that starts again with every block of a majority that does not hear us',
     rule: 'known mistake: a silent minority hanging its clients for ever',
-    file: 'src/demand.ts',
+    file: 'src/proposer/demand.ts',
     find: 'if (!this.#want && now !== this.#endedAt) this.#since = now;',
     replace: 'if (!this.#want) this.#since = now;',
     killedBy: { file: bounded, test: 'a server that hears a busy majority which does not hear it' },
@@ -418,7 +418,7 @@ export const mutants = [
   {
     name: 'a ballot that is waited for as often as it is repeated',
     rule: 'who sees a higher ballot waits at most one round timeout for its outcome',
-    file: 'src/restraint.ts',
+    file: 'src/proposer/restraint.ts',
     find: 'if (this.#foreign && compareBallots(ballot, this.#foreign.ballot) <= 0) return;',
     replace: '',
     killedBy: { file: consensus, test: "somebody else's ballot gets one round's time once" },
@@ -426,7 +426,7 @@ export const mutants = [
   {
     name: 'a wait for the outcome of a height that is decided',
     rule: 'waits at most one round timeout for its outcome, and only if that height is still open',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: 'if (message.promisedFor > chain.height) {',
     replace: 'if (chain) {',
     killedBy: { file: scenarios, test: '09-duel' },
@@ -434,7 +434,7 @@ export const mutants = [
   {
     name: 'a lost disk that a quorum which counts itself lets pass',
     rule: 'a server that finds its disk empty while any peer knows it refuses to start',
-    file: 'src/acquaintance.ts',
+    file: 'src/membership/acquaintance.ts',
     find: 'this.#others.length === 0 ? 0 : quorumSize(this.#others.length)',
     replace: 'quorumSize(members.length) - 1',
     killedBy: { file: acquaintance, test: 'S2 S3 before, S4 S5 after' },
@@ -450,7 +450,7 @@ export const mutants = [
   {
     name: 'log entries that stay after a snapshot that holds them',
     rule: 'a snapshot removes exactly the own entries that the chain holds by then',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: 'const own = this.#log.removeUpTo(this.#chain.committedSequence(this.#options.self), effects);',
     replace: 'const own = this.#log.removeUpTo(0, effects);',
     killedBy: { file: scenarios, test: '14-snapshot' },
@@ -458,7 +458,7 @@ export const mutants = [
   {
     name: 'a snapshot that clears the whole local log',
     rule: 'a snapshot removes exactly the own entries that the chain holds by then',
-    file: 'src/local-log.ts',
+    file: 'src/log/local-log.ts',
     find: '      if (entry.sequence > sequence) break;',
     replace: '',
     killedBy: { file: scenarios, test: '14-snapshot' },
@@ -466,7 +466,7 @@ export const mutants = [
   {
     name: 'a promise forgotten with a snapshot',
     rule: 'a snapshot keeps the promise',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: '    this.#acceptor.forget(effects);\n    this.#proposer.advanced(now);\n    this.#options.application.adopt',
     replace:
       '    this.#acceptor.forget(effects);\n    this.#acceptor.recoverPromise({ round: 0, server: this.#options.self }, 0);\n    this.#proposer.advanced(now);\n    this.#options.application.adopt',
@@ -475,7 +475,7 @@ export const mutants = [
   {
     name: 'an accepted value kept after a snapshot of its height',
     rule: "a snapshot forgets the accepted value of heights up to the snapshot's",
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: '    this.#acceptor.forget(effects);\n    this.#proposer.advanced(now);\n    this.#options.application.adopt',
     replace: '    this.#proposer.advanced(now);\n    this.#options.application.adopt',
     killedBy: { file: scenarios, test: '14-snapshot' },
@@ -483,7 +483,7 @@ export const mutants = [
   {
     name: 'a chosen block that a snapshot takes from the disk of who accepted it',
     rule: 'a chosen block stands on a majority of disks',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: 'if (accepted) effects.put(',
     replace: 'if (accepted) void (',
     killedBy: { file: scenarios, test: '16-overtaken-block' },
@@ -491,7 +491,7 @@ export const mutants = [
   {
     name: 'an overtaken block told as a committed one',
     rule: 'who has accepted a block does not know that it is chosen',
-    file: 'src/chain.ts',
+    file: 'src/log/chain.ts',
     find: '    const last = this.#missing && first <= this.#missing.to ? this.#missing.from - 1 : this.#height;\n',
     replace:
       '    const last = this.#height;\n    if (this.#missing && first >= this.#missing.from && first <= this.#missing.to) return this.pageDown(first, { ...limits, pageEntries: 0 });\n',
@@ -500,23 +500,23 @@ export const mutants = [
   {
     name: 'an old block that is believed though the one above it names another',
     rule: 'backfilled blocks are each verified by hash and `previous`',
-    file: 'src/chain.ts',
+    file: 'src/log/chain.ts',
     find: 'missing.hash !== block.hash || ',
     replace: '',
-    killedBy: { file: 'src/chain.test.ts', test: 'does not believe a block of another hash' },
+    killedBy: { file: 'src/log/chain.test.ts', test: 'does not believe a block of another hash' },
   },
   {
     name: 'an old block that is believed though its content is another',
     rule: 'backfilled blocks are each verified by hash and `previous`',
-    file: 'src/chain.ts',
+    file: 'src/log/chain.ts',
     find: ' || !hasItsHash(block, this.#codec)) break;',
     replace: ') break;',
-    killedBy: { file: 'src/chain.test.ts', test: 'does not believe a block whose content' },
+    killedBy: { file: 'src/log/chain.test.ts', test: 'does not believe a block whose content' },
   },
   {
     name: 'a gap that is forgotten in a crash',
     rule: 'filling in is durable progress; survives restarts',
-    file: 'src/recovery.ts',
+    file: 'src/encoding/recovery.ts',
     find: 'return parts.chain.recoverMissing(record);',
     replace: 'return;',
     killedBy: { file: scenarios, test: '15-backfill' },
@@ -524,10 +524,10 @@ export const mutants = [
   {
     name: 'who is a little behind sent a snapshot',
     rule: 'a server that is far behind gets, instead of all the pages, one snapshot',
-    file: 'src/answer-to-fetch.ts',
+    file: 'src/learner/answer-to-fetch.ts',
     find: 'chain.entries - fetch.entries > limits.snapshotEntries',
     replace: 'chain.entries > limits.snapshotEntries',
-    killedBy: { file: 'src/answer-to-fetch.test.ts', test: 'who lacks few entries gets the blocks' },
+    killedBy: { file: 'src/learner/answer-to-fetch.test.ts', test: 'who lacks few entries gets the blocks' },
   },
   {
     name: 'a replacement that votes before the block which names it',
@@ -556,7 +556,7 @@ export const mutants = [
   {
     name: 'a replaced disk that takes the blocks after the one which says so',
     rule: 'of two disks with one name, each height has one that votes',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: ' || this.#acquaintance.replaced) break;',
     replace: ') break;',
     killedBy: { file: scenarios, test: '20-replaced' },
@@ -572,7 +572,7 @@ export const mutants = [
   {
     name: 'a replacement whose numbers start at 1',
     rule: 'sequence numbers go on from those that the chain holds',
-    file: 'src/local-log.ts',
+    file: 'src/log/local-log.ts',
     find: 'if (owner === this.owner) this.recoverCommitted(sequence);',
     replace: 'void [owner, sequence];',
     killedBy: { file: scenarios, test: '19-replacement' },
@@ -580,7 +580,7 @@ export const mutants = [
   {
     name: 'a change that a value taken over makes forgotten',
     rule: 'a value taken over by the value rule goes first, then the change again',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: "if (end.kind === 'no-quorum') this.#membership.giveUp();",
     replace: "if (end.kind !== 'fresh') this.#membership.giveUp();",
     killedBy: { file: scenarios, test: '18-replacing-after-another' },
@@ -612,7 +612,7 @@ export const mutants = [
   {
     name: 'a snapshot that does not say who was replaced',
     rule: 'a server that skips the blocks which say who was replaced knows it as well',
-    file: 'src/answer-to-fetch.ts',
+    file: 'src/learner/answer-to-fetch.ts',
     find: 'members: [...membership.all()]',
     replace: 'members: []',
     killedBy: { file: scenarios, test: '22-snapshot-of-replaced' },
@@ -620,7 +620,7 @@ export const mutants = [
   {
     name: 'who was replaced forgotten by who adopts a snapshot',
     rule: 'a server that skips the blocks which say who was replaced knows it as well',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: 'for (const [server, member] of changed) this.#set(server, member, effects);',
     replace: 'for (const [server, member] of changed) this.#replaced.set(server, member);',
     killedBy: { file: scenarios, test: '22-snapshot-of-replaced' },
@@ -628,7 +628,7 @@ export const mutants = [
   {
     name: 'a replaced disk that goes on from a snapshot',
     rule: 'a snapshot that names another disk for this server stops it',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: '    if (replaced) {\n      const error',
     replace: '    if (replaced && Boolean(false)) {\n      const error',
     killedBy: { file: scenarios, test: '22-snapshot-of-replaced' },
@@ -652,7 +652,7 @@ export const mutants = [
   {
     name: 'a disk that goes on though another one had its place meanwhile',
     rule: 'of two disks with one name, each height has one that votes',
-    file: 'src/learner.ts',
+    file: 'src/learner/learner.ts',
     find: '    this.#acquaintance.skip(snapshot.members);\n',
     replace: '',
     killedBy: { file: scenarios, test: '27-given-its-place-again' },
@@ -660,7 +660,7 @@ export const mutants = [
   {
     name: 'waits that stay the same however late answers come',
     rule: 'the waits grow by twice what a quorum took to answer',
-    file: 'src/pace.ts',
+    file: 'src/proposer/pace.ts',
     find: '    this.#lateMs = lateMs;',
     replace: '    return;',
     killedBy: { file: slowLinks, test: 'a block that travels for longer than a round waits at first is committed' },
@@ -668,7 +668,7 @@ export const mutants = [
   {
     name: 'a wait for who speaks and does not hear',
     rule: 'a peer that let a round wait in vain is not waited for again until it has answered one in time',
-    file: 'src/answers.ts',
+    file: 'src/proposer/answers.ts',
     find: 'if (tookMs >= this.#inTimeMs) ',
     replace: '',
     killedBy: { file: consensus, test: 'until that server answers in time' },
@@ -676,15 +676,15 @@ export const mutants = [
   {
     name: 'a state that is current by a round which began before',
     rule: 'sync is answered when a round that began later is over',
-    file: 'src/syncs.ts',
+    file: 'src/log/syncs.ts',
     find: 'end.asked >= asked',
     replace: 'end.asked >= asked - 1',
-    killedBy: { file: 'src/syncs.test.ts', test: 'only a round that began later tells' },
+    killedBy: { file: 'src/log/syncs.test.ts', test: 'only a round that began later tells' },
   },
   {
     name: 'a round of another server that tells who asked after it began',
     rule: 'a round serves those who asked before it began, wherever they did',
-    file: 'src/attempt.ts',
+    file: 'src/proposer/attempt.ts',
     find: 'return { gathered, more, asked: [...asked] };',
     replace: 'return { gathered, more, asked: [...asked].map(([server, number]) => [server, number + 1]) };',
     killedBy: { file: scenarios, test: '29-rounds-for-all' },
@@ -692,7 +692,7 @@ export const mutants = [
   {
     name: 'a round of another server that has not seen all logs in reach of this one',
     rule: 'a round tells only what one of this server would have',
-    file: 'src/shared-rounds.ts',
+    file: 'src/proposer/shared-rounds.ts',
     find: 'return isWhole ? this.#served({ asked, gathered, more }) : undefined;',
     replace: 'return this.#served({ asked, gathered, more });',
     killedBy: { file: scenarios, test: '29-rounds-for-all' },
@@ -700,7 +700,7 @@ export const mutants = [
   {
     name: 'an asking of a former life that is served',
     rule: 'numbers of a life before count for nothing',
-    file: 'src/asks.ts',
+    file: 'src/proposer/asks.ts',
     find: 'number > this.#before && number <= this.#last',
     replace: 'number > 0',
     killedBy: { file: scenarios, test: '29-rounds-for-all' },
@@ -708,7 +708,7 @@ export const mutants = [
   {
     name: 'a leader that goes on for itself alone',
     rule: 'whoever leads goes on while somebody waits, wherever that is',
-    file: 'src/shared-rounds.ts',
+    file: 'src/proposer/shared-rounds.ts',
     find: 'return this.#isWantedAfter(attempt) ? self : undefined;',
     replace: 'return undefined;',
     killedBy: { file: scenarios, test: '29-rounds-for-all' },
@@ -716,7 +716,7 @@ export const mutants = [
   {
     name: 'named servers that are silent because another server leads',
     rule: 'a server that a round must gather from may leave it without an answer for this long',
-    file: 'src/demand.ts',
+    file: 'src/proposer/demand.ts',
     find: '    if (this.gather?.every((node) => gathered.includes(node))) this.#namedSince = now;\n',
     replace: '',
     killedBy: { file: consensus, test: 'counts them as silent no more' },
@@ -724,7 +724,7 @@ export const mutants = [
   {
     name: 'a server that does not say that it must lead a round',
     rule: 'a round tells only what one of this server would have: otherwise it must lead one, and says so',
-    file: 'src/shared-rounds.ts',
+    file: 'src/proposer/shared-rounds.ts',
     find: 'return { wants: demand.exists && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };',
     replace: 'return { wants: false, asked: this.#open };',
     killedBy: { file: scenarios, test: '29-rounds-for-all' },
@@ -732,7 +732,7 @@ export const mutants = [
   {
     name: 'a leader that gives no turn where nobody has anything',
     rule: 'who must lead a round itself gets the next turn',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: 'this.#restraint.giveTurn(attempt.ballot, attempt.height, now);',
     replace: 'return this.#ended(end, effects, now);',
     killedBy: { file: scenarios, test: '25-sync' },
@@ -740,7 +740,7 @@ export const mutants = [
   {
     name: 'a dead server that is given one turn after another',
     rule: 'a turn costs 300 ms and nothing else',
-    file: 'src/shared-rounds.ts',
+    file: 'src/proposer/shared-rounds.ts',
     find: 'if (leads !== undefined) this.#mustLeadToo.delete(leads);',
     replace: '',
     killedBy: { file: scenarios, test: '25-sync' },
@@ -748,7 +748,7 @@ export const mutants = [
   {
     name: 'a server that beats the round for which it fetches a block',
     rule: 'who sees a higher ballot waits for its outcome',
-    file: 'src/restraint.ts',
+    file: 'src/proposer/restraint.ts',
     find: 'if (this.#foreign && this.#foreign.height > height) return;',
     replace: '',
     killedBy: { file: scenarios, test: '30-wanted-and-early' },
@@ -756,7 +756,7 @@ export const mutants = [
   {
     name: 'a silent server that is waited for because others are quicker',
     rule: 'a peer that let a round wait in vain is not waited for again until it has answered one in time',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: '    this.#gathering.beaten(this.#attempt, now);\n',
     replace: '',
     killedBy: { file: consensus, test: 'a round that is beaten while it waits for a silent server' },
@@ -764,7 +764,7 @@ export const mutants = [
   {
     name: 'a server that is out of reach, whose outcome is waited for',
     rule: 'nobody would tell its outcome',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: 'this.#restraint.unlinked(peer);',
     replace: 'return;',
     killedBy: { file: consensus, test: 'a leader whose link goes down is waited for no more' },
@@ -772,7 +772,7 @@ export const mutants = [
   {
     name: 'a server cut off from the majority that asks for votes',
     rule: 'it would come back with a ballot for a height that is long decided',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: 'if (this.#gathering.connected.length >= quorumSize(members.length)) this',
     replace: 'if (peer) this',
     killedBy: { file: consensus, test: 'who is cut off itself waits as before' },
@@ -780,7 +780,7 @@ export const mutants = [
   {
     name: 'a promise that is waited for though its server is out of reach',
     rule: 'a round waits for the rest that is connected',
-    file: 'src/proposer.ts',
+    file: 'src/proposer/proposer.ts',
     find: `  unlinked(peer: NodeId, effects: PaxosEffects<T>, now: Time): void {
     this.proposeIfGathered(effects, now);
 `,

@@ -4,7 +4,7 @@
 
 const atomicity = 'src/atomicity.test.ts';
 const confirmed = 'src/confirmed.test.ts';
-const consultation = 'src/consultation.test.ts';
+const consultation = 'src/coordinator/consultation.test.ts';
 const machine = 'src/machine.test.ts';
 const replacement = 'src/replacement.test.ts';
 const returningDisk = 'src/returning-disk.test.ts';
@@ -25,7 +25,7 @@ export const mutants = [
   {
     name: 'a read without write-back',
     rule: 'known mistake: read without write-back',
-    file: 'src/reader.ts',
+    file: 'src/coordinator/reader.ts',
     find: 'if (highest && !round.isUnanimous) this.impose',
     replace: 'if (highest && !highest) this.impose',
     killedBy: { file: atomicity, test: 'a value that was read once is read by all who read later' },
@@ -33,7 +33,7 @@ export const mutants = [
   {
     name: 'a read without write-back, among others',
     rule: 'known mistake: read without write-back',
-    file: 'src/reader.ts',
+    file: 'src/coordinator/reader.ts',
     find: 'if (highest && !round.isUnanimous) this.impose',
     replace: 'if (highest && !highest) this.impose',
     soak: true,
@@ -42,7 +42,7 @@ export const mutants = [
   {
     name: 'a write-back left out when this node itself holds the value',
     rule: 'Never skip the write-back for any other reason',
-    file: 'src/reader.ts',
+    file: 'src/coordinator/reader.ts',
     find: 'if (highest && !round.isUnanimous) this.impose',
     replace:
       'if (highest && !round.isUnanimous && this.parts.registers.timestamp(round.key)?.counter !== highest.counter) this.impose',
@@ -51,7 +51,7 @@ export const mutants = [
   {
     name: 'a register that a replica does not know counted as acknowledgement',
     rule: "known mistake: 'no such token' counted as acknowledgement",
-    file: 'src/replica.ts',
+    file: 'src/replica/replica.ts',
     find: '      if (!set) continue;',
     replace: '      if (!set) acknowledged.push(item);\n      if (!set) continue;',
     killedBy: { file: scenarios, test: '04-replica' },
@@ -59,7 +59,7 @@ export const mutants = [
   {
     name: 'a node counted twice',
     rule: 'known mistake: a node counted twice',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: 'if (!heard.add(from)) return;',
     replace: 'if (!heard.add(from)) return imposed && this.imposed(round, effects);',
     killedBy: { file: scenarios, test: '01-write' },
@@ -67,7 +67,7 @@ export const mutants = [
   {
     name: 'a question answered whole, however much that is',
     rule: 'So many bytes of values answer one message at most, and one more value',
-    file: 'src/replica.ts',
+    file: 'src/replica/replica.ts',
     find: 'if (told > mostToldBytes) break;',
     replace: '',
     killedBy: { file: slowLinks, test: 'a node that has missed many large values' },
@@ -83,7 +83,7 @@ export const mutants = [
   {
     name: 'an impose that overwrites a newer cell',
     rule: 'known mistake: impose overwriting a newer cell',
-    file: 'src/registers.ts',
+    file: 'src/replica/registers.ts',
     find: '    if (!isNewer(cell, this.#cells.timestamp(key))) return;',
     replace: '',
     killedBy: { file: scenarios, test: '04-replica' },
@@ -91,7 +91,7 @@ export const mutants = [
   {
     name: 'an impose that overwrites a newer cell, among others',
     rule: 'known mistake: impose overwriting a newer cell',
-    file: 'src/registers.ts',
+    file: 'src/replica/registers.ts',
     find: '    if (!isNewer(cell, this.#cells.timestamp(key))) return;',
     replace: '',
     soak: true,
@@ -120,7 +120,7 @@ export const mutants = [
   {
     name: 'an impose that is acknowledged only when it is adopted',
     rule: 'acknowledges always',
-    file: 'src/replica.ts',
+    file: 'src/replica/replica.ts',
     find: '      this.#registers.adopt(item.key, set, item.cell, effects);',
     replace:
       '      if (item.cell.counter < (this.#registers.timestamp(item.key)?.counter ?? 0)) continue;\n      this.#registers.adopt(item.key, set, item.cell, effects);',
@@ -129,7 +129,7 @@ export const mutants = [
   {
     name: 'the local clock as timestamp',
     rule: 'known mistake: local clock as timestamp',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: 'Math.max(counterOf(round.highest), counterOf(own)) + round.operations.length',
     replace: 'Math.floor(now)',
     killedBy: { file: atomicity, test: 'a write that follows a write stands above it, whatever the clocks' },
@@ -137,7 +137,7 @@ export const mutants = [
   {
     name: 'a counter above the quorum alone',
     rule: 'counter = max(quorum, own highest issued) + 1',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: 'Math.max(counterOf(round.highest), counterOf(own))',
     replace: 'counterOf(round.highest ?? own)',
     killedBy: { file: scenarios, test: '03-many-writers' },
@@ -145,7 +145,7 @@ export const mutants = [
   {
     name: 'a counter above its own alone',
     rule: 'counter = max(quorum, own highest issued) + 1',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: 'Math.max(counterOf(round.highest), counterOf(own))',
     replace: 'counterOf(own)',
     killedBy: { file: atomicity, test: 'a write that follows a write stands above it' },
@@ -153,7 +153,7 @@ export const mutants = [
   {
     name: 'an error of one peer that kills the coordinator',
     rule: 'known mistake: error of one peer killing the coordinator',
-    file: 'src/replica.ts',
+    file: 'src/replica/replica.ts',
     find: '      if (!set) continue;',
     replace: "      if (!set) throw new Error('no such register');",
     killedBy: { file: scenarios, test: '04-replica' },
@@ -177,7 +177,7 @@ export const mutants = [
   {
     name: 'a reply of another phase counted',
     rule: 'Replies count only if they carry the request id of the running phase',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: 'for (const { number } of items) {\n      const round = this.#rounds.get(number);',
     replace: 'for (let i = 0; i < items.length; i++) {\n      const round = [...this.#rounds.values()].at(-1);',
     killedBy: { file: scenarios, test: '01-write' },
@@ -185,7 +185,7 @@ export const mutants = [
   {
     name: 'a reply of its own that a node counts though it takes no part',
     rule: 'it answers no quorum question … until it has copied the register from all other replicas',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: ' || !membership.mayServe(round.set)',
     replace: '',
     killedBy: { file: scenarios, test: '14-former-disk' },
@@ -193,7 +193,7 @@ export const mutants = [
   {
     name: 'a writer that is not durable on itself first',
     rule: 'durable *on itself first*',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: '    this.parts.registers.adopt(round.key, round.set, cell, effects);',
     replace: '',
     killedBy: { file: scenarios, test: '01-write' },
@@ -201,7 +201,7 @@ export const mutants = [
   {
     name: 'a single writer that asks nobody after a restart',
     rule: 'After a restart: a quorum is asked before the first write',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: '    return own?.writer !== this.parts.self || own.incarnation !== this.#incarnation;',
     replace: '    return own === undefined;',
     killedBy: { file: scenarios, test: '07-restart' },
@@ -209,7 +209,7 @@ export const mutants = [
   {
     name: 'one of many writers that asks only once',
     rule: 'write, many writers (N,N): ask a quorum',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: "if (set.writer === 'any' || ",
     replace: 'if (',
     killedBy: { file: atomicity, test: 'each of many writers asks every time' },
@@ -217,7 +217,7 @@ export const mutants = [
   {
     name: 'a superseded disk that is welcome again',
     rule: 'a disk that was superseded never counts again',
-    file: 'src/acquaintance.ts',
+    file: 'src/membership/acquaintance.ts',
     find: 'return this.#superseded.has(identity) && this.#peers.get(peer) !== identity;',
     replace: 'return false;',
     killedBy: { file: returningDisk, test: 'a disk that returns after another one has recovered in its place' },
@@ -225,7 +225,7 @@ export const mutants = [
   {
     name: 'a superseded disk that counts where it was never met',
     rule: 'a disk that was superseded never counts again',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: 'return claimed === (this.acquaintance.identityOf(peer) ?? claimed);',
     replace: 'return true;',
     killedBy: { file: returningDisk, test: 'a superseded disk makes no quorum with peers that have never met it' },
@@ -233,7 +233,7 @@ export const mutants = [
   {
     name: 'a new disk that supersedes the lost one before it can recover',
     rule: 'until then the lost disk may come back, and may be needed',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: 'takeOver(this.#recovery.canCopyFromAll, effects);',
     replace: 'takeOver(true, effects);',
     killedBy: { file: returningDisk, test: 'a disk takes part again if its stand-in could not recover' },
@@ -241,7 +241,7 @@ export const mutants = [
   {
     name: 'a recovery from a superseded disk',
     rule: 'the peers that send pages agree on their disks',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: '    if (this.#recovery.isDisputed) return this.#recovery.begin();\n',
     replace: '',
     killedBy: { file: scenarios, test: '24-taking-over' },
@@ -249,7 +249,7 @@ export const mutants = [
   {
     name: 'a wiped voter',
     rule: 'it answers no quorum question … until it has copied the register from all other replicas',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "return this.#standing === 'member' && this.#isKnownTo(set.others);",
     replace: 'return this.#isKnownTo(set.others);',
     killedBy: { file: scenarios, test: '09-lost-disk' },
@@ -257,7 +257,7 @@ export const mutants = [
   {
     name: 'a wiped voter, among others',
     rule: 'it answers no quorum question … until it has copied the register from all other replicas',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "return this.#standing === 'member' && this.#isKnownTo(set.others);",
     replace: 'return this.#isKnownTo(set.others);',
     soak: true,
@@ -266,7 +266,7 @@ export const mutants = [
   {
     name: 'a disk that waits takes the answers of the one before',
     rule: 'one that waits to replace has introduced itself to nobody',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "    if (this.#standing === 'waiting') return;\n",
     replace: '',
     killedBy: { file: scenarios, test: '14-former-disk' },
@@ -274,7 +274,7 @@ export const mutants = [
   {
     name: 'a voter of another configuration',
     rule: 'only who has the same configuration answers',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: 'if (mark === this.#configuration.mark) return true;',
     replace: 'if (mark.length === this.#configuration.mark.length) return true;',
     killedBy: { file: scenarios, test: '12-replace' },
@@ -282,7 +282,7 @@ export const mutants = [
   {
     name: 'a page from before the switch',
     rule: 'copying counts only pages given after the switch',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "if (!this.agrees(from, mark, effects) || this.#standing !== 'member'",
     replace: "if (mark === '' || this.#standing !== 'member'",
     killedBy: { file: scenarios, test: '12-replace' },
@@ -290,7 +290,7 @@ export const mutants = [
   {
     name: 'pages of two configurations taken for one',
     rule: 'all that counts was given by nodes of one configuration',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: '    else this.#recovery.begin();',
     replace: '',
     killedBy: { file: scenarios, test: '13-new-disk' },
@@ -306,7 +306,7 @@ export const mutants = [
   {
     name: 'a phase that goes on with another configuration under its old request',
     rule: 'Every phase that runs begins again',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: '      if (imposed) this.#enter(round, imposed, round.set.replicas, effects, now);',
     replace: '      if (imposed) round.phase!.sentAt = now;',
     killedBy: { file: scenarios, test: '12-replace' },
@@ -314,7 +314,7 @@ export const mutants = [
   {
     name: 'a new disk that copies from one node',
     rule: 'copies from a majority of the others',
-    file: 'src/copies-needed.ts',
+    file: 'src/membership/copies-needed.ts',
     find: 'return Math.min(quorumSize(replicas), replicas - 1);',
     replace: 'return Math.min(quorumSize(1), replicas - 1);',
     killedBy: { file: replacement, test: 'before it has copied from a majority' },
@@ -322,7 +322,7 @@ export const mutants = [
   {
     name: 'a new disk that copies from half',
     rule: 'two replacements of which neither knows of the other',
-    file: 'src/copies-needed.ts',
+    file: 'src/membership/copies-needed.ts',
     find: 'return Math.min(quorumSize(replicas), replicas - 1);',
     replace: 'return replicas - quorumSize(replicas) + 1;',
     killedBy: { file: scenarios, test: '16-of-four' },
@@ -330,7 +330,7 @@ export const mutants = [
   {
     name: 'a new disk that takes part at once',
     rule: 'takes no part before it has copied',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "if (own?.disk === this.#identity && own.version !== former?.version) this.#stand('copying', effects);",
     replace: "if (own?.disk === this.#identity && own.version !== former?.version) this.#stand('member', effects);",
     killedBy: { file: scenarios, test: '13-new-disk' },
@@ -346,7 +346,7 @@ export const mutants = [
   {
     name: 'a former disk that goes on',
     rule: 'its former disk ends its node for good',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "if (own && own.disk !== this.#identity && this.#standing !== 'waiting') throw replaced(own, this.#identity);",
     replace: '',
     killedBy: { file: replacement, test: 'that comes back with its former disk' },
@@ -354,7 +354,7 @@ export const mutants = [
   {
     name: 'a disk that comes back without copying',
     rule: 'one that is given to its node again copies what it does not know',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: 'if (own?.disk === this.#identity && own.version !== former?.version)',
     replace: "if (own?.disk === this.#identity && this.#standing === 'waiting')",
     killedBy: { file: scenarios, test: '14-former-disk' },
@@ -362,7 +362,7 @@ export const mutants = [
   {
     name: 'a configuration that a restart forgets',
     rule: 'The configuration is durable before anything is said in it',
-    file: 'src/replacements.ts',
+    file: 'src/membership/replacements.ts',
     find: "      effects.put(registerKeys.replacement(node), { kind: 'replacement', ...replacement });",
     replace: '      void { node, replacement };',
     killedBy: { file: scenarios, test: '12-replace' },
@@ -370,7 +370,7 @@ export const mutants = [
   {
     name: 'a replaced single writer that asks only once',
     rule: 'a single writer that was replaced asks before every write',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: ' || this.parts.membership.hadAnother',
     replace: '',
     killedBy: { file: replacement, test: 'stands above what its former disk goes on to issue' },
@@ -378,7 +378,7 @@ export const mutants = [
   {
     name: 'a healed single writer that asks only once',
     rule: 'a single writer that lost its disk asks before every write',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: 'return this.isReplacement || this.#isHealed;',
     replace: 'return this.isReplacement;',
     killedBy: { file: scenarios, test: '19-healed-writer' },
@@ -386,7 +386,7 @@ export const mutants = [
   {
     name: 'a new disk that forgets who is away',
     rule: 'a page says whose disk is which',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: '    this.acquaintance.learnFrom(page.peers, effects);\n',
     replace: '',
     killedBy: { file: scenarios, test: '20-away-while-others-are-replaced' },
@@ -394,7 +394,7 @@ export const mutants = [
   {
     name: 'a node that serves before the new disk of a peer knows it',
     rule: 'A node acknowledges nothing before all other replicas know its disk',
-    file: 'src/acquaintance.ts',
+    file: 'src/membership/acquaintance.ts',
     find: 'if (served.some((others) => others.includes(node)))',
     replace: 'if (node)',
     killedBy: { file: scenarios, test: '21-replaced-before-the-first-answer' },
@@ -410,7 +410,7 @@ export const mutants = [
   {
     name: 'a voter that its peers do not know yet',
     rule: 'Before its first acknowledgement a node is durably known to all other replicas',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "return this.#standing === 'member' && this.#isKnownTo(set.others);",
     replace: "return this.#standing === 'member';",
     killedBy: { file: scenarios, test: '08-stranger' },
@@ -418,7 +418,7 @@ export const mutants = [
   {
     name: 'a recovery from one peer',
     rule: 'copied the register from *all other* replicas',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: 'if (this.#hasCopied(this.#others, this.#others.length) &&',
     replace: 'if (this.#hasCopied(this.#others, 1) &&',
     killedBy: { file: scenarios, test: '09-lost-disk' },
@@ -426,7 +426,7 @@ export const mutants = [
   {
     name: 'a recovery from a quorum',
     rule: 'copied the register from *all other* replicas (a quorum is not enough)',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: 'if (this.#hasCopied(this.#others, this.#others.length) &&',
     replace: 'if (this.#hasCopied(this.#others, this.#others.length / 2 + 1) &&',
     killedBy: { file: scenarios, test: '11-all-not-a-quorum' },
@@ -434,7 +434,7 @@ export const mutants = [
   {
     name: 'a recovery from one that recovers itself',
     rule: 'none of them recovering itself',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "this.#standing !== 'member' || !this.#isKnownTo(common)) return;",
     replace: '!this.#isKnownTo(common)) return;',
     killedBy: { file: scenarios, test: '09-lost-disk' },
@@ -442,7 +442,7 @@ export const mutants = [
   {
     name: 'a recovery from one that does not know yet whether it must recover',
     rule: 'none of them recovering itself',
-    file: 'src/membership.ts',
+    file: 'src/membership/membership.ts',
     find: "this.#standing !== 'member' || !this.#isKnownTo(common)) return;",
     replace: "this.#standing !== 'member') return;",
     killedBy: { file: scenarios, test: '08-stranger' },
@@ -458,7 +458,7 @@ export const mutants = [
   {
     name: 'a peer that forgets a former disk before its owner knows of the loss',
     rule: 'A node that starts empty asks all others whether they know it',
-    file: 'src/acquaintance.ts',
+    file: 'src/membership/acquaintance.ts',
     find: '    if (known === undefined || known === replaces) this.learn(from, identity, effects);',
     replace: '    this.learn(from, identity, effects);',
     killedBy: { file: scenarios, test: '08-stranger' },
@@ -466,7 +466,7 @@ export const mutants = [
   {
     name: 'pages of two lives of a peer taken for one',
     rule: 'copied the register from all other replicas',
-    file: 'src/recovery.ts',
+    file: 'src/membership/recovery.ts',
     find: 'if (source.incarnation !== undefined && source.incarnation !== page.incarnation) {',
     replace: 'if (source.incarnation === null) {',
     killedBy: { file: scenarios, test: '09-lost-disk' },
@@ -474,7 +474,7 @@ export const mutants = [
   {
     name: 'two write rounds of one key at a time',
     rule: 'One write round at a time per key and node; later writes wait or combine',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: 'if (lane.isEmpty) this.#ready.push(lane);',
     replace: 'lane.running = undefined;\n    if (lane.isEmpty) this.#ready.push(lane);',
     killedBy: { file: scenarios, test: '05-combining' },
@@ -490,7 +490,7 @@ export const mutants = [
   {
     name: 'reads that join a running round',
     rule: 'An operation, read or write, joins only a round that starts after it arrived',
-    file: 'src/lane.ts',
+    file: 'src/coordinator/lane.ts',
     find: '    if (this.#waiting.length === 0) this',
     replace:
       '    if (this.running?.phase && !this.running.phase.imposed) this.running.operations.push(operation);\n    else if (this.#waiting.length === 0) this',
@@ -499,7 +499,7 @@ export const mutants = [
   {
     name: 'reads that join a running round, among others',
     rule: 'An operation, read or write, joins only a round that starts after it arrived',
-    file: 'src/lane.ts',
+    file: 'src/coordinator/lane.ts',
     find: '    if (this.#waiting.length === 0) this',
     replace:
       '    if (this.running) this.running.operations.push(operation);\n    else if (this.#waiting.length === 0) this',
@@ -509,7 +509,7 @@ export const mutants = [
   {
     name: 'combined writes that share a timestamp',
     rule: 'Each combined write takes its own timestamp',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: 'counterOf(own)) + round.operations.length',
     replace: 'counterOf(own)) + 1',
     killedBy: { file: scenarios, test: '05-combining' },
@@ -517,7 +517,7 @@ export const mutants = [
   {
     name: 'combined deletions',
     rule: 'Create and drop are never combined',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: 'return alone || value === undefined;',
     replace: 'return alone && value !== undefined;',
     killedBy: { file: scenarios, test: '05-combining' },
@@ -525,7 +525,7 @@ export const mutants = [
   {
     name: 'a write of unknown outcome called definite',
     rule: 'outcome unknown (definite: false)',
-    file: 'src/writer.ts',
+    file: 'src/coordinator/writer.ts',
     find: 'if (!round?.phase?.imposed) return',
     replace: 'if (round?.phase?.imposed) return',
     killedBy: { file: scenarios, test: '06-no-quorum' },
@@ -533,7 +533,7 @@ export const mutants = [
   {
     name: 'a list that is answered as a whole or not at all',
     rule: 'Each key is for itself',
-    file: 'src/replica.ts',
+    file: 'src/replica/replica.ts',
     find: '      if (!set) continue;',
     replace: '      if (!set) return;',
     killedBy: { file: scenarios, test: '18-one-turn' },
@@ -541,7 +541,7 @@ export const mutants = [
   {
     name: 'questions that are asked again in every turn',
     rule: 'what one turn asks is one message',
-    file: 'src/questions.ts',
+    file: 'src/coordinator/questions.ts',
     find: '    reads.clear();',
     replace: '',
     killedBy: { file: scenarios, test: '18-one-turn' },
@@ -557,7 +557,7 @@ export const mutants = [
   {
     name: 'a phase that is sent once',
     rule: 'A phase is re-sent to those who have not answered until it ends',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: '    this.#ask(this.parts.questions.group(missing), round);',
     replace: '',
     killedBy: { file: atomicity, test: 'a phase is sent again to those who have not answered' },
@@ -565,7 +565,7 @@ export const mutants = [
   {
     name: 'a question that is repeated as soon as ever',
     rule: 'ever more rarely where answers come late',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: '      this.#patienceIn(phase).exceeded(now - phase.sentAt);',
     replace: '',
     killedBy: { file: slowLinks, test: 'a question is sent once where answers always come late' },
@@ -582,7 +582,7 @@ export const mutants = [
   {
     name: 'the others of a quorum that was asked alone are never asked',
     rule: 'A phase is re-sent to those who have not answered until it ends',
-    file: 'src/coordinator.ts',
+    file: 'src/coordinator/coordinator.ts',
     find: 'missing.filter((node) => !asked.includes(node))',
     replace: '[]',
     killedBy: { file: scenarios, test: '17-quorum-asked' },
@@ -606,7 +606,7 @@ export const mutants = [
   {
     name: 'a replica set that may change',
     rule: 'N is persisted with the key; a configuration that differs refuses to start',
-    file: 'src/registers.ts',
+    file: 'src/replica/registers.ts',
     find: '    if (configured !== stored) {',
     replace: '    if (configured === null) {',
     killedBy: { file: machine, test: 'a configuration that differs refuses to start' },
@@ -622,7 +622,7 @@ export const mutants = [
   {
     name: 'a client that believes the first of replies that differ',
     rule: 'who reads from the replicas needs a majority that agrees',
-    file: 'src/consultation.ts',
+    file: 'src/coordinator/consultation.ts',
     find: 'return compareTimestamps(one.timestamp, other.timestamp) === 0;',
     replace: 'return true;',
     killedBy: { file: consultation, test: 'does not agree' },
@@ -630,7 +630,7 @@ export const mutants = [
   {
     name: 'a client that believes the first of replies that differ, among others',
     rule: 'who reads from the replicas needs a majority that agrees',
-    file: 'src/consultation.ts',
+    file: 'src/coordinator/consultation.ts',
     find: 'return compareTimestamps(one.timestamp, other.timestamp) === 0;',
     replace: 'return true;',
     soak: true,
@@ -639,7 +639,7 @@ export const mutants = [
   {
     name: 'a client that counts replies of different configurations together',
     rule: 'who reads from the replicas needs a majority of one configuration',
-    file: 'src/consultation.ts',
+    file: 'src/coordinator/consultation.ts',
     find: 'one.basis !== other.basis || ',
     replace: '',
     killedBy: { file: consultation, test: 'does not agree' },
@@ -647,7 +647,7 @@ export const mutants = [
   {
     name: 'a client for which half of the replicas do',
     rule: 'who reads from the replicas needs a majority that agrees',
-    file: 'src/consultation.ts',
+    file: 'src/coordinator/consultation.ts',
     find: 'this.#heard.length >= quorumSize(this.#first.replicas)',
     replace: 'this.#heard.length >= this.#first.replicas / 2',
     killedBy: { file: consultation, test: 'make a majority' },
@@ -655,7 +655,7 @@ export const mutants = [
   {
     name: 'a reply to a client that does not say of which disks',
     rule: 'who reads from the replicas needs a majority of one configuration',
-    file: 'src/basis.ts',
+    file: 'src/membership/basis.ts',
     find: 'JSON.stringify([mark, replicas, identities])',
     replace: 'JSON.stringify([replicas, identities])',
     killedBy: { file: machine, test: 'of which replicas and disks' },
@@ -663,7 +663,7 @@ export const mutants = [
   {
     name: 'a replica that lost its disk answers clients',
     rule: 'A node takes part only once its peers know its disk, durably',
-    file: 'src/replica.ts',
+    file: 'src/replica/replica.ts',
     find: 'if (!set?.isHere || !this.#membership.mayServe(set)) return undefined;',
     replace: 'if (!set?.isHere) return undefined;',
     killedBy: { file: machine, test: 'nothing by who holds no replica' },

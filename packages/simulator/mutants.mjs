@@ -23,7 +23,7 @@ export const mutants = [
   {
     name: 'a disk judged by what it holds now',
     rule: 'a write is known by its number and the opening that made it',
-    file: '../kernel/src/witness.ts',
+    file: '../kernel/src/disk/witness.ts',
     find: 'return earlier[at + 1]?.after ?? recovered;',
     replace: 'return recovered;',
     killedBy: { file: lostWrites, test: 'however much the node has written since' },
@@ -31,7 +31,7 @@ export const mutants = [
   {
     name: 'a memory that ends with the process',
     rule: 'what is remembered goes with the next write',
-    file: '../kernel/src/peer-disks.ts',
+    file: '../kernel/src/disk/peer-disks.ts',
     find: 'if (value !== undefined) batch.push',
     replace: 'if (value === null) batch.push',
     killedBy: { file: lostWrites, test: 'by peers that were restarted since' },
@@ -39,7 +39,7 @@ export const mutants = [
   {
     name: 'another disk judged by what is known of the former',
     rule: 'each disk has a memory of its own',
-    file: '../kernel/src/witness.ts',
+    file: '../kernel/src/disk/witness.ts',
     find: 'disks.find((one) => one.disk === disk)',
     replace: 'disks.at(-1)',
     killedBy: { file: lostWrites, test: 'another disk is welcome' },

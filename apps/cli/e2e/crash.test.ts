@@ -2,11 +2,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { AdminConnection } from '@synod/transport/client';
-import { LocalCluster } from '../src/local-cluster/local-cluster.js';
+import { LocalCluster } from '../src/cluster/local-cluster/local-cluster.js';
 import { auditCluster } from '../src/testing/audit-cluster.js';
 import { seededRandom } from '../src/testing/random-file.js';
-import { temporaryCluster, temporaryFolder, type TemporaryCluster } from '../src/local-cluster/temporary-cluster.js';
-import { Tellers } from '../src/torture/tellers.js';
+import {
+  temporaryCluster,
+  temporaryFolder,
+  type TemporaryCluster,
+} from '../src/cluster/local-cluster/temporary-cluster.js';
+import { Tellers } from '../src/verify/torture/tellers.js';
 
 /** How long a failpoint may take to be reached before it counts as never hit. */
 const patienceMs = 60_000;

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { temporaryCluster } from '../src/local-cluster/temporary-cluster.js';
+import { temporaryCluster } from '../src/cluster/local-cluster/temporary-cluster.js';
 
 test('links that are set while a server is started anew are told to it, too', async () => {
   const { local, close } = await temporaryCluster(2, {});

@@ -5,11 +5,11 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { freeAddresses } from '@synod/cluster';
 import { readHistory } from '@synod/linearizability';
 import { loadRegisterConfig } from '@synod/tokens';
-import type { Judgement } from '../src/check/judgement.js';
+import type { Judgement } from '../src/verify/check/judgement.js';
 import { exitCodes } from '../src/exit-codes.js';
-import { LocalRegisters } from '../src/local-cluster/local-registers.js';
+import { LocalRegisters } from '../src/cluster/local-cluster/local-registers.js';
 import { main } from '../src/main.js';
-import type { RecordingSummary } from '../src/record/summary.js';
+import type { RecordingSummary } from '../src/verify/record/summary.js';
 import { captureOutput } from '../src/testing/captured-output.js';
 import { Workbench } from '../src/testing/workbench.js';
 

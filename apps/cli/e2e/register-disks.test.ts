@@ -4,9 +4,9 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { NodeId } from '@synod/kernel';
-import { binOf } from '../src/local-cluster/bin-of.js';
-import type { LocalRegisters } from '../src/local-cluster/local-registers.js';
-import { temporaryRegisters, type TemporaryRegisters } from '../src/record/temporary-registers.js';
+import { binOf } from '../src/cluster/local-cluster/bin-of.js';
+import type { LocalRegisters } from '../src/cluster/local-cluster/local-registers.js';
+import { temporaryRegisters, type TemporaryRegisters } from '../src/verify/record/temporary-registers.js';
 
 const require = createRequire(import.meta.url);
 const patienceMs = 30_000;

@@ -2,13 +2,13 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { checkHistory, checkTags } from '@synod/linearizability';
-import type { LocalRegisters } from '../src/local-cluster/local-registers.js';
+import type { LocalRegisters } from '../src/cluster/local-cluster/local-registers.js';
 import { settleAll } from '../src/settle-all.js';
-import { Recorder } from '../src/record/recorder.js';
-import { temporaryRegisters } from '../src/record/temporary-registers.js';
-import { readRecorded, writeRecorded } from '../src/record/workload.js';
+import { Recorder } from '../src/verify/record/recorder.js';
+import { temporaryRegisters } from '../src/verify/record/temporary-registers.js';
+import { readRecorded, writeRecorded } from '../src/verify/record/workload.js';
 import { MemoryHistory } from '../src/testing/memory-history.js';
-import { serverSubject } from '../src/record/server-subject.js';
+import { serverSubject } from '../src/verify/record/server-subject.js';
 
 const writer = 'S1';
 /** One that only S1 writes, and one that all may. */

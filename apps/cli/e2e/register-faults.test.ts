@@ -1,16 +1,16 @@
 import { expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
 import { checkHistory, checkTags } from '@synod/linearizability';
-import { clientSubject } from '../src/record/client-subject.js';
-import { faultClassNames } from '../src/nemesis/fault.js';
-import { FaultyServers } from '../src/nemesis/faulty-servers.js';
-import { record } from '../src/record/recording.js';
-import { renderSummary } from '../src/record/render-summary.js';
-import { summarise } from '../src/record/summary.js';
-import { temporaryRegisters } from '../src/record/temporary-registers.js';
+import { clientSubject } from '../src/verify/record/client-subject.js';
+import { faultClassNames } from '../src/verify/nemesis/fault.js';
+import { FaultyServers } from '../src/verify/nemesis/faulty-servers.js';
+import { record } from '../src/verify/record/recording.js';
+import { renderSummary } from '../src/verify/record/render-summary.js';
+import { summarise } from '../src/verify/record/summary.js';
+import { temporaryRegisters } from '../src/verify/record/temporary-registers.js';
 import { beatMs, Heartbeat, longestStandstill } from '../src/testing/heartbeat.js';
 import { MemoryHistory } from '../src/testing/memory-history.js';
-import { serverSubject } from '../src/record/server-subject.js';
+import { serverSubject } from '../src/verify/record/server-subject.js';
 
 /** `SECONDS=600 SEED=7 npm run soak`. */
 const isSoak = process.env['npm_lifecycle_event'] === 'soak';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { connect, type SynodClient } from '@synod/client';
-import { temporaryRegisters, type TemporaryRegisters } from '../src/record/temporary-registers.js';
+import { temporaryRegisters, type TemporaryRegisters } from '../src/verify/record/temporary-registers.js';
 
 /** Of r1 the writer is S1, of r3 S2; r2 may be written by all. */
 const keys = 3;

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { temporaryCluster, type TemporaryCluster } from '../src/local-cluster/temporary-cluster.js';
-import { RemoteLedger } from '../src/remote-cluster/remote-ledger.js';
+import { temporaryCluster, type TemporaryCluster } from '../src/cluster/local-cluster/temporary-cluster.js';
+import { RemoteLedger } from '../src/cluster/remote-cluster/remote-ledger.js';
 
 let temporary: TemporaryCluster;
 let remote: RemoteLedger;

@@ -1,6 +1,6 @@
 import { toJson } from '@synod/client';
 import { escapeLine, SynodError } from '@synod/kernel';
-import { writeErr, writeOut } from './write-out.js';
+import { writeErr, writeOut } from './commands/write-out.js';
 
 /** What is told by its message alone. Anything else is a mistake in the program, and keeps its stack trace. */
 export type Failure = SynodError | NodeJS.ErrnoException;

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { SynodError } from '@synod/kernel';
-import { commandGroups } from './command-groups.js';
+import { commandGroups } from './commands/command-groups.js';
 import { exitCodeHelp, exitCodeOf, exitCodes, type ExitCode } from './exit-codes.js';
 import { isFailure, tellFailure, writeFailure } from './failure.js';
-import { usualArguments } from './one-dash.js';
-import { writeErr, writeOut } from './write-out.js';
+import { usualArguments } from './commands/one-dash.js';
+import { writeErr, writeOut } from './commands/write-out.js';
 
 /** Runs the `synod` command. Returns its exit code; errors stand on stderr, without stack traces. */
 export async function main(args: readonly string[]): Promise<ExitCode> {

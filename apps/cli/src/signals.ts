@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { onLauncher } from './launch/launched.js';
+import { onLauncher } from './shell/launch/launched.js';
 
 /**
  * Rejects with `SynodError` `cancelled` at the first SIGINT, SIGTERM or SIGHUP, here or at the process that launched this

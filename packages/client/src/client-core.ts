@@ -1,13 +1,13 @@
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { SynodError, thisMoment, type NodeId } from '@synod/kernel';
-import { Deadline } from './deadline.js';
-import { Hedging } from './hedging.js';
-import { Inquiries } from './inquiries.js';
-import { Layout } from './layout.js';
+import { Deadline } from './calls/deadline.js';
+import { Hedging } from './calls/hedging.js';
+import { Inquiries } from './register/inquiries.js';
+import { Layout } from './routing/layout.js';
 import { readSources, type CallOptions, type ConnectOptions } from './options.js';
-import { Servers } from './servers.js';
-import { TimerWheel } from './timer-wheel.js';
+import { Servers } from './routing/servers.js';
+import { TimerWheel } from './calls/timer-wheel.js';
 
 /** What the services of one client share. */
 export class ClientCore {

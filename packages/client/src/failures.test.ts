@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import type { Bank } from '@synod/transport/testing';
-import type { LedgerClient } from './ledger-client.js';
+import type { LedgerClient } from './ledger/ledger-client.js';
 import type { SynodClient } from './synod-client.js';
 import { clusters } from './testing/cluster.js';
 

@@ -39,9 +39,9 @@ export type {
   WatchedMessage,
 } from '@synod/transport/client';
 export * from './connect.js';
-export type { LedgerClient } from './ledger-client.js';
+export type { LedgerClient } from './ledger/ledger-client.js';
 export * from './options.js';
-export type { RegisterHandle, RegistersClient, RegisterWrite, RegisterWritten } from './register-client.js';
+export type { RegisterHandle, RegistersClient, RegisterWrite, RegisterWritten } from './register/register-client.js';
 export type { SynodClient } from './synod-client.js';
-export type { TokenHandle, TokensClient } from './token-client.js';
+export type { TokenHandle, TokensClient } from './token/token-client.js';
 export * from './to-json.js';

@@ -1,12 +1,12 @@
 import type { PerformanceReport } from '@synod/kernel';
 import type { NodeDescription, WatchedEvent, WatchedMessage } from '@synod/transport/client';
 import { ClientCore } from './client-core.js';
-import { LedgerClient } from './ledger-client.js';
+import { LedgerClient } from './ledger/ledger-client.js';
 import { callOptions, warnOfUnknownOptions } from './option-names.js';
 import type { CallOptions, ConnectOptions, ServerAddress } from './options.js';
-import { RegisterHandle, RegistersClient } from './register-client.js';
-import { TokenHandle, TokensClient } from './token-client.js';
-import { watchServer } from './watching.js';
+import { RegisterHandle, RegistersClient } from './register/register-client.js';
+import { TokenHandle, TokensClient } from './token/token-client.js';
+import { watchServer } from './calls/watching.js';
 
 /**
  * A client of one cluster, whatever it serves. Every method rejects with `SynodError`. A server is named by its id or

@@ -3,29 +3,29 @@
  *
  * @packageDocumentation
  */
-export * from './bytes.js';
+export * from './encoding/bytes.js';
 export * from './errors.js';
-export { escapeControls, escapeLine } from './escape-controls.js';
-export * from './fifo.js';
-export * from './grown.js';
+export { escapeControls, escapeLine } from './input/escape-controls.js';
+export * from './collections/fifo.js';
+export * from './collections/grown.js';
 export * from './invariant.js';
-export * from './is-text.js';
-export * from './key-part.js';
-export { withLongFlags, type LongFlag } from './long-flags.js';
+export * from './encoding/is-text.js';
+export * from './encoding/key-part.js';
+export { withLongFlags, type LongFlag } from './input/long-flags.js';
 export * from './loop.js';
 export * from './machine.js';
 export * from './memory/network.js';
 export * from './memory/storage.js';
 export * from './natural-order.js';
-export * from './numbered-map.js';
-export * from './passing-map.js';
+export * from './collections/numbered-map.js';
+export * from './collections/passing-map.js';
 export * from './ports.js';
 export * from './quorum.js';
 export * from './recovery.js';
 export * from './reports.js';
-export * from './standing.js';
+export * from './disk/standing.js';
 export * from './system-clock.js';
-export { texts } from './texts.js';
-export * from './unknown-options.js';
-export * from './varint.js';
-export * from './witness.js';
+export { texts } from './encoding/texts.js';
+export * from './input/unknown-options.js';
+export * from './encoding/varint.js';
+export * from './disk/witness.js';

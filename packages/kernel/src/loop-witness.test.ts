@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { Standing } from './standing.js';
+import type { Standing } from './disk/standing.js';
 import { ScriptedNode } from './testing/scripted-node.js';
 
 const S2: Standing = { disk: 'disk of S2', incarnation: 7n, recovered: 0, earlier: [] };

@@ -1,14 +1,14 @@
 import { Alarm } from './alarm.js';
 import { SynodError } from './errors.js';
-import { GroupEncoder } from './group-encoder.js';
+import { GroupEncoder } from './encoding/group-encoder.js';
 import { invariant } from './invariant.js';
 import type { Machine, NodeId, OperationId, Outgoing, Protocol, Time, Input } from './machine.js';
 import type { Clock, Failpoints, MachineDefinition, Observer, Stepped, Storage, Transport } from './ports.js';
-import { NumberedMap } from './numbered-map.js';
-import type { PassingMap } from './passing-map.js';
-import { PeerDisks } from './peer-disks.js';
+import { NumberedMap } from './collections/numbered-map.js';
+import type { PassingMap } from './collections/passing-map.js';
+import { PeerDisks } from './disk/peer-disks.js';
 import { fromNothing, Recovery } from './recovery.js';
-import { Witness, witnessKey } from './witness.js';
+import { Witness, witnessKey } from './disk/witness.js';
 
 /** While a write takes longer than this, peers wait, milliseconds. */
 const patienceMs = 500;

@@ -1,6 +1,6 @@
-import type { ByteWriter } from './bytes.js';
+import type { ByteWriter } from './encoding/bytes.js';
 import type { Machine, NodeId, Outgoing, Output, Input, Protocol, Put, Time } from './machine.js';
-import type { Opening, Standing } from './standing.js';
+import type { Opening, Standing } from './disk/standing.js';
 
 /**
  * The ports of a node: what the loop needs from the world. Every port has an in-memory implementation in this

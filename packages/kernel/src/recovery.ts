@@ -1,8 +1,8 @@
 import { SynodError } from './errors.js';
-import { PassingMap } from './passing-map.js';
+import { PassingMap } from './collections/passing-map.js';
 import type { Machine, Protocol } from './machine.js';
 import type { Clock, MachineBuilder, MachineDefinition, RecordCodec, RecordReader, Storage } from './ports.js';
-import { witnessKey } from './witness.js';
+import { witnessKey } from './disk/witness.js';
 
 /** What a machine is recovered with. */
 export interface RecoveryOptions<P extends Protocol> {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { Accounts } from './accounts.js';
+import { Accounts } from './state/accounts.js';
 import { isMinority, isName, maxAmount, objectionTo, objectionToGather } from './checks.js';
 import { transfer } from './testing/lone-home.js';
 

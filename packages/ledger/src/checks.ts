@@ -1,6 +1,6 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import type { Consensus } from '@synod/paxos';
-import type { Account, Accounts } from './accounts.js';
+import type { Account, Accounts } from './state/accounts.js';
 import type { GatherFrom, Transfer } from './transfer.js';
 
 /** Longest id of a transfer, in UTF-16 code units. */

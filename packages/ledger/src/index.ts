@@ -4,11 +4,11 @@
  *
  * @packageDocumentation
  */
-export type { Account } from './accounts.js';
+export type { Account } from './state/accounts.js';
 export { maxAmount, maxIdLength } from './checks.js';
 export { LedgerAudit, type Holdings } from './ledger-audit.js';
 export { ledgerMachine } from './machine.js';
 export type { LedgerOptions } from './options.js';
 export * from './protocol.js';
-export { ledgerRecordCodec, type LedgerRecord, type OutcomeRecord, type PendingRecord } from './records.js';
+export { ledgerRecordCodec, type LedgerRecord, type OutcomeRecord, type PendingRecord } from './encoding/records.js';
 export * from './transfer.js';

@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import type { Account } from './accounts.js';
+import type { Account } from './state/accounts.js';
 import type { LedgerBlock } from './protocol.js';
 import {
   sameTransfer,

@@ -13,7 +13,7 @@ import {
   type Time,
 } from '@synod/kernel';
 import { Consensus, liveKeys, Replacing, type Application, type PaxosRecord, type RoundEnd } from '@synod/paxos';
-import { Books } from './books.js';
+import { Books } from './state/books.js';
 import {
   isName,
   notDecided,
@@ -25,17 +25,17 @@ import {
   unknownAccount,
   wrongHome,
 } from './checks.js';
-import { CommitTimer } from './commit-timer.js';
-import { Inspection } from './inspection.js';
+import { CommitTimer } from './rounds/commit-timer.js';
+import { Inspection } from './state/inspection.js';
 import { Lobby } from './lobby.js';
-import { LogRounds } from './log-rounds.js';
+import { LogRounds } from './rounds/log-rounds.js';
 import { checkOptions, type LedgerOptions } from './options.js';
 import type { LedgerBlock, LedgerCommand, LedgerProtocol, TransferCommand } from './protocol.js';
-import { QueueRounds } from './queue-rounds.js';
-import { ledgerRecordCodec, type LedgerRecord } from './records.js';
+import { QueueRounds } from './rounds/queue-rounds.js';
+import { ledgerRecordCodec, type LedgerRecord } from './encoding/records.js';
 import { Replies } from './replies.js';
-import { Shortage } from './shortage.js';
-import { readBalances, writeBalances } from './snapshot.js';
+import { Shortage } from './rounds/shortage.js';
+import { readBalances, writeBalances } from './encoding/snapshot.js';
 import { sameTransfer, transferCodec, type AccountId, type LoggedTransfer, type Transfer } from './transfer.js';
 
 /**

@@ -1,6 +1,6 @@
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
 import type { Limits, Member, OwnDisk, Timing } from '@synod/paxos';
-import type { Account } from './accounts.js';
+import type { Account } from './state/accounts.js';
 import { isName, maxAmount } from './checks.js';
 
 /** A day. */

@@ -1,6 +1,6 @@
 import type { NodeId, PerformanceReport } from '@synod/kernel';
 import type { Ballot, Block, Change, PaxosMessage, ReplaceResult } from '@synod/paxos';
-import type { LedgerRecord } from './records.js';
+import type { LedgerRecord } from './encoding/records.js';
 import type { AccountId, Durability, GatherFrom, LoggedTransfer, ShortPolicy, Transfer } from './transfer.js';
 
 /** The vocabularies of the ledger machine. */

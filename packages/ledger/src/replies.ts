@@ -1,7 +1,7 @@
 import type { Effects, OperationId } from '@synod/kernel';
 import type { Consensus } from '@synod/paxos';
 import type { LedgerProtocol, TransferOutcome } from './protocol.js';
-import type { Outcome } from './records.js';
+import type { Outcome } from './encoding/records.js';
 import type { Transfer } from './transfer.js';
 
 type LedgerEffects = Effects<LedgerProtocol>;

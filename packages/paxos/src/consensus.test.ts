@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { NodeId } from '@synod/kernel';
 import { makeBlock } from './block.js';
-import { paxosKeys } from './records.js';
+import { paxosKeys } from './encoding/records.js';
 import { LoneServer } from './testing/lone-server.js';
 import { genesis, textCodec } from './testing/text-codec.js';
 

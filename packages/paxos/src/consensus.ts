@@ -1,17 +1,17 @@
 import { invariant, type NodeId, type RecordReader, type Time } from '@synod/kernel';
-import { Acceptor } from './acceptor.js';
-import { Acquaintance } from './acquaintance.js';
-import { Answers, isAnswer } from './answers.js';
+import { Acceptor } from './acceptor/acceptor.js';
+import { Acquaintance } from './membership/acquaintance.js';
+import { Answers, isAnswer } from './proposer/answers.js';
 import type { Ballot } from './ballot.js';
 import type { Block, Change, Entry } from './block.js';
-import { Backfill } from './backfill.js';
-import { CatchUp } from './catch-up.js';
-import { Chain, type MissingBlocks } from './chain.js';
-import { Informant } from './informant.js';
-import { Learner } from './learner.js';
-import { LocalLog } from './local-log.js';
-import type { Member } from './member.js';
-import { Membership } from './membership.js';
+import { Backfill } from './learner/backfill.js';
+import { CatchUp } from './learner/catch-up.js';
+import { Chain, type MissingBlocks } from './log/chain.js';
+import { Informant } from './learner/informant.js';
+import { Learner } from './learner/learner.js';
+import { LocalLog } from './log/local-log.js';
+import type { Member } from './membership/member.js';
+import { Membership } from './membership/membership.js';
 import type { Acquainted, Nack, PaxosMessage } from './messages.js';
 import {
   defaultLimits,
@@ -21,10 +21,10 @@ import {
   type PaxosEffects,
   type Timing,
 } from './options.js';
-import { Proposer } from './proposer.js';
-import type { PaxosRecord } from './records.js';
-import { recoverRecord, type Lasting } from './recovery.js';
-import { Voter } from './voter.js';
+import { Proposer } from './proposer/proposer.js';
+import type { PaxosRecord } from './encoding/records.js';
+import { recoverRecord, type Lasting } from './encoding/recovery.js';
+import { Voter } from './acceptor/voter.js';
 
 /**
  * One server's part in a chain of blocks, each chosen by one Paxos instance: acceptor, proposer, learner and the local

@@ -5,15 +5,15 @@
  */
 export * from './ballot.js';
 export * from './block.js';
-export type { MissingBlocks } from './chain.js';
+export type { MissingBlocks } from './log/chain.js';
 export { Consensus } from './consensus.js';
-export type { LocalLog } from './local-log.js';
-export type { Member } from './member.js';
-export { messageCodec } from './message-codec.js';
+export type { LocalLog } from './log/local-log.js';
+export type { Member } from './membership/member.js';
+export { messageCodec } from './encoding/message-codec.js';
 export * from './messages.js';
 export * from './options.js';
-export * from './records.js';
-export { Replacing, type ReplaceResult } from './replacing.js';
+export * from './encoding/records.js';
+export { Replacing, type ReplaceResult } from './membership/replacing.js';
 export {
   paxosRecordCodec,
   replicatedLog,

@@ -1,7 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import type { Ballot } from './ballot.js';
 import type { Block, Entry } from './block.js';
-import type { Member } from './member.js';
+import type { Member } from './membership/member.js';
 
 /**
  * What servers tell one another. Every message names ballot and height; a reply counts only if both match the phase

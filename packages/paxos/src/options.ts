@@ -1,8 +1,8 @@
 import type { NodeId, Random, SynodError, Time } from '@synod/kernel';
 import type { Block, Entry, ValueCodec } from './block.js';
-import type { Member } from './member.js';
+import type { Member } from './membership/member.js';
 import type { PaxosMessage } from './messages.js';
-import type { PaxosRecord } from './records.js';
+import type { PaxosRecord } from './encoding/records.js';
 
 /** All in milliseconds. */
 export interface Timing {

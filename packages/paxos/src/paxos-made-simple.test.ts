@@ -2,8 +2,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { Effects, quorumSize, type NodeId } from '@synod/kernel';
 import fc from 'fast-check';
-import { Acceptor } from './acceptor.js';
-import { Attempt } from './attempt.js';
+import { Acceptor } from './acceptor/acceptor.js';
+import { Attempt } from './proposer/attempt.js';
 import { makeBlock, type Block } from './block.js';
 import type { PaxosMessage } from './messages.js';
 import { faultPlan, runUnderFaults } from '@synod/simulator';

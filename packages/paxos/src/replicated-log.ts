@@ -17,9 +17,9 @@ import { sizeOf, type Block, type Change, type Entry, type ValueCodec } from './
 import { Consensus } from './consensus.js';
 import type { PaxosMessage } from './messages.js';
 import type { Application, ConsensusOptions, RoundEnd } from './options.js';
-import { Replacing, type ReplaceResult } from './replacing.js';
-import { liveKeys, readPaxosRecord, writePaxosRecord, type PaxosRecord } from './records.js';
-import { Syncs } from './syncs.js';
+import { Replacing, type ReplaceResult } from './membership/replacing.js';
+import { liveKeys, readPaxosRecord, writePaxosRecord, type PaxosRecord } from './encoding/records.js';
+import { Syncs } from './log/syncs.js';
 
 /** The vocabularies of a replicated log of `T`. */
 export interface LogProtocol<T> {

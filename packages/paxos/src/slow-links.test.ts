@@ -1,7 +1,7 @@
 // Links that carry everything, but slowly: long logs and blocks take longer than a round waits for answers at first.
 import { describe, expect, test } from '@jest/globals';
 import { defaultTiming } from './options.js';
-import { Pace } from './pace.js';
+import { Pace } from './proposer/pace.js';
 import { Cluster } from './testing/cluster.js';
 import { LoneServer } from './testing/lone-server.js';
 import type { PaxosMessage } from './messages.js';

@@ -1,6 +1,6 @@
 import { isText, SynodError, type NodeId } from '@synod/kernel';
-import type { Configuration } from './configuration.js';
-import type { Incarnation } from './incarnation.js';
+import type { Configuration } from './membership/configuration.js';
+import type { Incarnation } from './membership/incarnation.js';
 import type { KeyCommand, ReplaceCommand } from './protocol.js';
 import type { ReplicaSet } from './replica-set.js';
 

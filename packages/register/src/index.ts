@@ -3,11 +3,11 @@
  *
  * @packageDocumentation
  */
-export type { Basis } from './basis.js';
-export type { Cell, KeyedCell } from './cell.js';
-export { noMark, type Mark, type Replacement } from './configuration.js';
-export { Consultation } from './consultation.js';
-export type { Incarnation } from './incarnation.js';
+export type { Basis } from './membership/basis.js';
+export type { Cell, KeyedCell } from './replica/cell.js';
+export { noMark, type Mark, type Replacement } from './membership/configuration.js';
+export { Consultation } from './coordinator/consultation.js';
+export type { Incarnation } from './membership/incarnation.js';
 export { replicationByPattern, type KeyPattern } from './key-patterns.js';
 export { registerMachine } from './machine.js';
 export * from './messages.js';
@@ -21,6 +21,12 @@ export {
   type Timing,
 } from './options.js';
 export * from './protocol.js';
-export { nameInKey, registerKeys, registerRecordCodec, type RegisterRecord, type NodeStanding } from './records.js';
+export {
+  nameInKey,
+  registerKeys,
+  registerRecordCodec,
+  type RegisterRecord,
+  type NodeStanding,
+} from './replica/records.js';
 export { subjectOf } from './subject.js';
 export { compareTimestamps, isLaterTag, tagOf, type Tag, type Timestamp } from './timestamp.js';

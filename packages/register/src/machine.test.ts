@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { noMark } from './configuration.js';
+import { noMark } from './membership/configuration.js';
 import { registerMachine } from './machine.js';
 import type { RegisterMessage } from './messages.js';
 import type { RegisterOptions, Replication } from './options.js';

@@ -10,10 +10,10 @@ import {
   type Output,
   type Time,
 } from '@synod/kernel';
-import type { Cell } from './cell.js';
+import type { Cell } from './replica/cell.js';
 import { objectionToKey, objectionToOperation, objectionToPage, unknownKey } from './checks.js';
-import { newIncarnation, type Incarnation } from './incarnation.js';
-import { Membership } from './membership.js';
+import { newIncarnation, type Incarnation } from './membership/incarnation.js';
+import { Membership } from './membership/membership.js';
 import type { RegisterMessage, RequestId } from './messages.js';
 import {
   checkOptions,
@@ -24,15 +24,15 @@ import {
   type Timing,
 } from './options.js';
 import type { KeyCommand, RegisterCommand, RegisterProtocol, RegisterStatus } from './protocol.js';
-import { Questions } from './questions.js';
-import { Reach } from './reach.js';
-import { Reader } from './reader.js';
-import { liveKeys, nameInKey, registerRecordCodec, type NodeRecord, type RegisterRecord } from './records.js';
-import { Registers } from './registers.js';
-import { Replica } from './replica.js';
+import { Questions } from './coordinator/questions.js';
+import { Reach } from './coordinator/reach.js';
+import { Reader } from './coordinator/reader.js';
+import { liveKeys, nameInKey, registerRecordCodec, type NodeRecord, type RegisterRecord } from './replica/records.js';
+import { Registers } from './replica/registers.js';
+import { Replica } from './replica/replica.js';
 import type { ReplicaSet } from './replica-set.js';
 import { isNewer, type Timestamp } from './timestamp.js';
-import { Writer } from './writer.js';
+import { Writer } from './coordinator/writer.js';
 
 type StoredRecord = readonly [key: string, record: RegisterRecord];
 

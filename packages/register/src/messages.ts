@@ -1,7 +1,7 @@
 import type { NodeId } from '@synod/kernel';
-import type { Cell, KeyedCell } from './cell.js';
-import type { Mark, Replacement } from './configuration.js';
-import type { Incarnation } from './incarnation.js';
+import type { Cell, KeyedCell } from './replica/cell.js';
+import type { Mark, Replacement } from './membership/configuration.js';
+import type { Incarnation } from './membership/incarnation.js';
 
 /**
  * What nodes tell one another. The first four are those of the algorithm (Cachin, Guerraoui, Rodrigues, algorithms 4.6

@@ -1,7 +1,7 @@
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
-import type { Cell } from './cell.js';
-import type { Replacement } from './configuration.js';
-import type { Incarnation } from './incarnation.js';
+import type { Cell } from './replica/cell.js';
+import type { Replacement } from './membership/configuration.js';
+import type { Incarnation } from './membership/incarnation.js';
 
 /** All in milliseconds. */
 export interface Timing {

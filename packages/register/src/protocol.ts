@@ -1,10 +1,10 @@
 import type { NodeId, SynodError } from '@synod/kernel';
-import type { Basis } from './basis.js';
-import type { Cell, KeyedCell } from './cell.js';
-import type { Replacement } from './configuration.js';
-import type { Incarnation } from './incarnation.js';
+import type { Basis } from './membership/basis.js';
+import type { Cell, KeyedCell } from './replica/cell.js';
+import type { Replacement } from './membership/configuration.js';
+import type { Incarnation } from './membership/incarnation.js';
 import type { RegisterMessage } from './messages.js';
-import type { RegisterRecord, NodeStanding } from './records.js';
+import type { RegisterRecord, NodeStanding } from './replica/records.js';
 import type { Tag, Timestamp } from './timestamp.js';
 
 /** The vocabularies of the register machine. */

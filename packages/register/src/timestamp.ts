@@ -1,5 +1,5 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
-import type { Incarnation } from './incarnation.js';
+import type { Incarnation } from './membership/incarnation.js';
 
 /**
  * Orders the values of one register: by counter, then by writer in natural order, so that no two writers ever use the

@@ -1,4 +1,4 @@
-import { table } from '../menu/table.js';
+import { table } from '../shell/menu/table.js';
 import type { BenchReport, Latencies, ProcessReport } from './bench-report.js';
 import type { BenchPlan } from './plan.js';
 

@@ -1,5 +1,5 @@
 import type { ExitCode } from '../exit-codes.js';
-import { writeFound } from '../write-out.js';
+import { writeFound } from './write-out.js';
 import { request } from './request.js';
 import { reach, type Ways } from './target.js';
 import { targetIn, type TargetChoices } from './target-options.js';

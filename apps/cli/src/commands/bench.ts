@@ -3,7 +3,7 @@ import type { BenchReport } from '../bench/bench-report.js';
 import type { BenchSystem } from '../bench/plan.js';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { untilSignal } from '../signals.js';
-import { writeErr, writeFound } from '../write-out.js';
+import { writeErr, writeFound } from './write-out.js';
 import { planOf, withBenchOptions, type BenchChoices } from './bench-options.js';
 
 /** `synod bench`: how much a cluster of real processes does on this machine, and whether it keeps what it says. */

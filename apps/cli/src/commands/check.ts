@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { judge } from '../check/judge.js';
-import { renderJudgement } from '../check/render-judgement.js';
+import { judge } from '../verify/check/judge.js';
+import { renderJudgement } from '../verify/check/render-judgement.js';
 import { exitCodeOfJudgement, exitCodes, type ExitCode } from '../exit-codes.js';
-import { writeFound } from '../write-out.js';
+import { writeFound } from './write-out.js';
 import { wholeNumber } from './arguments.js';
 
 interface CheckChoices {
@@ -49,7 +49,7 @@ async function checkHistory(history: string, { json, maxSteps }: CheckChoices): 
 
 async function checkDump(dump: string, { json }: CheckChoices): Promise<ExitCode> {
   // Histories need none of its schema, which takes longer to load than most of them to check.
-  const { judgeDump, renderDumpJudgement } = await import('../check/judge-dump.js');
+  const { judgeDump, renderDumpJudgement } = await import('../verify/check/judge-dump.js');
   const judgement = await judgeDump(dump);
   await writeFound(judgement, { json, render: renderDumpJudgement });
   return judgement.verdict === 'sound' ? exitCodes.done : exitCodes.failed;

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { addressPattern, quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
-import { renderReplaced } from '../answers/replace-answer.js';
+import { renderReplaced } from './answers/replace-answer.js';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
-import { replaceServer } from '../replace-server.js';
-import { writeFound } from '../write-out.js';
+import { replaceServer } from '../cluster/replace-server.js';
+import { writeFound } from './write-out.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
 import { addressesIn } from './target-options.js';

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import type { ShortPolicy } from '@synod/ledger';
-import type { RunOptions } from '../run-setup.js';
+import type { RunOptions } from './run-setup.js';
 import { amount, wholeNumber } from './arguments.js';
 
 /** How a file is played. */

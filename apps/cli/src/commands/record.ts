@@ -1,17 +1,17 @@
 import { randomInt } from 'node:crypto';
 import type { Command } from 'commander';
 import { emptied, openWritable } from '@synod/server/writable';
-import { decide, loadHistory } from '../check/judge.js';
-import type { Judgement } from '../check/judgement.js';
-import { renderJudgement } from '../check/render-judgement.js';
+import { decide, loadHistory } from '../verify/check/judge.js';
+import type { Judgement } from '../verify/check/judgement.js';
+import { renderJudgement } from '../verify/check/render-judgement.js';
 import { exitCodeOfJudgement, exitCodes, type ExitCode } from '../exit-codes.js';
-import { showEvent, type FaultEvent } from '../nemesis/nemesis.js';
-import { foundCluster, ownCluster, type RecordedCluster } from '../record/recorded-cluster.js';
-import { record } from '../record/recording.js';
-import { renderSummary } from '../record/render-summary.js';
-import { summarise, type RecordingSummary } from '../record/summary.js';
+import { showEvent, type FaultEvent } from '../verify/nemesis/nemesis.js';
+import { foundCluster, ownCluster, type RecordedCluster } from '../verify/record/recorded-cluster.js';
+import { record } from '../verify/record/recording.js';
+import { renderSummary } from '../verify/record/render-summary.js';
+import { summarise, type RecordingSummary } from '../verify/record/summary.js';
 import { untilSignal } from '../signals.js';
-import { writeErr, writeFound } from '../write-out.js';
+import { writeErr, writeFound } from './write-out.js';
 import { withRecordOptions, type RecordChoices } from './record-options.js';
 
 /** `synod record`: a history of registers under clients, and faults if wanted, and its verdict. */

@@ -5,11 +5,11 @@ import { readTextFile } from '@synod/kernel/text';
 import { readSchedule, Tape, type Schedule } from '@synod/simulator';
 import { emptied, openWritable } from '@synod/server/writable';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
-import { inFile } from '../in-file.js';
-import { stepThrough } from '../simulate/step-through.js';
-import { systemNamed } from '../simulate/systems.js';
-import { timelineOf } from '../simulate/timeline-of.js';
-import { writeOut } from '../write-out.js';
+import { inFile } from './in-file.js';
+import { stepThrough } from '../verify/simulate/step-through.js';
+import { systemNamed } from '../verify/simulate/systems.js';
+import { timelineOf } from '../verify/simulate/timeline-of.js';
+import { writeOut } from './write-out.js';
 
 interface ReplayChoices {
   readonly step: boolean;

@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
-import { renderSilenced, renderUnsilenced } from '../answers/silence-answers.js';
+import { renderSilenced, renderUnsilenced } from './answers/silence-answers.js';
 import type { ExitCode } from '../exit-codes.js';
-import { writeFound } from '../write-out.js';
+import { writeFound } from './write-out.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
 import { reachServer } from './target.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { readSchedule } from '@synod/simulator';
 import { exitCodes } from '../exit-codes.js';
-import type { SimulationReport } from '../simulate/simulation-report.js';
+import type { SimulationReport } from '../verify/simulate/simulation-report.js';
 import { runMain } from '../testing/run-main.js';
 
 const before = process.cwd();

@@ -5,10 +5,10 @@ import { faultKinds, missing, writeSchedule, type Coverage, type FaultKind, type
 import { openWritable } from '@synod/server/writable';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { untilSignal } from '../signals.js';
-import { simulateSeeds, type SeedRange, type SeedsResult } from '../simulate/seed-pool.js';
-import { grouped, renderSimulation, type SimulationReport } from '../simulate/simulation-report.js';
-import { systemNamed, systems } from '../simulate/systems.js';
-import { writeFound } from '../write-out.js';
+import { simulateSeeds, type SeedRange, type SeedsResult } from '../verify/simulate/seed-pool.js';
+import { grouped, renderSimulation, type SimulationReport } from '../verify/simulate/simulation-report.js';
+import { systemNamed, systems } from '../verify/simulate/systems.js';
+import { writeFound } from './write-out.js';
 import { milliseconds, wholeNumber } from './arguments.js';
 
 interface SimulateChoices {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { TokenRead, TokenWritten } from '@synod/client';
 import { checkDomain, checkId, checkName } from '@synod/tokens/vocabulary';
-import { renderCreated, renderDropped, renderList, renderToken, tokenAnswer } from '../answers/token-answers.js';
+import { renderCreated, renderDropped, renderList, renderToken, tokenAnswer } from './answers/token-answers.js';
 import type { ExitCode } from '../exit-codes.js';
 import { uint64 } from './arguments.js';
 import { ask } from './ask.js';

@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { loadRegisterConfig } from '@synod/tokens';
-import { setUp, type Setup } from '../run-setup.js';
-import type { RegisterSetup } from '../start-servers.js';
-import { notesOn } from '../transaction-source.js';
+import { setUp, type Setup } from './run-setup.js';
+import type { RegisterSetup } from '../cluster/start-servers.js';
+import { notesOn } from './transaction-source.js';
 import type { PlayChoices } from './play-options.js';
-import { count } from '../menu/count.js';
+import { count } from '../shell/menu/count.js';
 
 export interface UpChoices extends PlayChoices {
   /** Path of a `cluster.yaml` or a replication scheme. */

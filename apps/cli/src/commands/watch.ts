@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { RegisterValue } from '@synod/client';
 import { SynodError } from '@synod/kernel';
-import { renderValue, valueAnswer } from '../answers/register-answers.js';
+import { renderValue, valueAnswer } from './answers/register-answers.js';
 import type { ExitCode } from '../exit-codes.js';
-import { writeFound } from '../write-out.js';
+import { writeFound } from './write-out.js';
 import { countOf } from './arguments.js';
 import { request } from './request.js';
 import { reach } from './target.js';

@@ -8,8 +8,8 @@ import {
   type LoggedTransfer,
   type Transfer,
 } from '@synod/ledger';
-import type { LocalCluster } from '../local-cluster/local-cluster.js';
-import { coveredHeads } from '../torture/covered-heads.js';
+import type { LocalCluster } from '../cluster/local-cluster/local-cluster.js';
+import { coveredHeads } from '../verify/torture/covered-heads.js';
 
 /** What clients were told. */
 export interface Told {

@@ -1,8 +1,8 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { Account, AccountId, ShortPolicy } from '@synod/ledger';
 import type { FileTransfer, TransactionFile, TransactionSet } from '@synod/ledger/file';
-import type { Fate } from '../play/fates.js';
-import type { SetResult } from '../play/run-result.js';
+import type { Fate } from '../shell/play/fates.js';
+import type { SetResult } from '../shell/play/run-result.js';
 
 export interface PaperOptions {
   readonly servers: readonly NodeId[];

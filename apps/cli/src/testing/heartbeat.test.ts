@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { Operation } from '@synod/linearizability';
-import type { FaultEvent } from '../nemesis/nemesis.js';
+import type { FaultEvent } from '../verify/nemesis/nemesis.js';
 import { longestStandstill } from './heartbeat.js';
 
 const servers = ['S1', 'S2', 'S3'];

@@ -1,8 +1,8 @@
 import type { History } from '@synod/linearizability';
 import { quorumSize, type NodeId } from '@synod/kernel';
-import { monotonicTime } from '../record/monotonic-time.js';
-import { touchedBy } from '../nemesis/fault.js';
-import type { FaultEvent } from '../nemesis/nemesis.js';
+import { monotonicTime } from '../verify/record/monotonic-time.js';
+import { touchedBy } from '../verify/nemesis/fault.js';
+import type { FaultEvent } from '../verify/nemesis/nemesis.js';
 
 /** Milliseconds between two beats, if the machine has time. */
 export const beatMs = 100;

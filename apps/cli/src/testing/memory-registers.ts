@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { SynodError, type Random } from '@synod/kernel';
 import type { Tag } from '@synod/linearizability';
 import { drawIndex } from '@synod/simulator';
-import type { Subject } from '../record/workload.js';
+import type { Subject } from '../verify/record/workload.js';
 
 /** What can be wrong with registers, in every tenth call: so often that some of them are seen in any order of turns. */
 export type Mistake = 'stale-read' | 'lost-write' | 'failed-write-happens' | 'tag-used-twice';

@@ -1,6 +1,6 @@
 import { expect } from '@jest/globals';
-import type { KnownNames } from '../menu/known-names.js';
-import { parseLine } from '../menu/parse.js';
+import type { KnownNames } from '../shell/menu/known-names.js';
+import { parseLine } from '../shell/menu/parse.js';
 
 /** S1 is a server and an account; alice and bob are accounts alone. */
 const ledgerNames = { servers: ['S1', 'S2', 'S10'], accounts: ['alice', 'bob', 'S1'] };

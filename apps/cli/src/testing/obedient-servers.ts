@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LocalServers, type Ending } from '../local-cluster/local-servers.js';
+import { LocalServers, type Ending } from '../cluster/local-cluster/local-servers.js';
 
 /** Calls home when it starts, says who it is, answers every line with `pong`, and says `bye` when it is asked to end. */
 const module = `

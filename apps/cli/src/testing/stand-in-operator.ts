@@ -1,11 +1,11 @@
 import { readTransactionFile } from '@synod/ledger/file';
-import { Interpreter } from '../menu/interpreter.js';
-import { LedgerOperator } from '../menu/ledger-operator.js';
-import { Operator } from '../menu/operator.js';
-import { RegisterOperator } from '../menu/register-operator.js';
-import type { Processes } from '../menu/server-commands.js';
-import type { PlayObserver } from '../play/fates.js';
-import { Player } from '../play/player.js';
+import { Interpreter } from '../shell/menu/interpreter.js';
+import { LedgerOperator } from '../shell/menu/ledger-operator.js';
+import { Operator } from '../shell/menu/operator.js';
+import { RegisterOperator } from '../shell/menu/register-operator.js';
+import type { Processes } from '../shell/menu/server-commands.js';
+import type { PlayObserver } from '../shell/play/fates.js';
+import { Player } from '../shell/play/player.js';
 import { StandInLedger } from './stand-in-ledger.js';
 import { StandInRegisters } from './stand-in-registers.js';
 

@@ -1,4 +1,4 @@
-import { ByteWriter } from '../bytes.js';
+import { ByteWriter } from '../encoding/bytes.js';
 import type { RecordCodec } from '../ports.js';
 
 /** A record as storage holds it. */

@@ -1,6 +1,6 @@
 import type { NodeId, Outgoing } from '../machine.js';
 import type { Transport } from '../ports.js';
-import type { Standing } from '../standing.js';
+import type { Standing } from '../disk/standing.js';
 
 /** Longest wait for something that must happen, milliseconds. */
 const patienceMs = 10_000;

@@ -1,5 +1,5 @@
 import { entriesOf, liveKeys, showBallot } from '@synod/paxos';
-import { ledgerRecordCodec, type LedgerRecord } from '../records.js';
+import { ledgerRecordCodec, type LedgerRecord } from '../encoding/records.js';
 import { showTransfer } from '../transfer.js';
 
 /** What a server's disk holds beside its blocks, in lines for people. */

@@ -12,7 +12,7 @@ import {
   type System,
   type Timed,
 } from '@synod/simulator';
-import type { Account } from '../accounts.js';
+import type { Account } from '../state/accounts.js';
 import type { LedgerProtocol } from '../protocol.js';
 import type { AccountId, Durability, ShortPolicy } from '../transfer.js';
 import { Clients } from './clients.js';

@@ -1,8 +1,8 @@
 import { invariant, quorumSize, SynodError, type NodeId, type Random } from '@synod/kernel';
 import { noBallot, paxosKeys } from '@synod/paxos';
-import { ledgerRecordCodec, type LedgerRecord } from '../records.js';
+import { ledgerRecordCodec, type LedgerRecord } from '../encoding/records.js';
 import { nodesUpTo, Simulation, type SimulationOptions } from '@synod/simulator';
-import type { Account } from '../accounts.js';
+import type { Account } from '../state/accounts.js';
 import { LedgerAudit } from '../ledger-audit.js';
 import { ledgerMachine } from '../machine.js';
 import type { LedgerOptions } from '../options.js';

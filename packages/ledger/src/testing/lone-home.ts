@@ -4,8 +4,8 @@ import { ledgerMachine } from '../machine.js';
 import { nodesUpTo } from '@synod/simulator';
 import type { LedgerOptions } from '../options.js';
 import type { LedgerCommand, LedgerProtocol, LedgerResult, TransferCommand } from '../protocol.js';
-import type { LedgerRecord } from '../records.js';
-import { writeBalances } from '../snapshot.js';
+import type { LedgerRecord } from '../encoding/records.js';
+import { writeBalances } from '../encoding/snapshot.js';
 import { transferCodec, type AccountId, type Transfer } from '../transfer.js';
 import { genesis } from '../simulation/simulated-bank.js';
 

@@ -3,7 +3,7 @@ import type { Block, Entry } from '../block.js';
 import { Consensus } from '../consensus.js';
 import type { PaxosMessage } from '../messages.js';
 import type { Limits, RoundEnd, Timing } from '../options.js';
-import { liveKeys, paxosKeys, type PaxosRecord } from '../records.js';
+import { liveKeys, paxosKeys, type PaxosRecord } from '../encoding/records.js';
 import type { LogProtocol } from '../replicated-log.js';
 import { genesis, textCodec } from './text-codec.js';
 

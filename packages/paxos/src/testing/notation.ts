@@ -1,9 +1,9 @@
 import { invariant } from '@synod/kernel';
 import { noBallot, showBallot, type Ballot } from '../ballot.js';
 import { makeBlock, type Block, type Entry } from '../block.js';
-import type { Member } from '../member.js';
+import type { Member } from '../membership/member.js';
 import type { PaxosMessage, Survey } from '../messages.js';
-import { entriesOf, type PaxosRecord } from '../records.js';
+import { entriesOf, type PaxosRecord } from '../encoding/records.js';
 import { genesis, textCodec } from './text-codec.js';
 
 /** Askings are numbered from a random place, which is this one in a scenario. */

@@ -1,7 +1,7 @@
 import { invariant, type Input, type Machine, type NodeId, type Output, type Time } from '@synod/kernel';
 import type { PaxosMessage } from '../messages.js';
 import type { Limits, Timing } from '../options.js';
-import { liveKeys, paxosKeys, type PaxosRecord } from '../records.js';
+import { liveKeys, paxosKeys, type PaxosRecord } from '../encoding/records.js';
 import { replicatedLog, type LogProtocol } from '../replicated-log.js';
 import { Notation } from './notation.js';
 import { genesis, textCodec } from './text-codec.js';

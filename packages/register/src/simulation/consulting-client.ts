@@ -1,6 +1,6 @@
 import { quorumSize, type NodeId } from '@synod/kernel';
 import type { Simulation } from '@synod/simulator';
-import { Consultation } from '../consultation.js';
+import { Consultation } from '../coordinator/consultation.js';
 import type { RegisterProtocol, ReplicaReply } from '../protocol.js';
 import type { Place } from './place.js';
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import type { Simulation } from '@synod/simulator';
 import type { RegisterProtocol } from '../protocol.js';
-import { registerKeys, registerRecordCodec } from '../records.js';
+import { registerKeys, registerRecordCodec } from '../replica/records.js';
 import { sparePlace, type Place } from './place.js';
 
 /** How often the operator asks again, virtual ms, and how often one node before the next. */

@@ -1,5 +1,5 @@
 import type { Input, Machine, MachineDefinition, NodeId, Output, Time } from '@synod/kernel';
-import type { Replacement } from '../configuration.js';
+import type { Replacement } from '../membership/configuration.js';
 import type { RegisterMessage } from '../messages.js';
 import type { RegisterProtocol } from '../protocol.js';
 

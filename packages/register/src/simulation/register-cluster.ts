@@ -3,7 +3,7 @@ import { Simulation, type DiskImage, type SimulationOptions } from '@synod/simul
 import { registerMachine } from '../machine.js';
 import type { RegisterOptions, Replication } from '../options.js';
 import type { ReadResult, RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
-import { registerKeys, registerRecordCodec, type RegisterRecord } from '../records.js';
+import { registerKeys, registerRecordCodec, type RegisterRecord } from '../replica/records.js';
 import { tagOf } from '../timestamp.js';
 import { readFromReplicas } from './consulting-client.js';
 import { Moves } from './moves.js';

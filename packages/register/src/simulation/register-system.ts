@@ -13,7 +13,7 @@ import {
   type System,
   type Timed,
 } from '@synod/simulator';
-import { liveKeys, nameInKey, registerKeys, registerRecordCodec } from '../records.js';
+import { liveKeys, nameInKey, registerKeys, registerRecordCodec } from '../replica/records.js';
 import type { RegisterMessage } from '../messages.js';
 import { subjectOf } from '../subject.js';
 import { nodeAt, sparePlace } from './place.js';

@@ -3,7 +3,7 @@ import { registerMachine } from '../machine.js';
 import type { RegisterMessage } from '../messages.js';
 import type { RegisterOptions } from '../options.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
-import { registerKeys, type RegisterRecord } from '../records.js';
+import { registerKeys, type RegisterRecord } from '../replica/records.js';
 
 type See = (output: Output<RegisterProtocol>) => void;
 

@@ -1,10 +1,10 @@
 import { invariant } from '@synod/kernel';
-import type { Cell, KeyedCell } from '../cell.js';
-import { noMark, type Mark, type Replacement } from '../configuration.js';
-import type { Incarnation } from '../incarnation.js';
+import type { Cell, KeyedCell } from '../replica/cell.js';
+import { noMark, type Mark, type Replacement } from '../membership/configuration.js';
+import type { Incarnation } from '../membership/incarnation.js';
 import type { Item, Peer, RegisterMessage, RequestId, ValueItem } from '../messages.js';
-import type { RegisterRecord } from '../records.js';
-import { nameInKey } from '../records.js';
+import type { RegisterRecord } from '../replica/records.js';
+import { nameInKey } from '../replica/records.js';
 import { life } from './lone-node.js';
 
 /**

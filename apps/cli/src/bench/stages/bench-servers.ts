@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { checkCluster, freePorts, writeCluster, type Cluster } from '@synod/cluster';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { ServerConnection } from '@synod/transport/client';
-import { binOf } from '../../local-cluster/bin-of.js';
-import { LocalServers } from '../../local-cluster/local-servers.js';
+import { binOf } from '../../cluster/local-cluster/bin-of.js';
+import { LocalServers } from '../../cluster/local-cluster/local-servers.js';
 import type { BenchProcess } from './stage.js';
 
 const require = createRequire(import.meta.url);

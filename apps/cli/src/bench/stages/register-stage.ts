@@ -1,4 +1,4 @@
-import { findKeys } from '../../record/found-keys.js';
+import { findKeys } from '../../verify/record/found-keys.js';
 import type { BenchPlan } from '../plan.js';
 import { keysOf, patternsOf } from '../register-keys.js';
 import type { RegisterTask } from '../subjects/register-subject.js';

@@ -1,0 +1,29 @@
+import type { Command } from 'commander';
+import type { ExitCode } from '../exit-codes.js';
+
+/** What adds commands to the program: their flags, and what they do. `end` tells how `synod` ends, if not as done. */
+type AddCommands = (program: Command, end: (code: ExitCode) => void) => void;
+
+/**
+ * All commands, in the order of `--help`. Each group stands in a module of its own, which is loaded when it is needed:
+ * to load all takes longer than to do what most of them do.
+ */
+export const commandGroups: readonly {
+  readonly names: readonly string[];
+  readonly load: () => Promise<AddCommands>;
+}[] = [
+  { names: ['up'], load: async () => (await import('./up.js')).addUp },
+  { names: ['tui'], load: async () => (await import('./tui.js')).addTui },
+  { names: ['run'], load: async () => (await import('./run.js')).addRun },
+  { names: ['check'], load: async () => (await import('./check.js')).addCheck },
+  { names: ['record'], load: async () => (await import('./record.js')).addRecord },
+  { names: ['torture'], load: async () => (await import('./torture.js')).addTorture },
+  { names: ['simulate'], load: async () => (await import('./simulate.js')).addSimulate },
+  { names: ['replay'], load: async () => (await import('./replay.js')).addReplay },
+  { names: ['bench'], load: async () => (await import('./bench.js')).addBench },
+  { names: ['token'], load: async () => (await import('./token.js')).addToken },
+  { names: ['get', 'put', 'delete'], load: async () => (await import('./register.js')).addRegister },
+  { names: ['watch'], load: async () => (await import('./watch.js')).addWatch },
+  { names: ['silence', 'unsilence'], load: async () => (await import('./silence.js')).addSilence },
+  { names: ['cluster'], load: async () => (await import('./cluster.js')).addCluster },
+];

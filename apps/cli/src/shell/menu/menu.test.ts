@@ -1,0 +1,56 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import type { LedgerClient } from '@synod/client';
+import type { LocalLog } from '@synod/ledger';
+import { Screen } from '../screen.js';
+import { captureOutput } from '../../testing/captured-output.js';
+import { StandInOperator } from '../../testing/stand-in-operator.js';
+import { logWithoutTimes } from '../../testing/without-times.js';
+import { Menu } from './menu.js';
+
+let folder: string;
+let screen: Screen;
+let standIn: StandInOperator;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-menu-'));
+  screen = new Screen(folder, { toStderr: false });
+  standIn = new StandInOperator();
+});
+afterEach(() => {
+  jest.restoreAllMocks();
+  standIn.close();
+  screen.close();
+  rmSync(folder, { recursive: true });
+});
+
+/** What is shown when the log of S1, which is this one, is printed, and S2 is killed. */
+async function shown(log: Pick<LocalLog, 'entries' | 'pending'>): Promise<string[]> {
+  standIn.ledger.answers = { status: async () => ({}), log: async () => log } as unknown as LedgerClient;
+  const output = captureOutput();
+  expect(await new Menu(standIn.interpreter, screen).run(Readable.from('PrintLog S1\n6 S2\n'), false)).toBe(2);
+  expect(logWithoutTimes(screen.path)).toBe(output.stdout);
+  return output.stdout.split('\n');
+}
+
+test('an answer of any length is shown, and the menu goes on', async () => {
+  const value = { id: '1-1', from: 'S1', to: 'S2', amount: 5n };
+  const entries = Array.from({ length: 200_000 }, (_, i) => ({ owner: 'S1', sequence: i + 1, value }));
+  const lines = await shown({ entries, pending: [] });
+  expect(lines.slice(0, 3)).toEqual([
+    '> PrintLog S1',
+    'S1: 200000 transfers in the log, 0 pending',
+    '  1. S1 → S2: 5  [1-1]',
+  ]);
+  expect(lines.slice(200_001, 200_003)).toEqual(['  200000. S1 → S2: 5  [1-1]', '> 6 S2']);
+  expect(lines[200_003]).toMatch(/^S2 is killed/);
+});
+
+test('what can not be rendered is told with where that went wrong, and the menu goes on', async () => {
+  const lines = await shown({ entries: [undefined], pending: [] } as unknown as LocalLog);
+  expect(lines[1]).toMatch(/^TypeError: /);
+  expect(lines[2]).toContain('render.ts');
+  expect(lines.find((line) => line.startsWith('S2'))).toMatch(/^S2 is killed/);
+});

@@ -1,0 +1,71 @@
+import { closeSync, openSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { escapeControls } from '@synod/kernel';
+import { writeErr } from '../commands/write-out.js';
+
+/**
+ * `output_<ddmmyyyy_hh_mm>.log` of one run. It is a convenience: where it can not be made, or not be written any more, that
+ * is told once on stderr, and all goes on without it.
+ */
+export class OutputLog {
+  /** For people; `none` if it can not be made. */
+  readonly path: string;
+  #file: number | undefined;
+
+  constructor(directory: string) {
+    try {
+      const { path, file } = create(directory, new Date());
+      this.path = path;
+      this.#file = file;
+    } catch (error) {
+      this.path = 'none';
+      tellMissing('there is no output log', error);
+    }
+  }
+
+  /** Writes whole lines, each after the local time, with control characters escaped. */
+  write(text: string): void {
+    if (this.#file === undefined) return;
+    const time = timeOf(new Date());
+    try {
+      writeSync(this.#file, escapeControls(text).replace(/.*\n/g, `${time} $&`));
+    } catch (error) {
+      this.close();
+      tellMissing('the output log ends here', error);
+    }
+  }
+
+  /** What is written later, by a command that was under way when all was stopped, is left out. */
+  close(): void {
+    if (this.#file !== undefined) closeSync(this.#file);
+    this.#file = undefined;
+  }
+}
+
+function tellMissing(what: string, error: unknown): void {
+  writeErr(`synod: ${what}: ${(error as NodeJS.ErrnoException).message}\n`);
+}
+
+/** A name that is taken gets a suffix: two runs in one minute keep both logs. */
+function create(directory: string, now: Date): { path: string; file: number } {
+  const day = `${two(now.getDate())}${two(now.getMonth() + 1)}${now.getFullYear()}`;
+  const stem = join(directory, `output_${day}_${two(now.getHours())}_${two(now.getMinutes())}`);
+  for (let suffix = 0; ; suffix++) {
+    const path = suffix === 0 ? `${stem}.log` : `${stem}_${suffix}.log`;
+    try {
+      return { path, file: openSync(path, 'wx') };
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    }
+  }
+}
+
+/** `2024/10/17 11:10:31` */
+function timeOf(now: Date): string {
+  const day = [now.getFullYear(), now.getMonth() + 1, now.getDate()].map(two).join('/');
+  return `${day} ${[now.getHours(), now.getMinutes(), now.getSeconds()].map(two).join(':')}`;
+}
+
+function two(value: number): string {
+  return String(value).padStart(2, '0');
+}

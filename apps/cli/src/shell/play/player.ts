@@ -1,0 +1,176 @@
+import { randomBytes } from 'node:crypto';
+import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
+import type { BalanceMap, ShortPolicy, Transfer } from '@synod/ledger';
+import type { TransactionFile, TransactionSet } from '@synod/ledger/file';
+import type { LedgerCluster } from '../../cluster/ledger-cluster.js';
+import { LedgerView } from '../../cluster/ledger-view.js';
+import type { Fate, PlayedTransfer, PlayObserver } from './fates.js';
+import type { SetResult } from './run-result.js';
+import { SetPlay } from './set-play.js';
+import { Settlement } from './settlement.js';
+
+export interface PlayerOptions {
+  readonly short: ShortPolicy;
+  readonly concurrent: boolean;
+  readonly observer: PlayObserver;
+}
+
+/** Plays the sets of a transaction file one by one, and keeps what became of each transfer. */
+export class Player {
+  readonly #cluster: LedgerCluster;
+  readonly #file: TransactionFile;
+  readonly #options: PlayerOptions;
+  readonly #view: LedgerView;
+  #settlement: Settlement | undefined;
+  readonly #prefix = `${randomBytes(6).toString('hex')}/`;
+  /** Everything played so far, in file order, by id. */
+  readonly #played = new Map<string, PlayedTransfer>();
+  /** Those of `#played` that are pending, so that the end of a set does not visit all earlier sets. */
+  readonly #waiting = new Map<string, PlayedTransfer>();
+  /** What the next set has decided already, if it was begun and stopped. */
+  readonly #earlier = new Map<string, PlayedTransfer>();
+  #next = 0;
+
+  constructor(cluster: LedgerCluster, file: TransactionFile, options: PlayerOptions) {
+    this.#cluster = cluster;
+    this.#file = file;
+    this.#options = options;
+    this.#view = new LedgerView(cluster);
+  }
+
+  /** The set that `playNext` would play. */
+  get next(): TransactionSet | undefined {
+    return this.#file.sets[this.#next];
+  }
+
+  /** How many sets the file has. */
+  get total(): number {
+    return this.#file.sets.length;
+  }
+
+  /** How many of them were begun, without one that could not be played to its end. */
+  get begun(): number {
+    return this.#next;
+  }
+
+  get played(): Iterable<PlayedTransfer> {
+    return this.#played.values();
+  }
+
+  /** Those of them that wait for money. */
+  get pending(): PlayedTransfer[] {
+    return [...this.#waiting.values()];
+  }
+
+  /** The id of the file for an id on the wire; ids of other runs and clients stay as they are. */
+  shortId(id: string): string {
+    return id.startsWith(this.#prefix) ? id.slice(this.#prefix.length) : id;
+  }
+
+  /**
+   * Plays the next set; undefined after the last. One that fails is the next one again, and goes on where it stopped:
+   * its transfers keep their ids, so what was decided stays as it is.
+   */
+  async playNext(): Promise<SetResult | undefined> {
+    const set = this.next;
+    if (!set) return undefined;
+    const { observer } = this.#options;
+    const play = new SetPlay(this.#cluster, set, { ...this.#options, prefix: this.#prefix, earlier: this.#earlier });
+    const number = ++this.#next;
+    observer.setBegan?.({ name: set.set, number, live: play.live, total: set.transfers.length });
+    try {
+      await play.play();
+      for (const played of play.played) {
+        const { id } = played.transfer;
+        this.#played.set(id, played);
+        if (played.fate === 'pending') this.#waiting.set(id, played);
+        else this.#waiting.delete(id);
+      }
+      this.#earlier.clear();
+      const result = await this.#result(set, play);
+      observer.setEnded?.();
+      return result;
+    } catch (error) {
+      this.#next--;
+      for (const played of play.told) if (played.fate !== 'skipped') this.#earlier.set(played.transfer.id, played);
+      const stopped = error instanceof SynodError ? this.#stopped(set, error) : (error as Error);
+      observer.setEnded?.(stopped);
+      throw stopped;
+    }
+  }
+
+  #stopped({ set }: TransactionSet, error: SynodError): SynodError {
+    let why = error.message.replaceAll(this.#prefix, '');
+    for (const { id, address } of this.#cluster.addresses) why = why.replaceAll(address, id);
+    const message = `set ${set} stopped before its end: ${why}`;
+    return new SynodError(error.code, message, { definite: error.definite, cause: error });
+  }
+
+  async #result(set: TransactionSet, play: SetPlay): Promise<SetResult> {
+    const maps = new Map<NodeId, BalanceMap>();
+    for (const server of this.#view.servers) maps.set(server, await this.#view.balanceMap(server));
+    const pending = await this.#pendingIds(maps);
+    this.#settlement ??= new Settlement(await this.#view.initialBalances());
+    await this.#settlement.update(this.#view);
+    const late = this.#leaveQueues(set, play, new Set(pending));
+    const up = (server: NodeId) => this.#cluster.isRunning(server);
+    const accounts = [...this.#cluster.homes];
+    return {
+      set: set.set,
+      live: play.live,
+      status: Object.fromEntries(this.#inFileOrder(set).map(({ transfer, fate }) => [transfer.id, fate])),
+      ...(Object.keys(late).length > 0 ? { late } : {}),
+      own: Object.fromEntries(
+        accounts.map(([account, home]) => [account, up(home) ? spendable(maps.get(home)!, account) : null]),
+      ),
+      map: Object.fromEntries(
+        [...maps].map(([server, map]) => [
+          server,
+          up(server) ? Object.fromEntries(map.balances.map((item) => [item.account, item.spendable])) : null,
+        ]),
+      ),
+      settled: Object.fromEntries(this.#settlement.balances),
+      pending,
+      blocks: Object.fromEntries([...maps].map(([server, { height }]) => [server, up(server) ? height : null])),
+    };
+  }
+
+  /** Of all that waits in queues, whoever sent it, in natural order of the accounts. */
+  async #pendingIds(maps?: ReadonlyMap<NodeId, BalanceMap>): Promise<string[]> {
+    const waiting: Transfer[] = [];
+    for (const server of this.#view.servers) {
+      const { balances } = maps?.get(server) ?? (await this.#view.balanceMap(server));
+      if (!balances.some((balance) => balance.home === server && balance.pending > 0)) continue;
+      const log = await this.#view.log(server, Number.MAX_SAFE_INTEGER);
+      for (const transfer of log.pending) waiting.push(transfer);
+    }
+    return waiting.sort((a, b) => compareNatural(a.from, b.from)).map(({ id }) => this.shortId(id));
+  }
+
+  /** What was pending and waits no more was executed. Returns those of earlier sets, and of earlier runs on the same data. */
+  #leaveQueues(set: TransactionSet, play: SetPlay, stillPending: ReadonlySet<string>): Record<string, Fate> {
+    const late: Record<string, Fate> = {};
+    for (const id of play.waited.map((wire) => this.shortId(wire))) {
+      if (!stillPending.has(id) && !this.#played.has(id)) late[id] = 'consensus';
+    }
+    const ofThisSet = new Set(set.transfers.map(({ id }) => id));
+    for (const played of this.#waiting.values()) {
+      if (stillPending.has(played.transfer.id)) continue;
+      this.#waiting.delete(played.transfer.id);
+      played.fate = 'consensus';
+      played.reason = '';
+      const isOfThisSet = ofThisSet.has(played.transfer.id);
+      if (!isOfThisSet) late[played.transfer.id] = 'consensus';
+      this.#options.observer.leftQueue?.(played, isOfThisSet);
+    }
+    return late;
+  }
+
+  #inFileOrder(set: TransactionSet): PlayedTransfer[] {
+    return set.transfers.flatMap(({ id }) => this.#played.get(id) ?? []);
+  }
+}
+
+function spendable(map: BalanceMap, account: string): bigint | null {
+  return map.balances.find((balance) => balance.account === account)?.spendable ?? null;
+}

@@ -1,0 +1,186 @@
+import { SynodError, type NodeId } from '@synod/kernel';
+import type { AccountId, ShortPolicy, Transfer } from '@synod/ledger';
+import type { FileTransfer, TransactionSet } from '@synod/ledger/file';
+import { patienceMs, type LedgerCluster } from '../../cluster/ledger-cluster.js';
+import { settleAll } from '../../settle-all.js';
+import { isRefusal, type PlayedTransfer, type PlayObserver } from './fates.js';
+import { Funds } from './funds.js';
+
+export interface PlayOptions {
+  readonly short: ShortPolicy;
+  /** Accounts in parallel, each in its own order: faster, and not reproducible. */
+  readonly concurrent: boolean;
+  /** Stands before the ids of the file, so that two runs on the same data never share one. */
+  readonly prefix: string;
+  readonly observer: PlayObserver;
+  /** What became of transfers when this set was begun before, and stopped, by their ids. */
+  readonly earlier: ReadonlyMap<string, PlayedTransfer>;
+}
+
+/** At most so many transfers are sent ahead of their answers. */
+const sentAheadMost = 10_000;
+
+/** Plays one set on a running cluster. */
+export class SetPlay {
+  readonly #cluster: LedgerCluster;
+  readonly #set: TransactionSet;
+  readonly #options: PlayOptions;
+  readonly #funds: Funds;
+  /** Listed and running. */
+  readonly live: readonly NodeId[];
+  /** Listed, but not running. */
+  readonly crashed: readonly NodeId[];
+  /** In file order, unless accounts are played in parallel. */
+  readonly played: PlayedTransfer[] = [];
+  /** The same, as far as it is told already, whatever stops the set. */
+  readonly told: PlayedTransfer[] = [];
+  /** Ids of all that was pending on live servers when the set began. */
+  readonly waited: string[] = [];
+  #sentAhead: Promise<PlayedTransfer>[] = [];
+
+  constructor(cluster: LedgerCluster, set: TransactionSet, options: PlayOptions) {
+    this.#cluster = cluster;
+    this.#set = set;
+    this.#options = options;
+    this.#funds = new Funds(cluster.ledger);
+    this.live = cluster.running(set.live);
+    this.crashed = set.live.filter((server) => !cluster.isRunning(server));
+  }
+
+  /** Links follow the live list; then what is pending is attempted; then the transfers, in file order. */
+  async play(): Promise<void> {
+    const listed = this.#set.live;
+    await this.#cluster.setLinks((server) => (listed.includes(server) ? listed : []));
+    await this.#attemptQueues();
+    if (this.#options.concurrent) await this.#playConcurrently();
+    else for (const transfer of this.#set.transfers) await this.#playInOrder(transfer);
+    await this.#drain();
+    if (this.#options.concurrent) await this.#cluster.settle(this.live);
+  }
+
+  async #attemptQueues(): Promise<void> {
+    const { ledger, homes } = this.#cluster;
+    const accounts = new Set<AccountId>();
+    for (const home of this.live) {
+      const { pending } = await ledger.log(home, { after: Number.MAX_SAFE_INTEGER, timeoutMs: patienceMs });
+      for (const { id, from } of pending) {
+        this.waited.push(id);
+        accounts.add(from);
+      }
+    }
+    for (const account of homes.keys()) {
+      if (!accounts.has(account)) continue;
+      const { pending } = await ledger.balance(account, { timeoutMs: patienceMs });
+      if (pending === 0) continue; // an attempt before this one has brought its money
+      const { height } = await ledger.attemptQueue(account, this.live);
+      await this.#cluster.reached(height, this.live);
+    }
+  }
+
+  /**
+   * Sequential by meaning: a transfer is waited for before the next one is sent, unless its fate is certain without a
+   * round, in which case nothing that follows can tell the difference.
+   */
+  async #playInOrder(transfer: FileTransfer): Promise<void> {
+    const skip = this.#fateWithoutHome(transfer);
+    if (skip) return this.#takeAhead(Promise.resolve(skip));
+    if (!this.#funds.isKnown(transfer.from)) await this.#funds.look(transfer.from);
+    if (this.#funds.covers(transfer)) {
+      this.#funds.spend(transfer);
+      return this.#sendAhead(transfer);
+    }
+    const joins = this.#funds.hasPending(transfer.from);
+    if (joins || (this.#options.short === 'queue' && !this.#hasMajority())) {
+      this.#funds.wait(transfer);
+      return this.#sendAhead(transfer, 'queue');
+    }
+    await this.#drain();
+    const { played, height } = await this.#send(transfer, this.live);
+    this.played.push(played);
+    await this.#cluster.reached(height, this.live);
+    this.#funds.forget();
+  }
+
+  async #playConcurrently(): Promise<void> {
+    const byAccount = new Map<string, FileTransfer[]>();
+    for (const transfer of this.#set.transfers) {
+      const skip = this.#fateWithoutHome(transfer);
+      if (skip) {
+        this.played.push(skip);
+        continue;
+      }
+      const own = byAccount.get(transfer.from);
+      if (own) own.push(transfer);
+      else byAccount.set(transfer.from, [transfer]);
+    }
+    const { short } = this.#options;
+    let isStopped = false;
+    const inItsOrder = async (transfers: readonly FileTransfer[]) => {
+      let mayJoin = short === 'reject'; // what an earlier run has left: this one adds nothing
+      for (const transfer of transfers) {
+        if (isStopped) return;
+        mayJoin &&= (await this.#cluster.ledger.balance(transfer.from)).pending > 0;
+        this.played.push((await this.#send(transfer, undefined, mayJoin ? 'queue' : short)).played);
+      }
+    };
+    const stop = (error: unknown): never => {
+      isStopped = true;
+      throw error;
+    };
+    await settleAll([...byAccount.values()].map((own) => inItsOrder(own).catch(stop)));
+  }
+
+  #sendAhead(transfer: FileTransfer, short = this.#options.short): Promise<void> {
+    return this.#takeAhead(this.#send(transfer, this.live, short).then(({ played }) => played));
+  }
+
+  async #takeAhead(played: Promise<PlayedTransfer>): Promise<void> {
+    played.catch(() => {}); // it is told where it is waited for
+    this.#sentAhead.push(played);
+    if (this.#sentAhead.length >= sentAheadMost) await this.#drain();
+  }
+
+  async #drain(): Promise<void> {
+    const sent = this.#sentAhead;
+    this.#sentAhead = [];
+    for (const played of await Promise.all(sent)) this.played.push(played);
+  }
+
+  /** `height`: the home's when it answered; 0 if it refused the transfer for what it is. */
+  async #send(
+    transfer: FileTransfer,
+    gather: readonly NodeId[] | undefined,
+    short = this.#options.short,
+  ): Promise<{ played: PlayedTransfer; height: number }> {
+    const { from, to, amount } = transfer;
+    const request: Transfer = { id: this.#options.prefix + transfer.id, from, to, amount };
+    try {
+      const outcome = await this.#cluster.ledger.transfer(request, { short, gather });
+      const { status: fate, reason, sequence, height } = outcome;
+      return { played: this.#tell({ transfer, fate, reason, sequence }), height };
+    } catch (error) {
+      if (!(error instanceof SynodError) || !isRefusal(error)) throw error;
+      return { played: this.#tell({ transfer, fate: 'rejected', reason: error.message, sequence: 0 }), height: 0 };
+    }
+  }
+
+  #tell(played: PlayedTransfer): PlayedTransfer {
+    this.told.push(played);
+    this.#options.observer.decided?.(played, this.told.length, this.#set.transfers.length);
+    return played;
+  }
+
+  /** A transfer whose home is not live does not happen, unless it did when the set was begun before. Undefined: its home is live. */
+  #fateWithoutHome(transfer: FileTransfer): PlayedTransfer | undefined {
+    const home = this.#cluster.homes.get(transfer.from);
+    if (home === undefined || this.live.includes(home)) return undefined;
+    const before = this.#options.earlier.get(transfer.id);
+    if (before) return this.#tell(before);
+    const why = this.crashed.includes(home) ? 'has crashed' : 'is not live in this set';
+    return this.#tell({ transfer, fate: 'skipped', reason: `${home}, its home, ${why}`, sequence: 0 });
+  }
+
+  #hasMajority(): boolean {
+    return this.live.length >= this.#cluster.majority;
+  }
+}

@@ -1,0 +1,28 @@
+import { fstatSync } from 'node:fs';
+import { SynodError } from '@synod/kernel';
+import type { Screen } from './screen.js';
+import type { Started } from '../cluster/start-servers.js';
+
+/**
+ * Whether the input is `/dev/null`, as a service or a script's `&` has it: nobody will ever type. `nohup` leaves one
+ * that can not even be read. A pipe that ends is another matter: whoever held it has left.
+ */
+export function isUnattended(): boolean {
+  return !process.stdin.isTTY && fstatSync(0).isCharacterDevice();
+}
+
+/** Lets servers run that nobody commands, and tells who ends. Rejects with `SynodError` `unavailable` when all have. */
+export function letRun({ ledger, registers }: Started, screen: Screen): Promise<never> {
+  screen.print('Nobody types here, and there is no set to play: the servers run until SIGINT or SIGTERM.');
+  const clusters = [ledger, registers].filter((one) => one !== undefined);
+  return new Promise((_, reject) => {
+    for (const cluster of clusters) {
+      cluster.onEnd(({ server, reason }) => {
+        screen.print(`${server} ended: ${reason}`);
+        if (clusters.every((one) => one.running().length === 0)) {
+          reject(new SynodError('unavailable', 'no server runs any more'));
+        }
+      });
+    }
+  });
+}

@@ -1,0 +1,109 @@
+import { SynodError } from '@synod/kernel';
+import { Call } from './call.js';
+import type { ClientCore } from '../client-core.js';
+import type { ChangeOptions } from '../options.js';
+import type { Traffic } from './traffic.js';
+
+/** What a caller gets of an outcome. */
+type View<Outcome, Result> = (outcome: Outcome) => Result | SynodError;
+
+/** Rejects with `SynodError`. */
+export function ask<Command, Outcome, Result>(
+  core: ClientCore,
+  traffic: Traffic<Command, Outcome>,
+  command: Command,
+  options: ChangeOptions,
+  view: View<Outcome, Result>,
+): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    new SingleCall(core, traffic, options, view, resolve, reject).start([command]);
+  });
+}
+
+/**
+ * One result for each command, in order; an error in place of a command is its result. Rejects with `SynodError`
+ * `invalid_argument` for options.
+ */
+export function askMany<Command, Outcome, Result>(
+  core: ClientCore,
+  traffic: Traffic<Command, Outcome>,
+  wanted: readonly (Command | SynodError)[],
+  options: ChangeOptions,
+  view: View<Outcome, Result>,
+): Promise<(Result | SynodError)[]> {
+  return new Promise((resolve) => {
+    const results = new Array<Result | SynodError>(wanted.length);
+    const commands: Command[] = [];
+    /** Where the results of the commands belong. */
+    const places: number[] = [];
+    for (const [place, command] of wanted.entries()) {
+      if (command instanceof SynodError) results[place] = command;
+      else places[commands.push(command) - 1] = place;
+    }
+    let missing = commands.length;
+    const ended = (number: number, result: Result | SynodError): void => {
+      results[places[number]!] = result;
+      if (--missing === 0) resolve(results);
+    };
+    if (missing === 0) resolve(results);
+    new ManyCalls(core, traffic, options, view, ended).start(commands);
+  });
+}
+
+/** A server that answers something else than it was asked is not believed. */
+export function strange({ type }: { readonly type: string }): SynodError {
+  return new SynodError('internal', `the server answered '${type}', which was not asked for`, { definite: false });
+}
+
+/** One operation, and the promise of its result. */
+class SingleCall<Command, Outcome, Result> extends Call<Command, Outcome> {
+  readonly #view: View<Outcome, Result>;
+  readonly #resolve: (result: Result) => void;
+  readonly #reject: (error: SynodError) => void;
+
+  constructor(
+    core: ClientCore,
+    traffic: Traffic<Command, Outcome>,
+    options: ChangeOptions,
+    view: View<Outcome, Result>,
+    resolve: (result: Result) => void,
+    reject: (error: SynodError) => void,
+  ) {
+    super(core, traffic, options);
+    this.#view = view;
+    this.#resolve = resolve;
+    this.#reject = reject;
+  }
+
+  protected ended(_: number, outcome: Outcome | SynodError): void {
+    const result = seen(outcome, this.#view);
+    if (result instanceof SynodError) this.#reject(result);
+    else this.#resolve(result);
+  }
+}
+
+/** Several, each told by itself. */
+class ManyCalls<Command, Outcome, Result> extends Call<Command, Outcome> {
+  readonly #view: View<Outcome, Result>;
+  readonly #told: (number: number, result: Result | SynodError) => void;
+
+  constructor(
+    core: ClientCore,
+    traffic: Traffic<Command, Outcome>,
+    options: ChangeOptions,
+    view: View<Outcome, Result>,
+    told: (number: number, result: Result | SynodError) => void,
+  ) {
+    super(core, traffic, options);
+    this.#view = view;
+    this.#told = told;
+  }
+
+  protected ended(number: number, outcome: Outcome | SynodError): void {
+    this.#told(number, seen(outcome, this.#view));
+  }
+}
+
+function seen<Outcome, Result>(outcome: Outcome | SynodError, view: View<Outcome, Result>): Result | SynodError {
+  return outcome instanceof SynodError ? outcome : view(outcome);
+}

@@ -1,0 +1,63 @@
+import type { SynodError } from '@synod/kernel';
+import type { ClientCore } from '../client-core.js';
+import type { Deadline } from './deadline.js';
+import { Operation } from './operation.js';
+import type { ChangeOptions } from '../options.js';
+import type { Circumstances, Running, Traffic } from './traffic.js';
+
+/**
+ * Operations that are asked for together: they share deadline and signal. Thousands may be under way, and the collector
+ * copies what each of them keeps: so that is little.
+ */
+export abstract class Call<Command, Outcome> implements Circumstances<Command, Outcome> {
+  readonly core: ClientCore;
+  readonly traffic: Traffic<Command, Outcome>;
+  readonly deadline: Deadline;
+  readonly retryIndefinite: boolean;
+  #missing = 0;
+  #abort: (() => void) | undefined;
+
+  /** Throws `SynodError` `invalid_argument`. */
+  constructor(core: ClientCore, traffic: Traffic<Command, Outcome>, options: ChangeOptions) {
+    this.core = core;
+    this.traffic = traffic;
+    this.deadline = core.deadline(options);
+    this.retryIndefinite = options.retryIndefinite ?? false;
+  }
+
+  start(commands: readonly Command[]): void {
+    const { signal, start } = this.deadline;
+    const operations = commands.map((command, number) => this.#operation(command, number));
+    this.#missing = commands.length;
+    if (this.core.isClosed) return giveUp(operations, 'the client is closed');
+    if (signal?.aborted) return giveUp(operations, 'the caller gave up');
+    if (signal && operations.length > 0) this.#listen(signal, operations);
+    for (const operation of operations) operation.start(start);
+  }
+
+  settled(number: number, result: Outcome | SynodError): void {
+    this.#missing--;
+    if (this.#missing === 0 && this.#abort) this.deadline.signal?.removeEventListener('abort', this.#abort);
+    this.ended(number, result);
+  }
+
+  /** Called once for each command, with its place among them. */
+  protected abstract ended(number: number, result: Outcome | SynodError): void;
+
+  #operation(command: Command, number: number): Running {
+    const { core, traffic } = this;
+    if (core.readsFromReplicas && traffic.readByQuorum && traffic.isRead(command)) {
+      return traffic.readByQuorum(this, command, number);
+    }
+    return new Operation(this, command, number);
+  }
+
+  #listen(signal: AbortSignal, operations: readonly Running[]): void {
+    this.#abort = () => giveUp(operations, 'the caller gave up');
+    signal.addEventListener('abort', this.#abort);
+  }
+}
+
+function giveUp(operations: readonly Running[], why: string): void {
+  for (const operation of operations) operation.giveUp(why);
+}

@@ -1,0 +1,62 @@
+import { setMaxListeners } from 'node:events';
+import { SynodError } from '@synod/kernel';
+import type { CallOptions } from '../options.js';
+import { pause } from './pause.js';
+
+/** 24 days. A Node timer takes 2^31 - 1 ms, and gRPC no more of them when it has rounded up to seconds. */
+const maxTimeoutMs = 24 * 24 * 3_600_000;
+
+/** A change is not sent again with less time than this left, or less than a quarter of a short timeout. */
+const lastTryMs = 250;
+
+/** How long one call may take, however many tries it needs. */
+export class Deadline {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** When the call began, and when it ends, as `performance.now()` counts. */
+  readonly start: number;
+  readonly end: number;
+
+  /** Throws `SynodError` `invalid_argument`. */
+  constructor({ timeoutMs, signal }: CallOptions, defaultMs: number, start = performance.now()) {
+    const wanted = timeoutMs ?? defaultMs;
+    if (!(wanted > 0)) throw new SynodError('invalid_argument', `timeoutMs: more than 0, not ${wanted}`);
+    this.timeoutMs = Math.min(wanted, maxTimeoutMs);
+    this.signal = signal;
+    // A caller may give many calls one signal.
+    if (signal) setMaxListeners(0, signal);
+    this.start = start;
+    this.end = start + this.timeoutMs;
+  }
+
+  /** What is left for the next try, at most `limitMs`. */
+  rest(limitMs = Infinity): { timeoutMs: number; signal: AbortSignal | undefined } {
+    const timeoutMs = Math.min(limitMs, Math.max(1, this.end - performance.now()));
+    return { timeoutMs, signal: this.signal };
+  }
+
+  /** Waits for what others wait for as well, but no longer than this call. Rejects with `deadline` or `cancelled` too. */
+  async within<T>(shared: Promise<T>, what: string): Promise<T> {
+    const over = new AbortController();
+    const late = pause(this.rest().timeoutMs, this.signal, over.signal).then(() => {
+      throw new SynodError('deadline', `${what} did not come in ${this.timeoutMs} ms`);
+    });
+    try {
+      return await Promise.race([shared, late]);
+    } finally {
+      over.abort();
+    }
+  }
+
+  /**
+   * Whether a refused change that is sent again now can be answered in time; otherwise the deadline would turn a definite
+   * refusal into an unknown outcome. `answerMs`: how long the refusal took.
+   */
+  allowsRetry(now: number, answerMs = 0): boolean {
+    return this.end - now >= Math.max(2 * answerMs, Math.min(lastTryMs, this.timeoutMs / 4));
+  }
+
+  get passed(): boolean {
+    return performance.now() >= this.end;
+  }
+}

@@ -1,0 +1,38 @@
+import type { Standing } from '../routing/standing.js';
+
+/** A read that one server has not answered after this time goes to another one, hedged or not. */
+const tryMs = 3_000;
+/** Where servers are slow rather than silent, more second tries than this would only add to the load. */
+const maxUnderWay = 100;
+
+/** Whether a server that was asked then is taken for silent: who waits for it goes to another one, hedged or not. */
+export function isSilent(server: Standing, askedAt: number, now: number): boolean {
+  return now - askedAt >= tryMs && server.neglects(askedAt, now, tryMs);
+}
+
+/**
+ * When a read is sent to a second server although the first may still answer. (Dean and Barroso, *The Tail at Scale*:
+ * hedged requests.)
+ */
+export class Hedging {
+  /** How long a server may take before; Infinity: never. */
+  readonly delayMs: number;
+  /** After which a read that waits at one server is looked at. */
+  readonly patienceMs: number;
+  /** Tries beside the first one of their read. */
+  underWay = 0;
+
+  constructor(delayMs: number) {
+    this.delayMs = delayMs;
+    this.patienceMs = Math.min(delayMs, tryMs);
+  }
+
+  /**
+   * Whether a read that has waited long enough at one server, since `askedAt`, may now be sent to another: any number from one
+   * that answers nothing to one that does; none from one that is busy with what came before, for it would be done twice.
+   */
+  allows(from: Standing, askedAt: number, to: Standing, now: number): boolean {
+    if (!from.neglects(askedAt, now, this.delayMs)) return false;
+    return (from.quietMs(now) >= this.delayMs && to.isGood) || this.underWay < maxUnderWay;
+  }
+}

@@ -1,0 +1,292 @@
+import { SynodError, thisMoment, type NodeId } from '@synod/kernel';
+import { Backoff } from './backoff.js';
+import { choose, type Chooser } from '../routing/choose.js';
+import { isSilent } from './hedging.js';
+import { isOfServer } from '../routing/lasting-session.js';
+import { isMisdirected, mayTryAgain } from './retry.js';
+import type { Routes } from '../routing/routes.js';
+import type { ServerLink } from '../routing/server-link.js';
+import { isRefusal } from '../routing/standing.js';
+import type { Timed } from './timer-wheel.js';
+import { tooLate } from './too-late.js';
+import type { Circumstances } from './traffic.js';
+import { begin, end, noTries, withdraw, type Tries, type Try } from './tries.js';
+
+/** How often one operation is sent on. Servers that do not agree on the layout would send it round for ever. */
+const maxRedirects = 3;
+/** A change that waits this long for a connection goes to another server that may, if there is one. */
+const connectMs = 1_000;
+/** A server without a majority refuses after 2 s; this leaves room for a busy one. */
+const refusalMs = 4_000;
+
+const noReplicas: readonly NodeId[] = [];
+
+/**
+ * One operation of a register or token until it is decided or its time is up: where it goes, and whether it goes
+ * again. Reads are repeated freely, also beside one that is under way; a change only when it certainly did not happen.
+ * Times are those of `performance.now()`.
+ */
+export class Operation<Command, Outcome> implements Timed, Chooser {
+  due = 0;
+  before: Timed | undefined;
+  after: Timed | undefined;
+  replicas: readonly NodeId[] = noReplicas;
+  readonly #call: Circumstances<Command, Outcome>;
+  readonly #command: Command;
+  readonly #number: number;
+  readonly #isRead: boolean;
+  #tries: Tries = noTries;
+  /** The place among the servers that may where the next try goes; undefined before the first. */
+  #place: number | undefined;
+  /** By which it went there. */
+  #routes: Routes | undefined;
+  #failures = 0;
+  #redirects = 0;
+  #backoff: Backoff | undefined;
+  /** When to try again; 0: not planned. */
+  #againAt = 0;
+  /** When to see whether what is under way takes too long; 0: never. */
+  #lookAt = 0;
+  /** What stands in the way, and may pass. */
+  #problem: SynodError | undefined;
+  /** A change was sent and its answer is lost. */
+  #mayHaveHappened = false;
+  /** A server has refused this change for now. */
+  #wasRefused = false;
+  #settled = false;
+
+  /** `number`: among those of its call. */
+  constructor(call: Circumstances<Command, Outcome>, command: Command, number: number) {
+    this.#call = call;
+    this.#command = command;
+    this.#number = number;
+    this.#isRead = call.traffic.isRead(command);
+  }
+
+  start(now: number): void {
+    this.#attempt(now);
+    this.#arm();
+  }
+
+  /** Ends it with `cancelled`. */
+  giveUp(why: string): void {
+    if (this.#withdrawAll()) this.#mayHaveHappened = true;
+    this.#settle(new SynodError('cancelled', why, { definite: this.#isDefinite }));
+  }
+
+  onDue(): void {
+    const now = performance.now();
+    if (now >= this.#call.deadline.end) return this.#timeUp(now);
+    if (this.#againAt > 0 && now >= this.#againAt) {
+      this.#againAt = 0;
+      this.#attempt(now);
+    } else if (this.#lookAt > 0 && now >= this.#lookAt) {
+      if (this.#isRead) this.#lookAtRead(now);
+      else this.#lookAtChange(now);
+    }
+    this.#arm();
+  }
+
+  get busy(): Tries {
+    return this.#tries;
+  }
+
+  passOver(link: ServerLink, now: number): void {
+    const { traffic } = this.#call;
+    traffic.session(link).probe(traffic.asRead(this.#command), now, this.replicas);
+  }
+
+  /** `late`: a try of this read that was not answered. */
+  #attempt(now: number, late?: Try): void {
+    const { core, traffic } = this.#call;
+    this.#routes = core.layout.routes;
+    if (!this.#routes) return this.#renewLayout();
+    const access = traffic.access(this.#routes, this.#command);
+    const objection = access ? undefined : traffic.objection(this.#command);
+    if (objection) return this.#settle(objection);
+    // What the layout of a moment ago does not have may have come since.
+    if (!access) return this.#redirect(traffic.unknown(this.#command), 1);
+    this.replicas = access.readers;
+    const nodes = this.#isRead ? access.readers : access.writers;
+    const place = choose(nodes, this.#place ?? core.placeIn(nodes), core.servers, this, now);
+    const link = core.servers.at(nodes[place] ?? '');
+    if (link && late && !core.hedging.allows(late.link.standing, late.sentAt, link.standing, now)) return;
+    if (link) {
+      late?.link.standing.failed(now);
+      this.#place = place + 1;
+      this.#send(link, nodes.length, now, this.#mustCheck(link, now));
+    } else if (this.#tries.length === 0) {
+      this.#redirect(new SynodError('unknown_server', `nobody says where ${nodes.join(' or ')} can be reached`), 1);
+    }
+  }
+
+  /**
+   * Whether a read goes ahead of this change: at a server that has no majority, a change that is still unanswered at the
+   * deadline has an unknown outcome, and a read has not. A read that may search for long is only worth it near the deadline.
+   */
+  #mustCheck({ standing }: ServerLink, now: number): boolean {
+    const refusal = this.#isRead ? undefined : standing.refusal(this.replicas);
+    if (!refusal) return false;
+    const { traffic, deadline } = this.#call;
+    if (!traffic.isBrief && (deadline.end - now > refusalMs || now - refusal.at > refusalMs)) return false;
+    this.#problem ??= new SynodError(
+      refusal.error.code,
+      'the server is not ready or has no majority; nothing was sent',
+    );
+    return true;
+  }
+
+  #send(link: ServerLink, candidates: number, now: number, isCheck: boolean): void {
+    const { core, traffic, deadline } = this.#call;
+    if (this.#wasRefused && !this.#mayHaveHappened && !deadline.allowsRetry(now)) return;
+    this.#tries = begin(this.#tries, link, now, core.hedging);
+    const sent = this.#tries.at(-1)!;
+    if (this.#isRead) this.#lookAt = now + core.hedging.patienceMs;
+    else this.#lookAt = candidates > 1 ? now + connectMs : 0;
+    sent.isCheck = isCheck;
+    const command = isCheck ? traffic.asRead(this.#command) : this.#command;
+    sent.submission = traffic.session(link).submit(command, (result) => this.#answered(sent, result, candidates));
+  }
+
+  #answered(sent: Try, result: Outcome | SynodError, candidates: number): void {
+    const { core } = this.#call;
+    const { link } = sent;
+    const now = thisMoment();
+    this.#tries = end(this.#tries, sent, core.hedging);
+    if (isOfServer(result)) link.standing.answered(now, sent.sentAt);
+    link.standing.served(this.replicas, result, now);
+    if (sent.isCheck) this.#checked(link, result, candidates, now);
+    else if (!(result instanceof SynodError)) return this.#settle(result);
+    else if (isMisdirected(result)) this.#redirect(result, maxRedirects, link);
+    else {
+      if (!this.#isRead && isRefusal(result)) this.#wasRefused = true;
+      this.#failed(result, candidates, now);
+    }
+    this.#arm();
+  }
+
+  /** The read ahead of a change has ended. Unless the server is still unable to serve, the change follows. */
+  #checked(link: ServerLink, result: Outcome | SynodError, candidates: number, now: number): void {
+    if (result instanceof SynodError && (isRefusal(result) || !isOfServer(result))) {
+      const code = isRefusal(result) ? result.code : 'unavailable';
+      return this.#failed(new SynodError(code, result.message, { cause: result }), candidates, now);
+    }
+    if (!this.#wasRefused) this.#problem = undefined;
+    this.#send(link, candidates, now, false);
+  }
+
+  #failed(error: SynodError, candidates: number, now: number): void {
+    if (this.#settled) return;
+    if (!error.definite) this.#mayHaveHappened = true;
+    const asked = { isRead: this.#isRead, repeatable: this.#call.retryIndefinite };
+    if (!mayTryAgain(error, asked)) return this.#settle(error);
+    // That a server has no majority says more than that the others are down.
+    if (error.code !== 'unavailable' || !error.definite || this.#problem?.code !== 'no_quorum') this.#problem = error;
+    this.#failures++;
+    // Those that have not been asked since the last pause are asked at once.
+    if (this.#failures % candidates > 0) return this.#attempt(now);
+    if (!this.#backoff) (this.#backoff = new Backoff()).next();
+    this.#againAt = now + this.#backoff.next();
+  }
+
+  /** It was the wrong server, or there is none: what the servers say of the layout now decides. */
+  #redirect(error: SynodError, limit: number, refusedBy?: ServerLink): void {
+    if (this.#redirects >= limit) return this.#settle(error);
+    this.#redirects++;
+    this.#renewLayout(refusedBy);
+  }
+
+  #renewLayout(refusedBy?: ServerLink): void {
+    this.#call.core.layout.renew(
+      this.#routes,
+      (problem) => {
+        if (this.#settled) return;
+        const now = performance.now();
+        if (problem === undefined) this.#attempt(now);
+        else if (problem instanceof SynodError) this.#failed(problem, 1, now);
+        else throw problem;
+        this.#arm();
+      },
+      refusedBy,
+    );
+  }
+
+  /** A read has been under way for long. */
+  #lookAtRead(now: number): void {
+    const { core, traffic } = this.#call;
+    this.#lookAt = now + core.hedging.patienceMs;
+    const oldest = this.#tries[0];
+    const newest = this.#tries.at(-1);
+    if (!oldest || !newest) return;
+    const { standing } = oldest.link;
+    if (traffic.isBrief && isSilent(standing, oldest.sentAt, now)) {
+      this.#withdraw(oldest);
+      standing.failed(now);
+      this.#attempt(now);
+    } else {
+      this.#attempt(now, newest);
+    }
+  }
+
+  /** A change that is not sent yet can still go elsewhere. */
+  #lookAtChange(now: number): void {
+    this.#lookAt = 0;
+    const waiting = this.#tries[0];
+    if (!waiting || this.#call.traffic.session(waiting.link).isOpen) return;
+    const definite = !this.#withdraw(waiting);
+    waiting.link.standing.failed(now);
+    const message = `${waiting.link.address} did not take the connection in time`;
+    this.#failed(new SynodError('unavailable', message, { definite }), 2, now);
+  }
+
+  #timeUp(now: number): void {
+    for (const { link } of this.#tries) link.standing.failed(now);
+    const sent = this.#withdrawAll();
+    if (sent) this.#mayHaveHappened = true;
+    const { traffic, deadline } = this.#call;
+    const what = traffic.describe(this.#command);
+    const { timeoutMs } = deadline;
+    this.#settle(tooLate({ what, timeoutMs, sent, isDefinite: this.#isDefinite, problem: this.#problem }));
+  }
+
+  #settle(result: Outcome | SynodError): void {
+    if (this.#settled) return;
+    this.#settled = true;
+    this.#call.core.wheel.clear(this);
+    this.#withdrawAll();
+    this.#call.settled(this.#number, result instanceof SynodError ? this.#withCertainty(result) : result);
+  }
+
+  /** Answers whether it may have reached its server. */
+  #withdraw(withdrawn: Try): boolean {
+    this.#tries = end(this.#tries, withdrawn, this.#call.core.hedging);
+    return withdraw(withdrawn);
+  }
+
+  /** Answers whether one of them may have reached its server. */
+  #withdrawAll(): boolean {
+    let sent = false;
+    for (const one of this.#tries) sent = this.#withdraw(one) || sent;
+    return sent;
+  }
+
+  /** A read changes nothing. What was sent and not answered may have happened, whatever a later try was told. */
+  get #isDefinite(): boolean {
+    return this.#isRead || !this.#mayHaveHappened;
+  }
+
+  #withCertainty(error: SynodError): SynodError {
+    const definite = this.#isDefinite;
+    if (error.definite === definite) return error;
+    const before = definite ? '' : ', but it was sent before and may have happened then';
+    return new SynodError(error.code, `${error.message}${before}`, { definite, cause: error });
+  }
+
+  #arm(): void {
+    if (this.#settled) return;
+    let at = this.#call.deadline.end;
+    if (this.#againAt > 0) at = Math.min(at, this.#againAt);
+    if (this.#lookAt > 0) at = Math.min(at, this.#lookAt);
+    this.#call.core.wheel.set(this, at);
+  }
+}

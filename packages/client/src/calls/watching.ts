@@ -1,0 +1,45 @@
+import { SynodError } from '@synod/kernel';
+import type { ServerConnection } from '@synod/transport/client';
+import type { ClientCore } from '../client-core.js';
+
+/** What one server tells, for as long as somebody listens. Throws when the server goes away, also if it was stopped in order. */
+export function watchServer<T>(
+  core: ClientCore,
+  server: string,
+  signal: AbortSignal | undefined,
+  watch: (calls: ServerConnection, until: AbortSignal) => AsyncIterable<T>,
+): AsyncGenerator<T> {
+  return whileListening(signal, async function* (until) {
+    const { calls, address } = await core.servers.named(server, core.deadline({ signal: until }));
+    yield* watch(calls, until);
+    if (!until.aborted) throw new SynodError('unavailable', `the server at ${address} has stopped`);
+  });
+}
+
+/**
+ * Values until `signal` is aborted, or who reads them leaves. By itself a generator that waits for its next value is left when that has
+ * come, which may be never.
+ */
+export function whileListening<T>(
+  signal: AbortSignal | undefined,
+  values: (until: AbortSignal) => AsyncIterable<T>,
+): AsyncGenerator<T> {
+  const left = new AbortController();
+  const until = signal ? AbortSignal.any([signal, left.signal]) : left.signal;
+  const told = untilAborted(values(until), until);
+  const leave = told.return.bind(told);
+  told.return = (value) => {
+    left.abort();
+    return leave(value);
+  };
+  return told;
+}
+
+/** That it was given up is how it is meant to end, whatever was under way. */
+async function* untilAborted<T>(values: AsyncIterable<T>, until: AbortSignal): AsyncGenerator<T> {
+  try {
+    yield* values;
+  } catch (error) {
+    if (!until.aborted) throw error;
+  }
+}

@@ -1,0 +1,184 @@
+import { randomBytes } from 'node:crypto';
+import { SynodError, type NodeId } from '@synod/kernel';
+import type {
+  AccountBalance,
+  AccountId,
+  BalanceMap,
+  LedgerBlock,
+  LocalLog,
+  ServerReport,
+  TransferCommand,
+  TransferOutcome,
+} from '@synod/ledger';
+import type { LedgerConnection, TransferResult } from '@synod/transport/client';
+import type { ClientCore } from '../client-core.js';
+import type { Deadline } from '../calls/deadline.js';
+import { Homes } from './homes.js';
+import { callOptions, transferOptions, warnOfUnknownOptions } from '../option-names.js';
+import type { CallOptions, TransferOptions, TransferRequest } from '../options.js';
+import { retry } from '../calls/retry.js';
+import { TransferCall } from './transfer-call.js';
+import { watchServer } from '../calls/watching.js';
+
+/**
+ * The ledger of a cluster. It finds the home of an account by itself, sends what one turn of the event loop asks for
+ * in one frame, reconnects, and repeats a transfer under its id until the deadline. Every method rejects with
+ * `SynodError`. A server is named by its id or by its address.
+ */
+export class LedgerClient {
+  readonly #core: ClientCore;
+  readonly #homes: Homes;
+  /** Of nobody else in the world. Ids count on from it: their homes keep them for ever, and find them sooner in order. */
+  readonly #name = randomBytes(12).toString('base64url');
+  #transfers = 0;
+
+  constructor(core: ClientCore) {
+    this.#core = core;
+    this.#homes = new Homes(core.servers);
+  }
+
+  /**
+   * Makes a transfer. Rejects with `definite: false` when it was sent and nobody answered in time: it may have happened,
+   * and the same id asks again. With `unavailable` and `definite: true` it was never sent.
+   */
+  transfer(transfer: TransferRequest, options: TransferOptions = {}): Promise<TransferOutcome> {
+    warnOfUnknownOptions('transfer', options, transferOptions);
+    return new Promise((resolve, reject) => {
+      this.#start(transfer, options, this.#core.deadline(options), (result) => {
+        if (result instanceof SynodError) reject(result);
+        else resolve(result);
+      });
+    });
+  }
+
+  /** One result for each, in order: an outcome or a `SynodError`. */
+  async transferBatch(transfers: readonly TransferRequest[], options: TransferOptions = {}): Promise<TransferResult[]> {
+    warnOfUnknownOptions('transferBatch', options, transferOptions);
+    const deadline = this.#core.deadline(options);
+    if (transfers.length === 0) return [];
+    return new Promise((resolve) => {
+      const results = new Array<TransferResult>(transfers.length);
+      let missing = transfers.length;
+      transfers.forEach((transfer, i) => {
+        this.#start(transfer, options, deadline, (result) => {
+          results[i] = result;
+          if (--missing === 0) resolve(results);
+        });
+      });
+    });
+  }
+
+  /** As its home knows it: what can be spent now. */
+  balance(account: AccountId, options: CallOptions = {}): Promise<AccountBalance> {
+    warnOfUnknownOptions('balance', options, callOptions);
+    return this.#atHome(account, options, (calls, rest) => calls.balance(account, rest));
+  }
+
+  /** Every account as one server knows it; without a name, the first server that answers. */
+  async balanceMap(server?: string, options: CallOptions = {}): Promise<BalanceMap> {
+    warnOfUnknownOptions('balanceMap', options, callOptions);
+    const deadline = this.#core.deadline(options);
+    if (server === undefined) {
+      return retry(deadline, this.#core.closed, () => this.#homes.anyBalanceMap(deadline.rest()));
+    }
+    const { calls } = await this.#core.servers.named(server, deadline);
+    return calls.ledger.balanceMap(deadline.rest());
+  }
+
+  /** What one server holds that no block does; without the entries up to sequence `after` (default 0). */
+  async log(server: string, options: CallOptions & { readonly after?: number } = {}): Promise<LocalLog> {
+    warnOfUnknownOptions('log', options, { ...callOptions, after: true });
+    mustBeWhole('after', options.after, 0);
+    const deadline = this.#core.deadline(options);
+    const { calls } = await this.#core.servers.named(server, deadline);
+    return calls.ledger.log({ ...deadline.rest(), after: options.after });
+  }
+
+  /** Committed blocks from a height on (default 1), at most `limit` (default: all). */
+  async *blocks(
+    server: string,
+    range: { readonly from?: number; readonly limit?: number } = {},
+    options: CallOptions = {},
+  ): AsyncGenerator<LedgerBlock> {
+    warnOfUnknownOptions('blocks', options, callOptions);
+    warnOfUnknownOptions('blocks', range, { from: true, limit: true });
+    const { from = 1, limit } = range;
+    mustBeWhole('from', from, 1);
+    mustBeWhole('limit', limit, 1);
+    const { calls } = await this.#core.servers.named(server, this.#core.deadline(options));
+    yield* calls.ledger.blocks({ from, limit }, options);
+  }
+
+  /** Attempts what waits in an account's queue; answers which ids were executed, and the height then. */
+  attemptQueue(
+    account: AccountId,
+    gather?: readonly NodeId[],
+    options: CallOptions = {},
+  ): Promise<{ readonly executed: readonly string[]; readonly height: number }> {
+    warnOfUnknownOptions('attemptQueue', options, callOptions);
+    return this.#atHome(account, options, (calls, rest) => calls.attemptQueue(account, gather, rest));
+  }
+
+  /**
+   * A pending transfer is never to be executed: answers `rejected`, and those behind it go on. One that is decided already is
+   * answered as it is.
+   */
+  withdraw(account: AccountId, id: string, options: CallOptions = {}): Promise<TransferOutcome> {
+    warnOfUnknownOptions('withdraw', options, callOptions);
+    return this.#atHome(account, options, (calls, rest) => calls.withdraw(account, id, rest));
+  }
+
+  async status(server: string, options: CallOptions = {}): Promise<ServerReport> {
+    warnOfUnknownOptions('status', options, callOptions);
+    const deadline = this.#core.deadline(options);
+    const { calls } = await this.#core.servers.named(server, deadline);
+    return calls.ledger.status(deadline.rest());
+  }
+
+  /** The current report, then one after each change. Ends with the signal; throws when the server goes away. */
+  watchStatus(server: string, signal?: AbortSignal): AsyncGenerator<ServerReport> {
+    return watchServer(this.#core, server, signal, ({ ledger }, until) => ledger.watchStatus({ signal: until }));
+  }
+
+  #start(
+    transfer: TransferRequest,
+    options: TransferOptions,
+    deadline: Deadline,
+    done: (result: TransferResult) => void,
+  ): void {
+    new TransferCall(this.#toCommand(transfer, options), this.#core, this.#homes, deadline, done).start();
+  }
+
+  /** Asks the home of an account, also after it moved, until the deadline. */
+  async #atHome<T>(
+    account: AccountId,
+    options: CallOptions,
+    ask: (calls: LedgerConnection, rest: CallOptions) => Promise<T>,
+  ): Promise<T> {
+    const deadline = this.#core.deadline(options);
+    return retry(deadline, this.#core.closed, async () => {
+      const known = this.#homes.known(account);
+      const home = known ?? (await deadline.within(this.#homes.of(account), `the home of ${account}`));
+      try {
+        return await ask(home.calls.ledger, deadline.rest());
+      } catch (error) {
+        if (!(error instanceof SynodError) || error.code !== 'wrong_home') throw error;
+        await this.#homes.relearn(home);
+        const { calls } = await deadline.within(this.#homes.of(account), `the home of ${account}`);
+        return ask(calls.ledger, deadline.rest());
+      }
+    });
+  }
+
+  #toCommand(transfer: TransferRequest, options: TransferOptions): TransferCommand {
+    const { id = `${this.#name}-${++this.#transfers}`, from, to, amount } = transfer;
+    const { short = 'queue', durability = 'local', gather } = options;
+    return { type: 'transfer', transfer: { id, from, to, amount }, short, durability, gather };
+  }
+}
+
+/** Throws `SynodError` `invalid_argument`. */
+function mustBeWhole(name: string, value: number | undefined, least: number): void {
+  if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
+  throw new SynodError('invalid_argument', `${name}: a whole number from ${least} on, not ${value}`);
+}

@@ -1,0 +1,224 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SynodError, type NodeId } from '@synod/kernel';
+import {
+  usesProxy,
+  type CallOptions,
+  type ConnectionOptions,
+  type NodeDescription,
+  type ServerAddress,
+} from '@synod/transport/client';
+import type { Deadline } from '../calls/deadline.js';
+import type { ConnectOptions } from '../options.js';
+import { ServerLink } from './server-link.js';
+import { takesConnections } from './takes-connections.js';
+
+/** A server that does not say who it is in this time is taken for silent. */
+const patienceMs = 2_000;
+/** It is waited for this long before the address is used that the cluster itself gives for it. */
+const strangerMs = 250;
+/** So often at most the servers are asked where the others are, while one of them can not be reached. */
+const seekMs = 1_000;
+
+/**
+ * The servers of the cluster: those that the caller named, and others of whom these told. What the caller said of a
+ * server's address holds whatever the cluster says of it, until the server is found where the cluster says, and not there any
+ * more or said to have moved.
+ */
+export class Servers {
+  readonly #options: ConnectionOptions;
+  readonly #given: readonly ServerLink[];
+  #learned: readonly ServerLink[] = [];
+  /** Where the cluster said last that its servers are. */
+  readonly #said = new Map<NodeId, string>();
+  /** Of the caller's, those whose servers are elsewhere by now. */
+  readonly #left = new Set<ServerLink>();
+  /** As `performance.now()` counts. */
+  #seekAt = 0;
+  readonly #byId = new Map<NodeId, ServerLink>();
+  #meeting: Promise<unknown> | undefined;
+  #closed = false;
+
+  /** Throws `SynodError` `invalid_argument`. */
+  constructor({ servers, cluster, lifeSignMs, useProxy }: ConnectOptions) {
+    if (servers.length === 0) throw new SynodError('invalid_argument', 'servers: at least one is needed');
+    if (lifeSignMs !== undefined && !(lifeSignMs > 0)) {
+      throw new SynodError('invalid_argument', `lifeSignMs: more than 0, not ${lifeSignMs}`);
+    }
+    this.#options = { cluster, lifeSignMs, useProxy, unreachable: () => void this.#seek() };
+    this.#given = servers.map((server) => {
+      const named = typeof server === 'string' ? { address: server } : server;
+      if (!isAddress(named.address)) {
+        throw new SynodError('invalid_argument', `servers: '${named.address}' is not host:port`);
+      }
+      return new ServerLink(named, this.#options);
+    });
+    for (const link of this.#given) if (link.id !== undefined) this.isCalled(link, link.id);
+  }
+
+  /** Those of the caller first. */
+  get all(): readonly ServerLink[] {
+    return [...this.#given.filter((link) => !this.#left.has(link)), ...this.#learned];
+  }
+
+  /** The server of this id, if it is known. */
+  at(id: NodeId): ServerLink | undefined {
+    return this.#byId.get(id);
+  }
+
+  /** The server of this id or address. `limitMs`: how long one that is silent is waited for. */
+  async named(name: string, deadline: Deadline, limitMs = patienceMs): Promise<ServerLink> {
+    const known = this.#find(name);
+    if (known) return known;
+    const others: ServerAddress[] = [];
+    let isLocated = (): void => {};
+    const located = new Promise<void>((resolve) => (isLocated = resolve));
+    const asked = this.all.map(async (link) => {
+      others.push(...(await this.#meet(link, deadline.rest(limitMs))).servers);
+      if (link.id === name) return link;
+      if (others.some(({ id, address }) => id === name || address === name)) isLocated();
+      throw new SynodError('unknown_server', `${link.address} is ${link.id}`);
+    });
+    // Who is silent may be the one, but is not waited for long once another has said where it is.
+    const patience = located.then(() => sleep(deadline.rest(strangerMs).timeoutMs, undefined, { ref: false }));
+    const found = await Promise.race([Promise.any(asked), patience]).catch((error: AggregateError) => error);
+    if (found instanceof ServerLink) return found;
+    this.#hear(others);
+    const learned = this.#find(name);
+    if (learned) return learned;
+    const silent = found?.errors.find((it: Error) => !isUnknown(it)) as Error | undefined;
+    const all = this.all.map(({ id, address }) => id ?? address).join(', ');
+    if (!silent) throw new SynodError('unknown_server', `there is no server '${name}'; there are ${all}`);
+    // Nothing was asked of the server that is meant, and the next try may find it: the caller's time is not up.
+    const isSilent = silent instanceof SynodError && silent.code === 'deadline';
+    throw isSilent ? new SynodError('unavailable', `no server has said where '${name}' is`, { cause: silent }) : silent;
+  }
+
+  /** A server has said who it is. */
+  isCalled(link: ServerLink, id: NodeId): void {
+    link.isCalled(id);
+    if (link.id !== id || this.#left.has(link)) return;
+    const known = this.#byId.get(id);
+    if (!known || this.#learned.includes(known)) this.#byId.set(id, link);
+  }
+
+  /** The cluster has said where its servers are. */
+  async areAt(addresses: readonly ServerAddress[]): Promise<void> {
+    for (const { id, address } of addresses) {
+      const same = this.#given.find((link) => link.id === undefined && link.address === address);
+      if (same) this.isCalled(same, id);
+    }
+    if (addresses.some(({ id }) => !this.#byId.has(id))) {
+      await Promise.race([this.meetStrangers(), sleep(strangerMs, undefined, { ref: false })]);
+    }
+    this.#hear(addresses);
+  }
+
+  /** Asks those servers of the caller who they are that have not said so yet. Never rejects. */
+  async meetStrangers(): Promise<void> {
+    const strangers = this.#given.filter(({ id }) => id === undefined);
+    if (strangers.length === 0) return;
+    this.#meeting ??= Promise.allSettled(strangers.map((link) => this.#meet(link, { timeoutMs: patienceMs }))).finally(
+      () => (this.#meeting = undefined),
+    );
+    await this.#meeting;
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const link of this.all) link.close();
+  }
+
+  /**
+   * A server can not be reached: it may be somewhere else by now. The others are asked; where they differ, what most of
+   * them say is believed. Never rejects.
+   */
+  async #seek(): Promise<void> {
+    if (this.#closed || performance.now() < this.#seekAt) return;
+    this.#seekAt = Infinity; // whom this itself does not reach is no reason to begin again
+    await this.meetStrangers();
+    const asked = this.all;
+    const met = await Promise.allSettled(asked.map((link) => this.#meet(link, { timeoutMs: patienceMs })));
+    if (this.#closed) return;
+    const said = mostSaid(met.flatMap((one) => (one.status === 'fulfilled' ? one.value.servers : [])));
+    const isThere = ({ id }: ServerLink, i: number): boolean => {
+      const one = met[i]!;
+      return one.status === 'fulfilled' && one.value.server === id;
+    };
+    const doubted = new Set([...asked.filter((link, i) => !isThere(link, i)), ...this.#learn(said)]);
+    await Promise.all([...doubted].map((link) => this.#follow(link, said)));
+    this.#seekAt = performance.now() + seekMs;
+  }
+
+  /** Goes on with a server at the address that the others give, if it is there and not where it was known to be. */
+  async #follow(doubted: ServerLink, said: readonly ServerAddress[]): Promise<void> {
+    const now = said.find(({ id, address }) => id === doubted.id && address !== doubted.address && isAddress(address));
+    if (!now || this.#byId.get(now.id) !== doubted) return;
+    // A direct connection says nothing about what a proxy can reach.
+    if (!usesProxy(this.#options) && !(await takesConnections(now.address, patienceMs))) return;
+    const link = new ServerLink(now, this.#options);
+    const isThere = await link.calls.node.describe({ timeoutMs: patienceMs }).then(
+      ({ server }) => server === now.id,
+      () => false,
+    );
+    if (isThere && !this.#closed && this.#byId.get(now.id) === doubted) this.#move(doubted, link);
+    else link.close();
+  }
+
+  /** Asks a server who it is, and where the others are. */
+  async #meet(link: ServerLink, options: CallOptions): Promise<NodeDescription> {
+    const description = await link.calls.node.describe(options);
+    this.isCalled(link, description.server);
+    return description;
+  }
+
+  #hear(addresses: readonly ServerAddress[]): void {
+    for (const link of this.#learn(addresses)) void this.#follow(link, addresses);
+  }
+
+  /** Takes in servers that were not known. Returns those that are said to be elsewhere than they were said to be before. */
+  #learn(addresses: readonly ServerAddress[]): ServerLink[] {
+    const moved: ServerLink[] = [];
+    for (const { id, address } of addresses) {
+      if (!isAddress(address)) continue;
+      const before = this.#said.get(id);
+      this.#said.set(id, address);
+      const known = this.#byId.get(id);
+      if (!known) this.#move(undefined, new ServerLink({ id, address }, this.#options));
+      else if (before !== undefined && before !== address) moved.push(known);
+    }
+    return moved;
+  }
+
+  /** What is under way at the former address fails, and is sent to where the server is now. */
+  #move(from: ServerLink | undefined, to: ServerLink): void {
+    if (from && this.#given.includes(from)) this.#left.add(from);
+    this.#learned = [...this.#learned.filter((other) => other !== from), to];
+    this.#byId.set(to.id!, to);
+    from?.leave();
+  }
+
+  #find(name: string): ServerLink | undefined {
+    return this.#byId.get(name) ?? this.all.find(({ address }) => address === name);
+  }
+}
+
+/** Of what several servers say, for each id the address that is said most often. */
+function mostSaid(said: readonly ServerAddress[]): ServerAddress[] {
+  const times = new Map<string, number>();
+  const most = new Map<NodeId, { readonly address: string; readonly count: number }>();
+  for (const { id, address } of said) {
+    const count = (times.get(`${id} ${address}`) ?? 0) + 1;
+    times.set(`${id} ${address}`, count);
+    if (count > (most.get(id)?.count ?? 0)) most.set(id, { address, count });
+  }
+  return [...most].map(([id, { address }]) => ({ id, address }));
+}
+
+function isAddress(text: string): boolean {
+  const port = Number(/^[^/\s]+:(\d+)$/.exec(text)?.[1]);
+  return port >= 1 && port <= 65_535;
+}
+
+function isUnknown(error: Error): boolean {
+  return error instanceof SynodError && error.code === 'unknown_server';
+}

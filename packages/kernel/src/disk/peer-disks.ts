@@ -1,0 +1,84 @@
+import { Alarm } from '../alarm.js';
+import type { Machine, NodeId, Protocol, Time } from '../machine.js';
+import type { Clock, StorageWrite } from '../ports.js';
+import type { Standing } from './standing.js';
+import { witnessKey, type Witness } from './witness.js';
+
+/** What was heard of a peer's disk gets a write of its own if no other write has included it after this time. */
+const rememberMs = 100;
+
+interface PeerDisksOptions {
+  readonly self: NodeId;
+  readonly witness: Witness;
+  readonly machine: Pick<Machine<Protocol>, 'isSuperseded'>;
+  readonly clock: Clock;
+  /** Starts a write for what was heard. Returns false if it cannot, because another one is in flight. */
+  readonly write: () => boolean;
+}
+
+/** The loop's part of the rule in docs/concepts/disks.md: judges the disks of peers, and sees to it that what was heard becomes durable. */
+export class PeerDisks {
+  readonly #options: PeerDisksOptions;
+  readonly #reminder: Alarm;
+  readonly #claims = new Map<NodeId, string | undefined>();
+  /** When the oldest thing was heard that no write has included. */
+  #heardAt: Time | undefined;
+  #stopped = false;
+
+  constructor(options: PeerDisksOptions) {
+    this.#options = options;
+    this.#reminder = new Alarm(options.clock, () => this.#remind());
+  }
+
+  /** Judges the disk of a peer that asks for a link. Returns why it is refused, in which case nothing has changed. */
+  greet(peer: NodeId, standing: Standing): string | undefined {
+    const { self, witness, machine } = this.#options;
+    const claim = standing.admission?.by.includes(self) ? standing.admission.identity : undefined;
+    if (claim !== undefined && machine.isSuperseded?.(peer, claim)) {
+      return `${self} remembers that another disk of ${peer} has superseded this one (${claim})`;
+    }
+    const remembered = witness.greet(peer, standing);
+    if (remembered !== undefined) return `${self} remembers ${remembered}`;
+    this.#claims.set(peer, claim);
+    this.#rememberSoon();
+    return undefined;
+  }
+
+  /** The identity under which a peer claimed, in its last hello, that this node has admitted its disk. */
+  claimOf(peer: NodeId): string | undefined {
+    return this.#claims.get(peer);
+  }
+
+  heard(peer: NodeId, number: number): void {
+    this.#options.witness.heard(peer, number);
+    this.#rememberSoon();
+  }
+
+  /** Every write includes what was heard, so that this is durable before anything that rests on it. */
+  addTo(batch: StorageWrite[]): StorageWrite[] {
+    const value = this.#options.witness.recordWith();
+    if (value !== undefined) batch.push({ key: witnessKey, value });
+    this.#heardAt = undefined;
+    return batch;
+  }
+
+  /** Asks for no more writes. */
+  stop(): void {
+    this.#stopped = true;
+    this.#reminder.set(undefined);
+  }
+
+  #rememberSoon(): void {
+    const { witness, clock } = this.#options;
+    if (this.#heardAt !== undefined || !witness.hasNews || this.#stopped) return;
+    this.#heardAt = clock.now();
+    if (!this.#reminder.isSet) this.#reminder.set(this.#heardAt + rememberMs);
+  }
+
+  #remind(): void {
+    if (this.#heardAt === undefined) return;
+    const [now, due] = [this.#options.clock.now(), this.#heardAt + rememberMs];
+    if (due > now) this.#reminder.set(due);
+    else if (!this.#options.write()) this.#reminder.set(now + rememberMs);
+  }
+}

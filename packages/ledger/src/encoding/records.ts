@@ -1,0 +1,135 @@
+import { ByteReader, keyPart, SynodError, type ByteWriter, type RecordCodec } from '@synod/kernel';
+import { readPaxosRecord, writePaxosRecord, type PaxosRecord } from '@synod/paxos';
+import { transferCodec, type AccountId, type Transfer } from '../transfer.js';
+
+/** What the ledger keeps on disk, beside what Paxos keeps. */
+export type LedgerRecord =
+  | PaxosRecord<Transfer>
+  /** A committed balance that differs from the initial one, unless a list has a later one. */
+  | { readonly kind: 'account'; readonly account: AccountId; readonly balance: bigint }
+  | BalancesRecord
+  | PendingRecord
+  | OutcomeRecord;
+
+/** What is committed of one account. */
+export interface Balance {
+  readonly account: AccountId;
+  readonly balance: bigint;
+}
+
+/** The committed balances that one block, or one snapshot, has changed. */
+export interface BalancesRecord {
+  readonly kind: 'balances';
+  readonly balances: readonly Balance[];
+}
+
+/** A transfer that waits for money. `number`: its place in the order of arrival. */
+export interface PendingRecord {
+  readonly kind: 'pending';
+  readonly number: number;
+  readonly transfer: Transfer;
+}
+
+/** A transfer that was decided for good, kept for ever so that a repeat gets the same answer. */
+export interface Outcome {
+  readonly transfer: Transfer;
+  readonly status: 'local' | 'consensus' | 'rejected';
+  /** In the owner's log; 0 if rejected. */
+  readonly sequence: number;
+  readonly reason: string;
+}
+
+/** The latest outcome of a bucket (outcomes.ts), which leads to the others. */
+export interface OutcomeRecord extends Outcome {
+  readonly kind: 'outcome';
+  readonly earlier?: OutcomeRecord | undefined;
+}
+
+export const ledgerKeys = {
+  account: (account: AccountId) => `state/account/${keyPart(account)}`,
+  balances: (number: number) => `state/balances/${hex(number)}`,
+  pending: (number: number) => `state/queue/${hex(number)}`,
+};
+
+/** Kind numbers from here on are the ledger's; below are those of Paxos. */
+const firstKind = 64;
+const kinds = ['account', 'pending', 'outcome', 'balances'] as const;
+const statuses = ['local', 'consensus', 'rejected'] as const;
+
+export const ledgerRecordCodec: RecordCodec<LedgerRecord> = {
+  encode(_key, record, writer) {
+    switch (record.kind) {
+      case 'account':
+        writer.number(firstKind).text(record.account).uint64(record.balance);
+        break;
+      case 'pending':
+        writer.number(firstKind + 1).number(record.number);
+        transferCodec.write(writer, record.transfer);
+        break;
+      case 'outcome':
+        writeOutcome(writer.number(firstKind + 2), record);
+        break;
+      case 'balances':
+        writer.number(firstKind + 3).number(record.balances.length);
+        for (const { account, balance } of record.balances) writer.text(account).uint64(balance);
+        break;
+      default:
+        writePaxosRecord(writer, record, transferCodec);
+    }
+  },
+  decode(_key, bytes) {
+    const reader = new ByteReader(bytes);
+    const isLedger = (bytes[0] ?? 0) >= firstKind;
+    const record = isLedger ? readLedgerRecord(reader) : readPaxosRecord(reader, transferCodec);
+    reader.done();
+    return record;
+  },
+};
+
+function readLedgerRecord(reader: ByteReader): LedgerRecord {
+  const kind = kinds[reader.number() - firstKind];
+  switch (kind) {
+    case 'account':
+      return { kind, account: reader.text(), balance: reader.uint64() };
+    case 'pending':
+      return { kind, number: reader.number(), transfer: transferCodec.read(reader) };
+    case 'outcome':
+      return readOutcome(reader);
+    case 'balances': {
+      const balances: Balance[] = [];
+      for (let left = reader.number(); left > 0; left--) {
+        balances.push({ account: reader.name(), balance: reader.uint64() });
+      }
+      return { kind, balances };
+    }
+    default:
+      return damaged('unknown kind');
+  }
+}
+
+function writeOutcome(writer: ByteWriter, { transfer, status, sequence, reason, earlier }: OutcomeRecord): void {
+  transferCodec.write(writer, transfer);
+  writer.number(statuses.indexOf(status)).number(sequence).text(reason);
+  writer.boolean(earlier !== undefined);
+  if (earlier) writeOutcome(writer, earlier);
+}
+
+function readOutcome(reader: ByteReader): OutcomeRecord {
+  return {
+    kind: 'outcome',
+    transfer: transferCodec.read(reader),
+    status: statuses[reader.number()] ?? damaged('unknown status'),
+    sequence: reader.number(),
+    reason: reader.text(),
+    earlier: reader.boolean() ? readOutcome(reader) : undefined,
+  };
+}
+
+function damaged(what: string): never {
+  throw new SynodError('corrupt', `stored record is damaged: ${what}`);
+}
+
+/** Fixed width, so that the order of keys is the order of numbers. */
+function hex(number: number): string {
+  return number.toString(16).padStart(14, '0');
+}

@@ -1,0 +1,132 @@
+import { invariant, type Effects, type NodeId, type RecordReader } from '@synod/kernel';
+import { entriesOf, type Consensus } from '@synod/paxos';
+import { Accounts, type Account } from './accounts.js';
+import { Outcomes } from './outcomes.js';
+import type { LedgerBlock, LedgerProtocol } from '../protocol.js';
+import { Queues } from './queues.js';
+import { ledgerKeys, type Balance, type LedgerRecord, type Outcome, type PendingRecord } from '../encoding/records.js';
+import { StoredBalances } from './stored-balances.js';
+import type { AccountId, LoggedTransfer, Transfer } from '../transfer.js';
+
+type LedgerEffects = Effects<LedgerProtocol>;
+
+/**
+ * The state of one home: balances, queues, outcomes and, inside `consensus`, the local log. Every change of it is
+ * complete in one call and one durable write: check and append are one step, leaving the queue and entering the log
+ * are one write.
+ */
+export class Books {
+  readonly accounts: Accounts;
+  readonly queues = new Queues();
+  readonly outcomes: Outcomes;
+  readonly #stored: StoredBalances;
+  readonly #self: NodeId;
+  readonly #consensus: Consensus<Transfer>;
+
+  /** `reader`: for outcomes. What else a crash left is told by `recover`. */
+  constructor(options: {
+    readonly self: NodeId;
+    readonly accounts: readonly Account[];
+    readonly consensus: Consensus<Transfer>;
+    readonly reader: RecordReader<LedgerRecord>;
+  }) {
+    this.#self = options.self;
+    this.#consensus = options.consensus;
+    this.outcomes = new Outcomes(options.reader);
+    this.accounts = new Accounts(options.accounts);
+    this.#stored = new StoredBalances(this.accounts);
+  }
+
+  /** One record of what a crash left. Records arrive in the order of their keys. */
+  recover(record: LedgerRecord): void {
+    switch (record.kind) {
+      case 'account':
+        return this.accounts.recover(record.account, { committed: record.balance });
+      case 'balances':
+        return this.#stored.recover(record);
+      case 'entry':
+        for (const { value } of entriesOf(record)) this.accounts.recover(value.from, { outgoing: value.amount });
+        return;
+      case 'pending':
+        this.accounts.recover(record.transfer.from, {});
+        return this.queues.recover(record);
+      default:
+        return; // Paxos recovers its own
+    }
+  }
+
+  /** Whether the account's next transfer can be executed now: nothing waits before it, and the money is there. */
+  canExecute(transfer: Transfer): boolean {
+    return this.queues.lengthOf(transfer.from) === 0 && this.accounts.covers(transfer);
+  }
+
+  execute(asked: Transfer, status: 'local' | 'consensus', effects: LedgerEffects): Outcome {
+    const transfer = this.accounts.named(asked);
+    invariant(this.accounts.covers(transfer), () => `${transfer.from} does not cover transfer ${transfer.id}`);
+    this.accounts.reserve(transfer);
+    const { sequence } = this.#consensus.append(transfer, effects);
+    return this.outcomes.add({ transfer, status, sequence, reason: '' }, effects);
+  }
+
+  reject(asked: Transfer, reason: string, effects: LedgerEffects): Outcome {
+    const transfer = this.accounts.named(asked);
+    return this.outcomes.add({ transfer, status: 'rejected', sequence: 0, reason }, effects);
+  }
+
+  /** A pending transfer is never executed; undefined: it is not pending. */
+  withdraw(account: AccountId, id: string, effects: LedgerEffects): Outcome | undefined {
+    const record = this.queues.take(account, id);
+    if (!record) return undefined;
+    effects.put(ledgerKeys.pending(record.number), undefined);
+    return this.reject(record.transfer, 'withdrawn', effects);
+  }
+
+  enqueue(transfer: Transfer, effects: LedgerEffects): PendingRecord {
+    const record = this.queues.enqueue(transfer);
+    effects.put(ledgerKeys.pending(record.number), record);
+    return record;
+  }
+
+  /** Executes the heads of one account's queue for as long as they are covered. */
+  executeHeads(account: AccountId, effects: LedgerEffects): Outcome[] {
+    const executed: Outcome[] = [];
+    for (;;) {
+      const head = this.queues.first(account);
+      if (!head || !this.accounts.covers(head.transfer)) return executed;
+      this.queues.shift(account);
+      effects.put(ledgerKeys.pending(head.number), undefined);
+      executed.push(this.execute(head.transfer, 'consensus', effects));
+    }
+  }
+
+  /** A block is committed: its transfers move the money, and the heads that it covers are executed. */
+  apply(block: LedgerBlock, effects: LedgerEffects): Outcome[] {
+    const { waits } = this.#consensus.disk;
+    if (waits) this.#inherit(block, effects);
+    const changed = this.accounts.apply(block, waits ? undefined : this.#self);
+    // No head was covered before, and only a credit covers one: whom the block does not name waits on.
+    const waiting = this.queues.isEmpty ? [] : this.queues.accounts(changed.map(({ account }) => account));
+    return this.#committed(changed, waiting, effects);
+  }
+
+  /** Blocks were skipped: so much is committed now, `own` of the local log with it. Covered heads are executed. */
+  adopt(balances: ReadonlyMap<AccountId, bigint>, own: readonly LoggedTransfer[], effects: LedgerEffects): Outcome[] {
+    const changed = this.accounts.adopt(balances, own);
+    // Of all accounts: one that was credited as much as it had spent has the balance that it had, and more to spend.
+    return this.#committed(changed, this.queues.accounts(), effects);
+  }
+
+  /** `waiting`: the accounts whose heads may be covered now. */
+  #committed(changed: readonly Balance[], waiting: readonly AccountId[], effects: LedgerEffects): Outcome[] {
+    this.#stored.store(changed, effects);
+    return waiting.flatMap((account) => this.executeHeads(account, effects));
+  }
+
+  /** What the disk before this one has executed: whoever asks again must not get it twice. How, nobody knows any more. */
+  #inherit({ entries }: LedgerBlock, effects: LedgerEffects): void {
+    for (const { owner, sequence, value: transfer } of entries) {
+      if (owner !== this.#self) continue;
+      this.outcomes.add({ transfer, status: 'consensus', sequence, reason: '' }, effects);
+    }
+  }
+}

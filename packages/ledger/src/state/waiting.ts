@@ -1,0 +1,126 @@
+import { compareNatural, invariant, PassingMap } from '@synod/kernel';
+import type { AccountId, Transfer } from '../transfer.js';
+
+/** Transfers that wait: one line per account, first in first out, in which each can be found by its id. */
+export class Waiting<T extends { readonly transfer: Transfer }> {
+  readonly #lines = new PassingMap<AccountId, Line<T>>();
+  #length = 0;
+
+  get length(): number {
+    return this.#length;
+  }
+
+  get isEmpty(): boolean {
+    return this.#length === 0;
+  }
+
+  lengthOf(account: AccountId): number {
+    return this.#lines.get(account)?.length ?? 0;
+  }
+
+  find(account: AccountId, id: string): T | undefined {
+    return this.#lines.get(account)?.find(id);
+  }
+
+  first(account: AccountId): T | undefined {
+    return this.#lines.get(account)?.first;
+  }
+
+  push(item: T): void {
+    const { from, id } = item.transfer;
+    let line = this.#lines.get(from);
+    if (!line) this.#lines.set(from, (line = new Line()));
+    line.push(id, item);
+    this.#length++;
+  }
+
+  /** Takes the first of an account's line out of it. */
+  shift(account: AccountId): T {
+    const first = this.#lines.get(account)?.first;
+    invariant(first, () => `a transfer of ${account} waits`);
+    return this.take(account, first.transfer.id)!;
+  }
+
+  /** Takes one out of its line, wherever it stands there; undefined: it does not wait. */
+  take(account: AccountId, id: string): T | undefined {
+    const line = this.#lines.get(account);
+    const item = line?.take(id);
+    if (!line || !item) return undefined;
+    if (line.length === 0) this.#lines.delete(account);
+    this.#length--;
+    return item;
+  }
+
+  /** Accounts for which something waits, in natural order; `among`: only those of these. */
+  accounts(among?: readonly AccountId[]): AccountId[] {
+    return (among?.filter((account) => this.#lines.has(account)) ?? [...this.#lines.keys()]).sort(compareNatural);
+  }
+
+  takeAll(): T[] {
+    const items = [...this.all()];
+    this.#lines.clear();
+    this.#length = 0;
+    return items;
+  }
+
+  /** By account in natural order, then first in first out. */
+  *all(): Iterable<T> {
+    for (const account of this.accounts()) yield* this.#lines.get(account)!.all();
+  }
+}
+
+interface Place<T> {
+  readonly id: string;
+  readonly item: T;
+  before: Place<T> | undefined;
+  after: Place<T> | undefined;
+}
+
+/** A list that is linked both ways, so that any item leaves it at once. */
+class Line<T> {
+  length = 0;
+  #first: Place<T> | undefined;
+  #last: Place<T> | undefined;
+  /** Those that joined behind another: most lines never have one. */
+  #byId: Map<string, Place<T>> | undefined;
+
+  get first(): T | undefined {
+    return this.#first?.item;
+  }
+
+  find(id: string): T | undefined {
+    return this.#placeOf(id)?.item;
+  }
+
+  push(id: string, item: T): void {
+    invariant(!this.#placeOf(id), () => `transfer ${id} waits once`);
+    const place: Place<T> = { id, item, before: this.#last, after: undefined };
+    if (this.#last) {
+      this.#last.after = place;
+      (this.#byId ??= new Map()).set(id, place);
+    } else this.#first = place;
+    this.#last = place;
+    this.length++;
+  }
+
+  take(id: string): T | undefined {
+    const place = this.#placeOf(id);
+    if (!place) return undefined;
+    const { item, before, after } = place;
+    if (before) before.after = after;
+    else this.#first = after;
+    if (after) after.before = before;
+    else this.#last = before;
+    this.#byId?.delete(id);
+    this.length--;
+    return item;
+  }
+
+  *all(): Iterable<T> {
+    for (let place = this.#first; place; place = place.after) yield place.item;
+  }
+
+  #placeOf(id: string): Place<T> | undefined {
+    return this.#first?.id === id ? this.#first : this.#byId?.get(id);
+  }
+}

@@ -1,0 +1,110 @@
+import { invariant, type NodeId, type Time } from '@synod/kernel';
+import type { Ballot } from '../ballot.js';
+import type { CatchUp } from '../learner/catch-up.js';
+import type { Accept, Prepare } from '../messages.js';
+import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
+import type { Lasting } from '../encoding/recovery.js';
+
+interface VoterContext<T> extends Lasting<T> {
+  readonly options: Pick<ConsensusOptions<T>, 'self' | 'application' | 'codec'>;
+  readonly limits: Limits;
+  readonly catchUp: CatchUp<T>;
+}
+
+/** So much later than what follows it a Commit may arrive. */
+const commitLateMs = 20;
+
+/** How a server votes: as its acceptor says, for the one height that is open, with its local log in each promise. */
+export class Voter<T> {
+  readonly #context: VoterContext<T>;
+  /** What was asked for the height after the one that is open: that one is about to be committed here, too. */
+  #early: { readonly from: NodeId; readonly message: Prepare | Accept<T>; readonly at: Time } | undefined;
+
+  constructor(context: VoterContext<T>) {
+    this.#context = context;
+  }
+
+  prepare(from: NodeId, message: Prepare, effects: PaxosEffects<T>, now: Time): void {
+    const { options, limits, log: own, acceptor, proposer } = this.#context;
+    const { ballot, height } = message;
+    if (!this.#isOpen(from, message, effects, now)) return;
+    if (!acceptor.prepare(message, effects)) return this.#refuse(from, ballot, height, effects);
+    proposer.yieldTo(ballot, height, now);
+    const { accepted } = acceptor;
+    if (!accepted) options.application.promising?.(effects);
+    const { log, more } = accepted ? { log: [], more: false } : own.page(limits);
+    effects.to(from, { type: 'promise', ballot, height, accepted, log, more, ...proposer.shared.promising() });
+  }
+
+  accept(from: NodeId, message: Accept<T>, effects: PaxosEffects<T>, now: Time): void {
+    const { chain, acceptor, proposer } = this.#context;
+    const { ballot, height } = message;
+    if (!this.#isOpen(from, message, effects, now)) return;
+    invariant(chain.fits(message.block), `${from} proposes a block that does not continue our chain`);
+    if (!acceptor.accept(message, effects)) return this.#refuse(from, ballot, height, effects);
+    proposer.yieldTo(ballot, height, now);
+    effects.to(from, { type: 'accepted', ballot, height, ...proposer.shared.accepting() });
+  }
+
+  /** The chain has grown: what came too early is answered now, for nobody asks again soon. */
+  opened(effects: PaxosEffects<T>, now: Time): void {
+    const early = this.#early;
+    if (!early || early.message.height > this.#context.chain.height + 1) return;
+    this.#early = undefined;
+    if (early.message.height <= this.#context.chain.height) return; // that height is decided, too
+    const { from, message } = early;
+    if (message.type === 'prepare') this.prepare(from, message, effects, now);
+    else this.accept(from, message, effects, now);
+  }
+
+  /** A peer is out of reach: it needs no answer, and can not be asked for a block. */
+  linkDown(peer: NodeId): void {
+    if (this.#early?.from === peer) this.#early = undefined;
+  }
+
+  /** What came early waits for a Commit that does not come: the block is fetched from who has it. */
+  wake(effects: PaxosEffects<T>, now: Time): void {
+    if (!this.#early || now < this.wakeAt!) return;
+    const { from, message } = this.#early;
+    this.#early = { from, message, at: Number.POSITIVE_INFINITY };
+    this.#context.catchUp.fetch(from, message.height - 1, message.ballot, effects, now);
+  }
+
+  get wakeAt(): Time | undefined {
+    return this.#early && this.#early.at + commitLateMs;
+  }
+
+  /** A server votes only for its own committed height + 1: below it sends the blocks, above it catches up first. */
+  #isOpen(from: NodeId, message: Prepare | Accept<T>, effects: PaxosEffects<T>, now: Time): boolean {
+    const { acceptor, chain, catchUp, proposer } = this.#context;
+    const { ballot, height } = message;
+    if (height > chain.height + 1) {
+      // A server whose turn it is begins at once, and may be quicker than the Commit that gave it the turn. Who has not accepted that
+      // block lacks more than its Commit.
+      const isNext = height === chain.height + 2 && acceptor.accepted !== undefined;
+      if (!isNext) catchUp.fetch(from, height - 1, ballot, effects, now);
+      // Or what it fetches would make it begin a round of its own, which beats this one.
+      proposer.yieldTo(ballot, height, now);
+      this.#early = { from, message, at: isNext ? now : Number.POSITIVE_INFINITY };
+      return false;
+    }
+    if (height <= chain.height) {
+      this.#refuse(from, ballot, height, effects);
+      return false;
+    }
+    return true;
+  }
+
+  #refuse(to: NodeId, ballot: Ballot, height: number, effects: PaxosEffects<T>): void {
+    const { acceptor, chain, limits } = this.#context;
+    effects.to(to, {
+      type: 'nack',
+      ballot,
+      height,
+      promised: acceptor.promised,
+      promisedFor: acceptor.promisedFor,
+      committed: chain.height,
+      blocks: chain.page(height, limits),
+    });
+  }
+}

@@ -1,0 +1,208 @@
+import { ByteReader, ByteWriter, invariant, SynodError } from '@synod/kernel';
+import {
+  readBallot,
+  readBlock,
+  readEntries,
+  writeBallot,
+  writeBlock,
+  writeEntries,
+  type Block,
+  type ValueCodec,
+} from '../block.js';
+import type { PaxosMessage, Survey } from '../messages.js';
+
+type Type = PaxosMessage<unknown>['type'];
+
+/** By the number that is written for it: servers of two versions may talk, so new ones come last. */
+const types = [
+  'prepare',
+  'promise',
+  'nack',
+  'accept',
+  'accepted',
+  'commit',
+  'withdraw',
+  'status',
+  'fetch',
+  'blocks',
+  'snapshot',
+  'backfill',
+  'history',
+  'introduce',
+  'acquainted',
+] as const satisfies readonly Type[];
+
+/**
+ * Messages as bytes, for links between servers whose values have a form on disk and no other: a type, the ballot, the
+ * height, and what is left. Blocks travel in the bytes that their hash was made of.
+ */
+export function messageCodec<T>(values: ValueCodec<T>): {
+  encode(message: PaxosMessage<T>): Uint8Array;
+  /** Throws `SynodError` `invalid_argument` on bytes that are no message. */
+  decode(bytes: Uint8Array): PaxosMessage<T>;
+} {
+  return {
+    encode(message) {
+      const writer = new ByteWriter().number(types.indexOf(message.type));
+      writeBallot(writer, message.ballot);
+      writeContent(writer.number(message.height), message, values);
+      return writer.finish();
+    },
+    decode(bytes) {
+      try {
+        const reader = new ByteReader(bytes);
+        const message = readMessage(reader, values);
+        reader.done();
+        return message;
+      } catch (error) {
+        throw new SynodError('invalid_argument', `these ${bytes.length} bytes are no message`, { cause: error });
+      }
+    },
+  };
+}
+
+function writeContent<T>(writer: ByteWriter, message: PaxosMessage<T>, values: ValueCodec<T>): void {
+  switch (message.type) {
+    case 'prepare':
+    case 'backfill':
+      return;
+    case 'accepted':
+      return void writer.number(message.asked).boolean(message.more);
+    case 'withdraw':
+      return writeSurvey(writer, message.survey);
+    case 'promise': {
+      const { accepted, log, more, wants, asked } = message;
+      writer.boolean(accepted !== undefined);
+      if (accepted) {
+        writeBallot(writer, accepted.ballot);
+        writeBlock(writer, accepted.block, values);
+      }
+      writeEntries(writer, log, values);
+      return void writer.boolean(more).boolean(wants).number(asked);
+    }
+    case 'nack':
+      writeBallot(writer, message.promised);
+      writer.number(message.promisedFor).number(message.committed);
+      return writeBlocks(writer, message.blocks, values);
+    case 'accept':
+      return writeBlock(writer, message.block, values);
+    case 'commit':
+      writer.text(message.hash).text(message.next ?? '');
+      return writeSurvey(writer, message.survey);
+    case 'status':
+      return void writer.text(message.hash);
+    case 'fetch':
+      return void writer.number(message.entries).boolean(message.whole);
+    case 'blocks':
+    case 'history':
+      return writeBlocks(writer, message.blocks, values);
+    case 'snapshot':
+      writer.text(message.hash);
+      writeAll(writer, message.sequences, ([owner, sequence]) => writer.text(owner).number(sequence));
+      writeAll(writer, message.members, ([server, { height, disk, address, sequence }]) =>
+        writer.text(server).number(height).text(disk).text(address).number(sequence),
+      );
+      return void writer.bytes(message.state);
+    case 'introduce':
+      return void writer.text(message.identity).boolean(message.established);
+    case 'acquainted':
+      return void writer.text(message.identity);
+  }
+}
+
+function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage<T> {
+  const type = types[reader.number()];
+  invariant(type, 'a message has a type');
+  const named = { ballot: readBallot(reader), height: reader.number() };
+  switch (type) {
+    case 'prepare':
+    case 'backfill':
+      return { type, ...named };
+    case 'accepted':
+      return { type, ...named, asked: reader.number(), more: reader.boolean() };
+    case 'withdraw':
+      return { type, ...named, survey: readSurvey(reader) };
+    case 'promise':
+      return {
+        type,
+        ...named,
+        accepted: reader.boolean() ? { ballot: readBallot(reader), block: readBlock(reader, values) } : undefined,
+        log: readEntries(reader, values),
+        more: reader.boolean(),
+        wants: reader.boolean(),
+        asked: reader.number(),
+      };
+    case 'nack':
+      return {
+        type,
+        ...named,
+        promised: readBallot(reader),
+        promisedFor: reader.number(),
+        committed: reader.number(),
+        blocks: readBlocks(reader, values),
+      };
+    case 'accept':
+      return { type, ...named, block: readBlock(reader, values) };
+    case 'commit':
+      return { type, ...named, hash: reader.text(), next: reader.text() || undefined, survey: readSurvey(reader) };
+    case 'status':
+      return { type, ...named, hash: reader.text() };
+    case 'fetch':
+      return { type, ...named, entries: reader.number(), whole: reader.boolean() };
+    case 'blocks':
+    case 'history':
+      return { type, ...named, blocks: readBlocks(reader, values) };
+    case 'snapshot':
+      return {
+        type,
+        ...named,
+        hash: reader.text(),
+        sequences: readAll(reader, () => [reader.text(), reader.number()] as const),
+        members: readAll(reader, () => {
+          const server = reader.text();
+          const height = reader.number();
+          return [server, { height, disk: reader.text(), address: reader.text(), sequence: reader.number() }] as const;
+        }),
+        state: reader.bytes(),
+      };
+    case 'introduce':
+      return { type, ...named, identity: reader.text(), established: reader.boolean() };
+    case 'acquainted':
+      return { type, ...named, identity: reader.text() };
+  }
+}
+
+function writeSurvey(writer: ByteWriter, survey: Survey | undefined): void {
+  writer.boolean(survey !== undefined);
+  if (!survey) return;
+  writeAll(writer, survey.gathered, (server) => writer.text(server));
+  writeAll(writer.boolean(survey.more), survey.asked, ([server, number]) => writer.text(server).number(number));
+}
+
+function readSurvey(reader: ByteReader): Survey | undefined {
+  if (!reader.boolean()) return undefined;
+  return {
+    gathered: readAll(reader, () => reader.text()),
+    more: reader.boolean(),
+    asked: readAll(reader, () => [reader.text(), reader.number()] as const),
+  };
+}
+
+function writeBlocks<T>(writer: ByteWriter, blocks: readonly Block<T>[], values: ValueCodec<T>): void {
+  writeAll(writer, blocks, (block) => writeBlock(writer, block, values));
+}
+
+function readBlocks<T>(reader: ByteReader, values: ValueCodec<T>): Block<T>[] {
+  return readAll(reader, () => readBlock(reader, values));
+}
+
+function writeAll<E>(writer: ByteWriter, list: readonly E[], write: (element: E) => void): void {
+  writer.number(list.length);
+  list.forEach(write);
+}
+
+function readAll<E>(reader: ByteReader, read: () => E): E[] {
+  const list: E[] = [];
+  for (let left = reader.number(); left > 0; left--) list.push(read());
+  return list;
+}

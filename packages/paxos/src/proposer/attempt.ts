@@ -1,0 +1,171 @@
+import { invariant, Quorum, type NodeId, type Time } from '@synod/kernel';
+import { compareBallots, sameBallot, type Ballot } from '../ballot.js';
+import { makeBlock, type Block, type Change, type Entry, type ValueCodec } from '../block.js';
+import type { Chain } from '../log/chain.js';
+import type { Accept, Prepare, Promise, Survey } from '../messages.js';
+
+/** So often the time until a phase is sent again doubles. */
+const mostDoublings = 3;
+
+/** One attempt of a proposer to get a block chosen: a ballot of its own, phase 1, then phase 2. */
+export class Attempt<T> {
+  readonly ballot: Ballot;
+  readonly height: number;
+  /** Servers whose logs the block must gather; undefined: those in reach, also when it goes on without some that it should. */
+  gather: readonly NodeId[] | undefined;
+  /** What had been asked, of this server and others, when it began. */
+  readonly asked: ReadonlyMap<NodeId, number>;
+  readonly promises = new Map<NodeId, Promise<T>>();
+  /** Who answered the running phase. */
+  heard: Quorum;
+  /** Set in phase 1 when a quorum has promised: when that was, and how long to wait for the rest that is in reach. */
+  quorumAt: Time | undefined;
+  gatheredAt: Time | undefined;
+  /** When the running phase is sent again. */
+  resendAt: Time;
+  #resends = 0;
+  readonly #resendMs: number;
+  /** Set in phase 2. */
+  proposal: Proposal<T> | undefined;
+  /** Since the promises something came that waits for a block. */
+  grown = false;
+
+  constructor(fields: {
+    ballot: Ballot;
+    height: number;
+    gather: readonly NodeId[] | undefined;
+    asked: ReadonlyMap<NodeId, number>;
+    members: readonly NodeId[];
+    now: Time;
+    resendMs: number;
+  }) {
+    this.ballot = fields.ballot;
+    this.height = fields.height;
+    this.gather = fields.gather;
+    this.asked = fields.asked;
+    this.#resendMs = fields.resendMs;
+    this.resendAt = fields.now + fields.resendMs;
+    this.heard = new Quorum(fields.members);
+  }
+
+  get phase(): 'prepare' | 'accept' {
+    return this.proposal === undefined ? 'prepare' : 'accept';
+  }
+
+  /** Whose logs, or accepted blocks, it goes on with. */
+  get gathered(): NodeId[] {
+    return [...this.promises.keys()];
+  }
+
+  /** Some log held more than it could send. */
+  get more(): boolean {
+    return [...this.promises.values()].some((promise) => promise.more);
+  }
+
+  /** What it tells those who asked before it began. */
+  get survey(): Survey {
+    const { gathered, more, asked } = this;
+    return { gathered, more, asked: [...asked] };
+  }
+
+  /** What the running phase asks of all. */
+  get request(): Prepare | Accept<T> {
+    const { ballot, height, proposal } = this;
+    return proposal ? { type: 'accept', ballot, height, block: proposal.block } : { type: 'prepare', ballot, height };
+  }
+
+  get wakeAt(): Time {
+    return Math.min(this.resendAt, this.gatheredAt ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** A phase has begun: it is sent for the first time. */
+  sent(now: Time): void {
+    this.#resends = 0;
+    this.resendAt = now + this.#resendMs;
+  }
+
+  /**
+   * It is sent again, the next time after twice as long: a block of many transfers takes its time, and asking again and
+   * again would make it longer.
+   */
+  resent(now: Time): void {
+    this.#resends = Math.min(this.#resends + 1, mostDoublings);
+    this.resendAt = now + this.#resendMs * 2 ** this.#resends;
+  }
+
+  /** Phase 2 begins, with the value that it may ask for. Returns false if there is nothing to propose. */
+  propose({ chain, codec, change, members }: ProposalContext<T>, now: Time): boolean {
+    const chosen = this.chooseValue((owner) => chain.committedSequence(owner), change);
+    if (!chosen) return false;
+    const { ballot, height } = this;
+    if (chosen.kind === 'accepted') this.proposal = { block: chosen.block, fresh: false };
+    else {
+      const { entries, change: made } = chosen;
+      const content = { height, previous: chain.hash, ballot, entries, ...(made && { change: made }) };
+      this.proposal = { block: makeBlock(content, codec), fresh: true };
+    }
+    this.heard = new Quorum(members);
+    this.gatheredAt = undefined;
+    this.sent(now);
+    return true;
+  }
+
+  /** Whether a reply belongs to the phase that runs. */
+  matches(reply: { readonly ballot: Ballot; readonly height: number }): boolean {
+    return reply.height === this.height && sameBallot(reply.ballot, this.ballot);
+  }
+
+  /** Those of `nodes` that have not answered the running phase. */
+  missing(nodes: Iterable<NodeId>): NodeId[] {
+    return [...nodes].filter((node) => !this.heard.has(node));
+  }
+
+  /**
+   * P2c, the value rule: the accepted block of the highest ballot among the promises, unchanged. Only if there is
+   * none, the gathered logs, and the change that is wanted. Undefined if there is nothing to propose.
+   */
+  chooseValue(committedSequence: (owner: NodeId) => number, change?: Change): ChosenValue<T> | undefined {
+    let highest: { readonly ballot: Ballot; readonly block: Block<T> } | undefined;
+    for (const { accepted } of this.promises.values()) {
+      if (accepted && (!highest || compareBallots(accepted.ballot, highest.ballot) > 0)) highest = accepted;
+    }
+    if (highest) return { kind: 'accepted', block: highest.block };
+    const entries: Entry<T>[] = [];
+    for (const [owner, promise] of this.promises) {
+      let next = committedSequence(owner) + 1;
+      for (const entry of promise.log) {
+        if (entry.sequence < next) continue;
+        invariant(
+          entry.owner === owner && entry.sequence === next,
+          () => `${owner} contributed entry ${entry.sequence} of ${entry.owner} where its entry ${next} belongs`,
+        );
+        entries.push(entry);
+        next++;
+      }
+    }
+    if (entries.length === 0 && !change) return undefined;
+    return { kind: 'fresh', entries, ...(change && { change }) };
+  }
+}
+
+/** What a block is made of, beside the promises. */
+interface ProposalContext<T> {
+  readonly chain: Pick<Chain<T>, 'hash' | 'committedSequence'>;
+  readonly codec: ValueCodec<T>;
+  readonly change: Change | undefined;
+  readonly members: readonly NodeId[];
+}
+
+export type ChosenValue<T> =
+  | { readonly kind: 'accepted'; readonly block: Block<T> }
+  | {
+      readonly kind: 'fresh';
+      readonly entries: readonly Entry<T>[];
+      readonly change?: Change;
+    };
+
+/** What phase 2 asks to accept. `fresh`: made of gathered logs, not taken over from an earlier ballot. */
+export interface Proposal<T> {
+  readonly block: Block<T>;
+  readonly fresh: boolean;
+}

@@ -1,0 +1,72 @@
+import type { NodeId, Time } from '@synod/kernel';
+import type { Answers } from './answers.js';
+import type { Attempt } from './attempt.js';
+import type { Demand } from './demand.js';
+import type { Timing } from '../options.js';
+
+/** How long an attempt waits for promises when a quorum has promised: a block should hold every log in reach. */
+export class Gathering {
+  readonly #self: NodeId;
+  readonly #linked: ReadonlySet<NodeId>;
+  readonly #answers: Answers;
+  readonly #timing: Timing;
+  readonly #demand: Demand;
+
+  constructor(context: {
+    readonly self: NodeId;
+    readonly linked: ReadonlySet<NodeId>;
+    readonly answers: Answers;
+    readonly timing: Timing;
+    readonly demand: Demand;
+  }) {
+    this.#self = context.self;
+    this.#linked = context.linked;
+    this.#answers = context.answers;
+    this.#timing = context.timing;
+    this.#demand = context.demand;
+  }
+
+  get connected(): readonly NodeId[] {
+    return [this.#self, ...this.#linked];
+  }
+
+  /** Connected, and likely to answer soon. */
+  responsive(now: Time): readonly NodeId[] {
+    return this.connected.filter((node) => !this.#answers.isLate(node, now));
+  }
+
+  /** Whether all have promised that should. */
+  isComplete(attempt: Attempt<unknown>, now: Time): boolean {
+    if (!attempt.heard.reached) return false;
+    if (this.#demand.awaited(attempt, this.responsive(now)).length > 0) {
+      this.limit(attempt, now);
+      return false;
+    }
+    // Who was given more time than usual is not waited for again at once: others would wait in each round.
+    if (attempt.quorumAt !== undefined) this.#answers.waitedFor(attempt.gathered.at(-1)!, now - attempt.quorumAt, now);
+    return true;
+  }
+
+  /** Whom any round serves does not wait for long. */
+  limit(attempt: Attempt<unknown>, now: Time): void {
+    if (attempt.gatheredAt !== undefined || !attempt.heard.reached || this.#demand.isPatient(attempt)) return;
+    const { gatherMs, noQuorumMs } = this.#timing;
+    const patienceMs = this.#answers.patienceMs(attempt.missing(this.responsive(now)));
+    attempt.quorumAt = now;
+    // Well before the round would end for want of answers: there is a quorum.
+    attempt.gatheredAt = now + Math.max(gatherMs, Math.min(patienceMs, noQuorumMs / 2));
+  }
+
+  /** Others have beaten it, perhaps for it waited too long. */
+  beaten(attempt: Attempt<unknown>, now: Time): void {
+    if (attempt.phase !== 'prepare' || !attempt.heard.reached) return;
+    for (const peer of attempt.missing(this.responsive(now))) this.#answers.keptWaiting(peer, now);
+  }
+
+  /** Whether it goes on without the rest. */
+  isOver(attempt: Attempt<unknown>, now: Time): boolean {
+    if (attempt.gatheredAt === undefined || now < attempt.gatheredAt) return false;
+    for (const peer of attempt.missing(this.responsive(now))) this.#answers.missed(peer, now);
+    return true;
+  }
+}

@@ -1,0 +1,313 @@
+import { quorumSize, type NodeId, type Random, type Time } from '@synod/kernel';
+import type { Answers } from './answers.js';
+import { Attempt } from './attempt.js';
+import type { Ballot } from '../ballot.js';
+import { Ballots } from './ballots.js';
+import type { Block, ValueCodec } from '../block.js';
+import type { Chain } from '../log/chain.js';
+import { Demand } from './demand.js';
+import { Gathering } from './gathering.js';
+import type { Membership } from '../membership/membership.js';
+import type { Accepted, Commit, Nack, PaxosMessage, Promise, Withdraw } from '../messages.js';
+import type { PaxosEffects, RoundEnd, Timing } from '../options.js';
+import { Pace } from './pace.js';
+import { Restraint } from './restraint.js';
+import { SharedRounds } from './shared-rounds.js';
+
+/** What the proposer needs of the server it is part of. */
+export interface ProposerContext<T> {
+  readonly self: NodeId;
+  readonly members: readonly NodeId[];
+  readonly timing: Timing;
+  readonly random: Random;
+  readonly codec: ValueCodec<T>;
+  readonly chain: Chain<T>;
+  readonly answers: Answers;
+  readonly membership: Pick<Membership<T>, 'wanted'>;
+  /** May vote: a server that others may not know yet leads nothing either. */
+  ready(): boolean;
+  /** Peers whose links are up. */
+  readonly linked: ReadonlySet<NodeId>;
+  ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
+}
+
+/**
+ * The proposer: leads rounds while somebody wants one. Each attempt takes a new ballot and starts with phase 1.
+ * (*Paxos Made Simple*, section 2.2.)
+ */
+export class Proposer<T> {
+  readonly #context: ProposerContext<T>;
+  readonly #pace: Pace;
+  readonly #demand: Demand;
+  readonly #gathering: Gathering;
+  readonly #restraint: Restraint;
+  readonly shared: SharedRounds;
+  /** Who hears a ballot remembers it here, so that the next own one is above it. */
+  readonly ballots: Ballots<T>;
+  #attempt: Attempt<T> | undefined;
+  /** A quorum has accepted its block: the Commit is under way, to this server as to all, and nothing can fail any more. */
+  #chosen: Attempt<T> | undefined;
+
+  constructor(usual: ProposerContext<T>) {
+    this.#pace = new Pace(usual.timing, usual.members);
+    const context = { ...usual, timing: this.#pace.timing };
+    this.#context = context;
+    this.ballots = new Ballots(context.self);
+    this.#demand = new Demand(context.answers, context.timing);
+    this.#restraint = new Restraint(context);
+    this.#gathering = new Gathering({ ...context, demand: this.#demand });
+    this.shared = new SharedRounds({ ...context, demand: this.#demand, gathering: this.#gathering });
+  }
+
+  /** Somebody waits for a round that this server leads. */
+  get wants(): boolean {
+    return this.#demand.exists;
+  }
+
+  get leading(): { readonly ballot: Ballot; readonly phase: 'prepare' | 'accept' } | undefined {
+    return this.#attempt && { ballot: this.#attempt.ballot, phase: this.#attempt.phase };
+  }
+
+  /**
+   * Asks for a round, once: after every end, and every block, who still needs one asks again. While an attempt runs
+   * nothing starts; its end is the moment to ask.
+   */
+  want(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
+    this.#demand.add(gather, now);
+    if (this.#attempt?.phase === 'prepare') this.#gathering.limit(this.#attempt, now);
+    this.startIfIdle(effects, now);
+  }
+
+  /** A peer is in reach again: what it was asked meanwhile may be lost. */
+  linked(peer: NodeId, effects: PaxosEffects<T>): void {
+    const attempt = this.#attempt;
+    if (attempt) effects.toAll(attempt.missing([peer]), attempt.request);
+  }
+
+  /** A peer is out of reach: nobody waits for it. */
+  unlinked(peer: NodeId, effects: PaxosEffects<T>, now: Time): void {
+    this.proposeIfGathered(effects, now);
+    // Who is cut off itself should not come back with a ballot for a height that is long decided: all would answer with the same blocks.
+    const { members } = this.#context;
+    if (this.#gathering.connected.length >= quorumSize(members.length)) this.#restraint.unlinked(peer);
+    else this.#pace.forget();
+  }
+
+  /** Starts what is wanted, unless it is under way or waits for its time. Called when the server begins to take part. */
+  startIfIdle(effects: PaxosEffects<T>, now: Time): void {
+    const isIdle = !this.#attempt && !this.#chosen && this.#restraint.until === undefined;
+    if (this.wants && isIdle) this.#start(effects, now);
+  }
+
+  /** Somebody else leads a round for the open height. */
+  yieldTo(ballot: Ballot, height: number, now: Time): void {
+    this.#restraint.yieldTo(ballot, height, now);
+  }
+
+  /** A round of another server ended without a block. It may have found out what one of this server would. */
+  withdrawn({ ballot, height, survey }: Withdraw, effects: PaxosEffects<T>, now: Time): void {
+    const isWaitedFor = this.#restraint.withdrawn(ballot);
+    if (this.#attempt || !this.wants) return;
+    if (isWaitedFor) this.#restraint.backOff(now);
+    const found = height === this.#context.chain.height + 1 ? this.shared.foundBy(survey, now) : undefined;
+    if (found) this.#ended({ kind: 'empty', ...found }, effects, now);
+  }
+
+  /**
+   * A block was committed: an attempt for its height is over, and so is every wait. `message`: what told of it, if it may
+   * be another server's turn.
+   */
+  advanced(now: Time, message?: Commit): void {
+    const { height } = this.#context.chain;
+    this.#demand.ended({ kind: 'other' }, now);
+    this.#restraint.advanced(height, now, message);
+    if (this.#chosen && this.#chosen.height <= height) this.#chosen = undefined;
+    if (this.#attempt && this.#attempt.height > height) this.#demand.add(undefined, now);
+    else {
+      if (this.#attempt) this.#gathering.beaten(this.#attempt, now);
+      this.#reset();
+    }
+  }
+
+  /** Proposes if all have promised that should, and the height is open here: the attempt may have begun with the Commit before it. */
+  proposeIfGathered(effects: PaxosEffects<T>, now: Time): void {
+    const attempt = this.#attempt;
+    if (attempt?.phase !== 'prepare' || attempt.height > this.#context.chain.height + 1) return;
+    if (this.#gathering.isComplete(attempt, now)) this.#propose(attempt, effects, now);
+  }
+
+  /**
+   * If it is this server's turn, but the block was all it waited for: it goes on for others if it has led this round, and otherwise
+   * says that nobody needs to wait for it.
+   */
+  takeTurn({ ballot, height, next }: Commit, effects: PaxosEffects<T>, now: Time): void {
+    const { self } = this.#context;
+    if (next !== self || this.wants) return;
+    if (ballot.server === self) this.want(undefined, effects, now);
+    else this.#tellOthers({ type: 'withdraw', ballot, height, survey: undefined }, effects);
+  }
+
+  promised(from: NodeId, message: Promise<T>, effects: PaxosEffects<T>, now: Time): void {
+    this.shared.heard(from, message);
+    this.#pace.heard(from, message, now);
+    const attempt = this.#attempt;
+    if (attempt?.phase !== 'prepare' || !attempt.matches(message) || !attempt.heard.add(from)) return;
+    attempt.promises.set(from, message);
+    this.proposeIfGathered(effects, now);
+  }
+
+  /**
+   * What a quorum has durably accepted is chosen, whatever this server writes: all hear of it at once, itself too, and
+   * all make it durable at the same time. If somebody waits for another round it begins with the same message.
+   */
+  accepted(from: NodeId, message: Accepted, effects: PaxosEffects<T>, now: Time): void {
+    this.shared.heard(from, message);
+    this.#pace.heard(from, message, now);
+    const attempt = this.#attempt;
+    if (attempt?.proposal === undefined || !attempt.matches(message)) return;
+    attempt.grown ||= message.more;
+    if (!attempt.heard.add(from) || !attempt.heard.reached) return;
+    const { ballot, height, proposal } = attempt;
+    const next = this.shared.next(attempt);
+    const survey = proposal.fresh ? attempt.survey : undefined;
+    effects.toAll(this.#context.members, { type: 'commit', ballot, height, hash: proposal.block.hash, next, survey });
+    this.#chosen = attempt;
+    this.#attempt = undefined;
+    // Whether its own clients still need named servers this one knows when it has appended the block.
+    if (next !== this.#context.self || this.#demand.gather) return;
+    this.#demand.add(undefined, now);
+    this.#begin(height + 1, effects, now);
+  }
+
+  /** Its own Commit arrived: returns the block and how the round ends; undefined if that attempt is over. */
+  chosen(message: Commit): { readonly block: Block<T>; readonly end: RoundEnd } | undefined {
+    const attempt = this.#chosen;
+    if (attempt?.proposal === undefined || !attempt.matches(message)) return undefined;
+    this.#restraint.won();
+    const { block, fresh } = attempt.proposal;
+    return { block, end: fresh ? { kind: 'fresh', ...this.shared.found(attempt) } : { kind: 'other' } };
+  }
+
+  /** A refusal ends the attempt: its ballot is beaten. (A refusal for height arrives as blocks, see `advanced`.) */
+  refused(message: Nack<T>, now: Time): void {
+    if (!this.#attempt?.matches(message)) return;
+    this.#gathering.beaten(this.#attempt, now);
+    const { chain, timing } = this.#context;
+    if (message.promisedFor > chain.height) {
+      // Whose link is down does not tell how its round ends.
+      if (this.#context.linked.has(message.promised.server)) this.yieldTo(message.promised, message.promisedFor, now);
+      this.askAgain(now);
+    } else {
+      this.#attempt = undefined;
+      this.#restraint.waitUntil(now); // that ballot is history: nobody to wait for
+    }
+    // Nobody votes for a server that lacks blocks. They are on their way, and may be long.
+    if (message.committed > chain.height) this.#restraint.waitUntil(now + timing.resendMs);
+  }
+
+  /** The attempt came to nothing here: the next one follows after a while. */
+  askAgain(now: Time): void {
+    this.#attempt = undefined;
+    this.#chosen = undefined;
+    this.#restraint.lost(now);
+  }
+
+  wake(effects: PaxosEffects<T>, now: Time): void {
+    const attempt = this.#attempt;
+    if (!this.wants || this.#chosen) return;
+    const failure = this.#demand.failure(attempt);
+    if (now >= failure.at) return this.#end(failure.end(now), effects, now);
+    if (attempt) return this.#wakeAttempt(attempt, effects, now);
+    const { until } = this.#restraint;
+    if (until === undefined || now < until) return;
+    this.#restraint.waitUntil(undefined);
+    this.#start(effects, now);
+  }
+
+  get wakeAt(): Time | undefined {
+    if (!this.wants || this.#chosen) return undefined;
+    const next = this.#attempt ? this.#attempt.wakeAt : this.#restraint.until;
+    return Math.min(next ?? Number.POSITIVE_INFINITY, this.#demand.failure(this.#attempt).at);
+  }
+
+  #start(effects: PaxosEffects<T>, now: Time): void {
+    const { timing, members, chain } = this.#context;
+    const { gather } = this.#demand;
+    if (gather && new Set(gather).size < quorumSize(members.length)) {
+      return this.#end({ kind: 'no-quorum' }, effects, now);
+    }
+    if (!this.#context.ready()) return;
+    if (this.#restraint.yields(now, this.#demand.since + timing.roundTimeoutMs)) return;
+    this.#begin(chain.height + 1, effects, now, gather);
+  }
+
+  #begin(height: number, effects: PaxosEffects<T>, now: Time, gather?: readonly NodeId[]): void {
+    const { timing, members } = this.#context;
+    const ballot = this.ballots.next(effects, this.#restraint.missedRounds);
+    this.#attempt = new Attempt({
+      ballot,
+      height,
+      gather,
+      asked: this.shared.asked,
+      members,
+      now,
+      resendMs: timing.resendMs,
+    });
+    this.#context.answers.asked(members, ballot, now);
+    this.#pace.asked('promise', ballot, now);
+    effects.toAll(members, this.#attempt.request);
+  }
+
+  #propose(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
+    const { chain, codec, members, membership } = this.#context;
+    this.#demand.gathered(attempt, now);
+    this.shared.led(attempt, now);
+    if (!attempt.propose({ chain, codec, change: membership.wanted, members }, now)) {
+      this.#restraint.won();
+      return this.#end({ kind: 'empty', ...this.shared.found(attempt) }, effects, now);
+    }
+    this.#pace.asked('accepted', attempt.ballot, now);
+    effects.toAll(members, attempt.request);
+  }
+
+  #wakeAttempt(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
+    if (this.#gathering.isOver(attempt, now)) return this.#propose(attempt, effects, now);
+    if (now < attempt.resendAt) return;
+    attempt.resent(now);
+    effects.toAll(attempt.missing(this.#context.members), attempt.request);
+  }
+
+  /** Ends without a block, and says so: nobody needs to wait for this ballot. */
+  #end(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
+    const attempt = this.#attempt;
+    const isEmpty = end.kind === 'empty';
+    if (attempt) {
+      const { ballot, height, survey } = attempt;
+      this.#tellOthers({ type: 'withdraw', ballot, height, survey: isEmpty ? survey : undefined }, effects);
+    }
+    this.#reset();
+    const next = attempt && isEmpty ? this.shared.next(attempt) : undefined;
+    if (attempt && next !== undefined && next !== this.#context.self)
+      this.#restraint.giveTurn(attempt.ballot, attempt.height, now);
+    this.#ended(end, effects, now);
+    if (next === this.#context.self) this.want(undefined, effects, now);
+  }
+
+  #ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
+    this.#demand.ended(end, now);
+    this.#context.ended(end, effects, now);
+  }
+
+  #reset(): void {
+    this.#attempt = undefined;
+    this.#restraint.waitUntil(undefined);
+  }
+
+  #tellOthers(message: PaxosMessage<T>, effects: PaxosEffects<T>): void {
+    const { members, self } = this.#context;
+    effects.toAll(
+      members.filter((member) => member !== self),
+      message,
+    );
+  }
+}

@@ -1,0 +1,99 @@
+import type { NodeId, Random, Time } from '@synod/kernel';
+import { compareBallots, sameBallot, type Ballot } from '../ballot.js';
+import type { Commit } from '../messages.js';
+import type { Timing } from '../options.js';
+
+/**
+ * How long a proposer stands back for others: for the outcome of somebody else's ballot, for whose turn it is, and after a lost duel
+ * (*Paxos Made Simple*, section 2.4: two proposers could beat each other's ballots for ever).
+ */
+export class Restraint {
+  readonly #self: NodeId;
+  readonly #timing: Timing;
+  readonly #random: Random;
+  /** A ballot of somebody else for the open height, or for one that opens soon, whose outcome is given time. */
+  #foreign: { readonly ballot: Ballot; readonly height: number; readonly until: Time } | undefined;
+  #until: Time | undefined;
+  #lostDuels = 0;
+
+  constructor({ self, timing, random }: { self: NodeId; timing: Timing; random: Random }) {
+    this.#self = self;
+    this.#timing = timing;
+    this.#random = random;
+  }
+
+  /** Until when the proposer stands back; undefined: it may begin as soon as somebody wants it to. */
+  get until(): Time | undefined {
+    return this.#until;
+  }
+
+  waitUntil(time: Time | undefined): void {
+    this.#until = time;
+  }
+
+  /** Waits a random time, the longer the more duels were lost in a row. */
+  backOff(from: Time): void {
+    this.#until = from + this.#random() * this.#longestMs;
+  }
+
+  /**
+   * How many rounds others may have begun since one duel after another was lost, one a millisecond. Who does not hear them, for one link is down, would
+   * always come too late with the next number.
+   */
+  get missedRounds(): number {
+    return this.#lostDuels < 2 ? 0 : Math.ceil(this.#longestMs);
+  }
+
+  get #longestMs(): number {
+    return Math.min(this.#timing.backoffMs * 2 ** this.#lostDuels, this.#timing.backoffMaxMs);
+  }
+
+  /** Whether somebody else is about to do something. That is waited for, but not beyond `latest`. */
+  yields(now: Time, latest: Time): boolean {
+    const until = Math.min(this.#foreign?.until ?? now, latest);
+    if (now < until) this.backOff(until);
+    return now < until;
+  }
+
+  /** Somebody else leads a round for the open height, or one that opens soon: it gets one round's time, once. */
+  yieldTo(ballot: Ballot, height: number, now: Time): void {
+    if (ballot.server === this.#self) return;
+    if (this.#foreign && compareBallots(ballot, this.#foreign.ballot) <= 0) return;
+    this.#foreign = { ballot, height, until: now + this.#timing.roundTimeoutMs };
+  }
+
+  /** Its link is down: nobody tells how its round ends. */
+  unlinked(server: NodeId): void {
+    if (this.#foreign?.ballot.server !== server) return;
+    this.#foreign = undefined;
+    if (this.#until !== undefined) this.#until = 0;
+  }
+
+  /** The round of `ballot` ended without a block. Returns whether that was waited for. */
+  withdrawn(ballot: Ballot): boolean {
+    if (!this.#foreign || !sameBallot(this.#foreign.ballot, ballot)) return false;
+    this.#foreign = undefined;
+    return true;
+  }
+
+  /** The block of `height` was committed. `message`: what told of it, if it may be another server's turn: that gets a short time to begin. */
+  advanced(height: number, now: Time, message?: Commit): void {
+    if (this.#foreign && this.#foreign.height > height) return; // the next round has begun already
+    this.#foreign = undefined;
+    if (message?.next !== undefined && message.next !== this.#self) this.giveTurn(message.ballot, height, now);
+  }
+
+  /** The round of `ballot` is over, and another server's turn has come. */
+  giveTurn(ballot: Ballot, height: number, now: Time): void {
+    this.#foreign = { ballot, height, until: now + this.#timing.turnMs };
+  }
+
+  lost(now: Time): void {
+    this.#lostDuels++;
+    this.backOff(now);
+  }
+
+  won(): void {
+    this.#lostDuels = 0;
+  }
+}

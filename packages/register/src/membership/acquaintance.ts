@@ -1,0 +1,190 @@
+import { compareNatural, quorumSize, type Effects, type NodeId } from '@synod/kernel';
+import type { Replacement } from './configuration.js';
+import type { Incarnation } from './incarnation.js';
+import type { Acquainted, Introduce, Peer } from '../messages.js';
+import type { PeerStatus, RegisterProtocol } from '../protocol.js';
+import { nameInKey, registerKeys } from '../replica/records.js';
+
+/**
+ * Who knows this disk, and whose disks this node knows. Before its first acknowledgement a node is durably known to
+ * *all* other replicas, so that one that starts with an empty disk learns from any of them that it had a former life,
+ * whose acknowledgements may still be counted.
+ */
+export class Acquaintance {
+  readonly #others: ReadonlySet<NodeId>;
+  readonly #identity: Incarnation;
+  /** Identities of the peers' disks. */
+  readonly #peers = new Map<NodeId, Incarnation>();
+  /** Disks of peers that this node knew, and in whose place it has admitted others. */
+  readonly #superseded = new Set<Incarnation>();
+  /** Peers that know this disk. */
+  readonly #knownTo = new Set<NodeId>();
+  /** Those of whom it was last found that all know this disk: nearly every operation asks about the same ones. */
+  #allKnow: readonly NodeId[] | undefined;
+  /** The lost disk by which a peer knows this node. */
+  readonly #former = new Map<NodeId, Incarnation>();
+  /** Whether peers are asked to admit this disk in place of the lost one. */
+  #takesOver = false;
+  /** Peers that knew this disk and have another one since: they are told again, and nothing waits for it. */
+  readonly #renewed = new Set<NodeId>();
+  readonly #linked = new Set<NodeId>();
+  /** Peers that have welcomed this disk since the node started. */
+  readonly #met = new Set<NodeId>();
+
+  constructor(others: readonly NodeId[], identity: Incarnation) {
+    this.#others = new Set(others);
+    this.#identity = identity;
+  }
+
+  /** `key`: of the record. */
+  recoverPeer(key: string, identity: Incarnation): void {
+    if (key === registerKeys.superseded(identity)) this.#superseded.add(identity);
+    else this.#peers.set(nameInKey(key), identity);
+  }
+
+  recoverKnown(peer: NodeId): void {
+    this.#knownTo.add(peer);
+  }
+
+  /** Whether all of these know this disk. */
+  isKnownTo(nodes: readonly NodeId[]): boolean {
+    if (nodes === this.#allKnow) return true;
+    for (const node of nodes) if (!this.#knownTo.has(node)) return false;
+    this.#allKnow = nodes;
+    return true;
+  }
+
+  /** The peers that know this disk. */
+  get knownTo(): NodeId[] {
+    return [...this.#knownTo];
+  }
+
+  /** Whether this node knew that disk of a peer, and knows another one since. */
+  hasSuperseded(peer: NodeId, identity: Incarnation): boolean {
+    return this.#superseded.has(identity) && this.#peers.get(peer) !== identity;
+  }
+
+  get linked(): ReadonlySet<NodeId> {
+    return this.#linked;
+  }
+
+  link(peer: NodeId, up: boolean): void {
+    if (!up) this.#linked.delete(peer);
+    else if (this.#others.has(peer)) this.#met.add(peer);
+    if (up && this.#met.has(peer)) this.#linked.add(peer);
+  }
+
+  /** Whether enough of the other replicas of a set have welcomed this disk, since the node started, to make a majority with it. */
+  hasMetMajority(others: readonly NodeId[]): boolean {
+    if (this.#met.size === this.#others.size) return true;
+    return others.filter((node) => this.#met.has(node)).length + 1 >= quorumSize(others.length + 1);
+  }
+
+  /** Of the peer's disk, as far as this node knows. */
+  identityOf(peer: NodeId): Incarnation | undefined {
+    return this.#peers.get(peer);
+  }
+
+  /** Somebody in reach is still to be told. */
+  get isIncomplete(): boolean {
+    for (const peer of this.#linked) if (!this.#knownTo.has(peer) || this.#renewed.has(peer)) return true;
+    return false;
+  }
+
+  /**
+   * These have another disk. Who knew this one told the new disk of it, with a page (`learnFrom`), so nothing waits until it hears
+   * it from this node; unless nobody had to tell yet, for this node has acknowledged nothing before.
+   */
+  renew(
+    replacements: readonly Replacement[],
+    sets: readonly (readonly NodeId[])[],
+    effects: Effects<RegisterProtocol>,
+  ): void {
+    const served = sets.filter((others) => this.isKnownTo(others));
+    for (const { node, disk } of replacements) {
+      if (!this.#others.has(node)) continue;
+      this.learn(node, disk, effects);
+      if (served.some((others) => others.includes(node))) this.#renewed.add(node);
+      else if (this.#knownTo.delete(node)) effects.put(registerKeys.known(node), undefined);
+    }
+    this.#allKnow = undefined;
+  }
+
+  /** What a peer knows of others, for a disk that is new here. It outweighs an introduction, which a superseded disk can send. */
+  learnFrom(peers: readonly Peer[], effects: Effects<RegisterProtocol>): void {
+    for (const { node, identity } of peers) {
+      if (this.#others.has(node)) this.learn(node, identity, effects);
+    }
+  }
+
+  /** The disks of others, in natural order. */
+  get peers(): Peer[] {
+    return [...this.#peers]
+      .map(([node, identity]) => ({ node, identity }))
+      .sort((a, b) => compareNatural(a.node, b.node));
+  }
+
+  introduce(effects: Effects<RegisterProtocol>): void {
+    for (const peer of this.#linked) this.introduceTo(peer, effects);
+  }
+
+  introduced(from: NodeId, { identity, replaces }: Introduce, effects: Effects<RegisterProtocol>): void {
+    const known = this.#peers.get(from);
+    // A node that has noted its loss, and can copy from all its peers, is known by its new disk from then on.
+    if (known !== undefined && known === replaces) {
+      this.#superseded.add(known);
+      effects.put(registerKeys.superseded(known), { kind: 'peer', identity: known });
+    }
+    if (known === undefined || known === replaces) this.learn(from, identity, effects);
+    effects.to(from, { type: 'acquainted', identity: this.#peers.get(from)! });
+  }
+
+  /** The identity of a peer's disk, from itself. */
+  learn(peer: NodeId, identity: Incarnation, effects: Effects<RegisterProtocol>): void {
+    if (this.#peers.get(peer) === identity) return;
+    this.#peers.set(peer, identity);
+    effects.put(registerKeys.peer(peer), { kind: 'peer', identity });
+  }
+
+  /** Returns whether the peer knew another disk of this node: that one is lost. */
+  acquainted(from: NodeId, { identity }: Acquainted, effects: Effects<RegisterProtocol>): boolean {
+    if (identity === this.#identity) this.#renewed.delete(from);
+    if (this.#knownTo.has(from)) return false;
+    if (identity === this.#identity) {
+      this.#knownTo.add(from);
+      effects.put(registerKeys.known(from), { kind: 'known' });
+      return false;
+    }
+    this.#former.set(from, identity);
+    return true;
+  }
+
+  /** A peer knows this node by another disk, whatever it said before. */
+  knownAs(peer: NodeId, identity: Incarnation, effects: Effects<RegisterProtocol>): void {
+    this.#former.set(peer, identity);
+    if (this.#knownTo.delete(peer)) effects.put(registerKeys.known(peer), undefined);
+    this.#allKnow = undefined;
+  }
+
+  /** From now on, or no longer, peers are asked to admit this disk in place of the one that they know. */
+  takeOver(takesOver: boolean, effects: Effects<RegisterProtocol>): void {
+    const begins = takesOver && !this.#takesOver;
+    this.#takesOver = takesOver;
+    if (begins) this.introduce(effects);
+  }
+
+  get status(): PeerStatus[] {
+    return [...this.#others].sort(compareNatural).map((node) => ({
+      node,
+      linked: this.#linked.has(node),
+      identity: this.#peers.get(node),
+      knowsThis: this.#knownTo.has(node),
+    }));
+  }
+
+  introduceTo(peer: NodeId, effects: Effects<RegisterProtocol>): void {
+    if (this.#knownTo.has(peer) && !this.#renewed.has(peer)) return;
+    const replaces = this.#takesOver ? this.#former.get(peer) : undefined;
+    effects.to(peer, { type: 'introduce', identity: this.#identity, replaces });
+  }
+}

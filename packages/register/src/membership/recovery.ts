@@ -1,0 +1,138 @@
+import type { Effects, NodeId, Time } from '@synod/kernel';
+import type { Configuration } from './configuration.js';
+import type { Page, RequestId } from '../messages.js';
+import type { RegisterProtocol } from '../protocol.js';
+
+interface RecoveryOptions {
+  readonly self: NodeId;
+  readonly members: readonly NodeId[];
+  readonly nextRequest: () => RequestId;
+  readonly configuration: Configuration;
+  readonly resendMs: number;
+}
+
+/** How far the copying from one peer is. */
+interface Source {
+  /** The question that runs; a page counts only if it answers that one. */
+  request: RequestId;
+  /** The peer's life that the position belongs to. */
+  incarnation: string | undefined;
+  from: number;
+  askedAt: Time;
+  /** How long its answer is waited for before it is asked again. */
+  patienceMs: number;
+}
+
+/** A peer that does not answer, because it lacks something itself, is asked at least this often. */
+const mostPatienceMs = 10_000;
+
+/**
+ * Copies what the peers of a new disk hold. All that counts was given by nodes of one configuration: when it grows,
+ * copying begins again. So it does after a restart, for the progress is not durable.
+ */
+export class Recovery {
+  readonly #others: readonly NodeId[];
+  readonly #members: readonly NodeId[];
+  readonly #nextRequest: () => RequestId;
+  readonly #configuration: Configuration;
+  readonly #resendMs: number;
+  readonly #sources = new Map<NodeId, Source>();
+  readonly #copied = new Set<NodeId>();
+  /** What each peer said in its last page about its own disk and those of the others. */
+  readonly #disks = new Map<NodeId, Pick<Page, 'identity' | 'peers'>>();
+
+  constructor({ self, members, nextRequest, configuration, resendMs }: RecoveryOptions) {
+    this.#members = members;
+    this.#others = members.filter((member) => member !== self);
+    this.#nextRequest = nextRequest;
+    this.#configuration = configuration;
+    this.#resendMs = resendMs;
+  }
+
+  /** The peers of which everything is copied. */
+  get copied(): ReadonlySet<NodeId> {
+    return this.#copied;
+  }
+
+  /** Every peer has sent a page, from a disk that the others know: each of them is up and holds what it should. */
+  get canCopyFromAll(): boolean {
+    return this.#others.every((peer) => this.#disks.has(peer)) && !this.isDisputed;
+  }
+
+  /** One peer knows another one by a different disk than the one that sent pages: one of the two may be superseded. */
+  get isDisputed(): boolean {
+    const named = [...this.#disks.values()].flatMap(({ peers }) => peers);
+    return named.some(({ node, identity }) => (this.#disks.get(node)?.identity ?? identity) !== identity);
+  }
+
+  /** Returns whether the page answers the question that runs. */
+  answered(from: NodeId, { request, identity, peers }: Page): boolean {
+    const source = this.#sources.get(from);
+    if (!source || source.request.number !== request.number) return false;
+    if (source.request.incarnation !== request.incarnation) return false;
+    this.#disks.set(from, { identity, peers });
+    return true;
+  }
+
+  /** From nothing on. */
+  begin(): void {
+    this.#copied.clear();
+    this.#sources.clear();
+    this.#disks.clear();
+  }
+
+  /** A peer can be reached again: what it was asked before may be lost, or its answer. */
+  linked(peer: NodeId): void {
+    const source = this.#sources.get(peer);
+    if (source) source.askedAt = Number.NEGATIVE_INFINITY;
+  }
+
+  /**
+   * Asks those in reach for their next page, again if they have not answered for a while. The question stays the same, so
+   * that a page which takes longer than that still counts, and it is repeated ever more rarely: each adds to what the page
+   * waits for.
+   */
+  ask(linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>, now: Time): void {
+    for (const peer of this.#others) {
+      if (!linked.has(peer) || this.#copied.has(peer)) continue;
+      const source = this.#sources.get(peer);
+      if (!source) {
+        this.#askFor(peer, { incarnation: undefined, from: 0, patienceMs: this.#resendMs }, effects, now);
+      } else if (now - source.askedAt >= source.patienceMs) {
+        source.patienceMs = Math.min(2 * source.patienceMs, mostPatienceMs);
+        this.#send(peer, source, effects, now);
+      }
+    }
+  }
+
+  /** A page that `answered` the question is adopted: asks for the next one. */
+  paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
+    const source = this.#sources.get(from)!;
+    const { patienceMs } = source;
+    if (source.incarnation !== undefined && source.incarnation !== page.incarnation) {
+      this.#askFor(from, { incarnation: undefined, from: 0, patienceMs }, effects, now); // another life has another order
+    } else if (page.next !== undefined) {
+      this.#askFor(from, { incarnation: page.incarnation, from: page.next, patienceMs }, effects, now);
+    } else {
+      this.#sources.delete(from);
+      this.#copied.add(from);
+    }
+  }
+
+  #askFor(
+    peer: NodeId,
+    place: Pick<Source, 'incarnation' | 'from' | 'patienceMs'>,
+    effects: Effects<RegisterProtocol>,
+    now: Time,
+  ): void {
+    const source = { ...place, request: this.#nextRequest(), askedAt: now };
+    this.#sources.set(peer, source);
+    this.#send(peer, source, effects, now);
+  }
+
+  #send(peer: NodeId, source: Source, effects: Effects<RegisterProtocol>, now: Time): void {
+    source.askedAt = now;
+    const { request, from } = source;
+    effects.to(peer, { type: 'copy', request, mark: this.#configuration.mark, from, members: this.#members });
+  }
+}

@@ -1,0 +1,172 @@
+import { ByteReader, ByteWriter, keyPart, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
+import type { Cell } from './cell.js';
+import type { Replacement } from '../membership/configuration.js';
+import type { Incarnation } from '../membership/incarnation.js';
+import type { Timestamp } from '../timestamp.js';
+
+/** What a node keeps on disk. */
+export type RegisterRecord =
+  | NodeRecord
+  /** The identity of a peer's disk, or of one that was superseded. */
+  | { readonly kind: 'peer'; readonly identity: Incarnation }
+  /** The peer knows this disk, durably. */
+  | { readonly kind: 'known' }
+  /** This disk began empty, though peers knew the node, and was filled from them. */
+  | { readonly kind: 'healed' }
+  /** Who held and wrote the registers whose cells name this set. */
+  | { readonly kind: 'set'; readonly writer: NodeId; readonly replicas: readonly NodeId[] }
+  | CellRecord
+  /** The latest replacement of the node that the key names. */
+  | ({ readonly kind: 'replacement' } & Omit<Replacement, 'node'>);
+
+/**
+ * How a node stands, durably. `member`: it takes part once its peers know it. `lost`: a former disk is lost, and not all
+ * of its registers are copied yet. `waiting`: a new disk that no configuration names yet. `copying`: one that a
+ * configuration names, and that does not hold yet what it must.
+ */
+export type NodeStanding = (typeof standings)[number];
+
+const standings = ['member', 'lost', 'waiting', 'copying'] as const;
+
+export interface NodeRecord {
+  readonly kind: 'node';
+  /** Of this disk, from its first use. */
+  readonly identity: Incarnation;
+  /** Of this life: written again at every start, before anything is sent. */
+  readonly incarnation: Incarnation;
+  readonly standing: NodeStanding;
+}
+
+/** A register's cell. */
+export interface CellRecord extends Cell {
+  readonly kind: 'cell';
+  /** Number of its replica set. */
+  readonly set: number;
+}
+
+/** Where each record lives. All of them are read when a node starts. */
+export const registerKeys = {
+  node: 'state/register/node',
+  healed: 'state/register/healed',
+  peer: (peer: NodeId) => `state/register/peer/${keyPart(peer)}`,
+  superseded: (identity: Incarnation) => `state/register/superseded/${keyPart(identity)}`,
+  known: (peer: NodeId) => `state/register/known/${keyPart(peer)}`,
+  set: (number: number) => `state/register/set/${number}`,
+  replacement: (node: NodeId) => `state/register/replacement/${keyPart(node)}`,
+  // In one piece: what `+` makes is slower to read.
+  cell: (key: string) => ['state/register/cell', keyPart(key)].join('/'),
+};
+
+/** Cells of the same registers are written again and again: their keys, and beside each its key of storage. */
+const remembered = new Array<string | undefined>(2 * 16_384).fill(undefined);
+
+/** `registerKeys.cell`, without a look into a hash table. `place`: of the register among those of its node. */
+export function rememberedCellKey(key: string, place: number): string {
+  const slot = (2 * place) % remembered.length;
+  if (remembered[slot] !== key) {
+    remembered[slot] = key;
+    remembered[slot + 1] = registerKeys.cell(key);
+  }
+  return remembered[slot + 1]!;
+}
+
+/** The node, number or register that ends a key of storage. */
+export function nameInKey(key: string): string {
+  return decodeURIComponent(key.slice(key.lastIndexOf('/') + 1));
+}
+
+/** The range of keys a node reads at start. */
+export const liveKeys = { from: 'state/register/', to: 'state/register0' } as const;
+
+const kinds = ['node', 'peer', 'known', 'set', 'cell', 'replacement', 'healed'] as const;
+
+/** A record is a kind number and its fields. */
+export const registerRecordCodec: RecordCodec<RegisterRecord> = {
+  encode(_key, record, writer) {
+    writer.number(kinds.indexOf(record.kind));
+    switch (record.kind) {
+      case 'node':
+        writer.text(record.identity).text(record.incarnation).number(standings.indexOf(record.standing));
+        break;
+      case 'peer':
+        writer.text(record.identity);
+        break;
+      case 'known':
+      case 'healed':
+        break;
+      case 'set':
+        writer.text(record.writer).number(record.replicas.length);
+        for (const replica of record.replicas) writer.text(replica);
+        break;
+      case 'cell':
+        writer.number(record.set).number(record.counter).raw(bytesOfLife(record));
+        writer.boolean(record.value !== undefined);
+        if (record.value !== undefined) writer.bytes(record.value);
+        break;
+      case 'replacement':
+        writer.number(record.version).text(record.disk).text(record.address).boolean(record.done);
+        break;
+    }
+  },
+  decode(_key, bytes) {
+    const reader = new ByteReader(bytes);
+    const record = readRecord(reader);
+    reader.done();
+    return record;
+  },
+};
+
+/** Cells that are written one after the other are nearly always of one life of one writer. */
+let lastLife: (Pick<Timestamp, 'writer' | 'incarnation'> & { readonly bytes: Uint8Array }) | undefined;
+
+function bytesOfLife({ writer, incarnation }: Timestamp): Uint8Array {
+  if (lastLife?.writer !== writer || lastLife.incarnation !== incarnation)
+    lastLife = { writer, incarnation, bytes: new ByteWriter().text(writer).text(incarnation).finish() };
+  return lastLife.bytes;
+}
+
+function readRecord(reader: ByteReader): RegisterRecord {
+  const kind = kinds[reader.number()];
+  switch (kind) {
+    case 'node':
+      return { kind, identity: reader.text(), incarnation: reader.text(), standing: readStanding(reader) };
+    case 'peer':
+      return { kind, identity: reader.text() };
+    case 'known':
+    case 'healed':
+      return { kind };
+    case 'set':
+      return { kind, writer: reader.text(), replicas: readTexts(reader) };
+    case 'cell':
+      return {
+        kind,
+        set: reader.number(),
+        counter: reader.number(),
+        writer: reader.name(),
+        incarnation: reader.name(),
+        value: reader.boolean() ? reader.bytes() : undefined,
+      };
+    case 'replacement':
+      return {
+        kind,
+        version: reader.number(),
+        disk: reader.text(),
+        address: reader.text(),
+        done: reader.boolean(),
+      };
+    default:
+      throw new SynodError('corrupt', 'stored record is damaged: unknown kind');
+  }
+}
+
+function readStanding(reader: ByteReader): NodeStanding {
+  const standing = standings[reader.number()];
+  if (!standing) throw new SynodError('corrupt', 'stored record is damaged: unknown standing');
+  return standing;
+}
+
+function readTexts(reader: ByteReader): string[] {
+  const texts: string[] = [];
+  for (let count = reader.number(); count > 0; count--) texts.push(reader.text());
+  return texts;
+}
