@@ -1,4 +1,4 @@
-// The walls of the house (docs/concepts/architecture.md). Each package's build runs this in its own folder over its `src` and `e2e`.
+// The walls of the house (docs/concepts/architecture.md). Each package's build runs this in its own folder over `src`, `test` and `e2e`.
 // A package may import only the packages listed here; nothing below knows what is above.
 const { basename, join } = require('node:path');
 
@@ -59,11 +59,11 @@ const { exports: published, dependencies = {}, devDependencies = {}, peerDepende
 /** Tests, and what only tests use: `testing` folders, unless the package publishes its own. */
 const testPath = published['./testing'] ? '^src/.*\\.test\\.tsx?$' : '^src/.*(\\.test\\.tsx?$|(?<=/)testing/)';
 /** Made of the published proto files alone, as others would make it: it knows the libraries, and nothing of ours. */
-const foreignClient = '^src/testing/foreign-client\\.ts$';
+const foreignClient = '^test/foreign-client\\.ts$';
 const simulationPath = '^src/simulation/';
 const sources = { path: '^src/', pathNot: [testPath, simulationPath] };
 const simulations = { path: simulationPath, pathNot: testPath };
-const tests = { path: [testPath, '^e2e/'] };
+const tests = { path: [testPath, '^(test|e2e)/'] };
 /** Any other package of the workspace but those named, seen from a package folder. */
 const otherPackagesBut = (names) => ({
   path: '^\\.\\./(\\.\\./(packages|apps)/)?[^./][^/]*/',
@@ -108,14 +108,14 @@ module.exports = {
       to: { dependencyTypes: ['npm-no-pkg', 'npm-unknown', 'npm-dev'] },
     },
     { name: 'tests-are-for-tests', severity: 'error', from: { path: '^src/', pathNot: testPath }, to: tests },
-    { name: 'no-cycles', severity: 'error', from: { path: '^(src|e2e)/' }, to: { circular: true } },
-    { name: 'not-unresolvable', severity: 'error', from: { path: '^(src|e2e)/' }, to: { couldNotResolve: true } },
+    { name: 'no-cycles', severity: 'error', from: { path: '^(src|test|e2e)/' }, to: { circular: true } },
+    { name: 'not-unresolvable', severity: 'error', from: { path: '^(src|test|e2e)/' }, to: { couldNotResolve: true } },
     ...Object.entries(secrets)
       .filter(([owner]) => owner !== self)
       .map(([owner, path]) => ({
         name: `only-${owner}-knows-its-libraries`,
         severity: 'error',
-        from: { path: '^(src|e2e)/', pathNot: foreignClient },
+        from: { path: '^(src|test|e2e)/', pathNot: foreignClient },
         to: { path },
       })),
   ],

@@ -3,7 +3,7 @@ import reactHooks from 'eslint-plugin-react-hooks';
 import tseslint from 'typescript-eslint';
 
 const typescript = ['**/*.ts', '**/*.tsx'];
-const tests = ['**/*.test.ts', '**/*.test.tsx', '**/testing/**'];
+const tests = ['**/*.test.ts', '**/*.test.tsx', '**/testing/**', '**/test/**/*.{ts,tsx}'];
 
 /** What a deterministic core must be given instead of taking it from the process. */
 const ambientGlobals = [

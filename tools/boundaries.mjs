@@ -24,7 +24,7 @@ async function cruisePackage(folder) {
   process.chdir(folder);
   delete require.cache[table];
   const { forbidden, options } = require(table);
-  return cruise(['src', 'e2e'].filter(existsSync), {
+  return cruise(['src', 'test', 'e2e'].filter(existsSync), {
     ...options,
     ruleSet: { forbidden },
     validate: true,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { BenchReport } from '../src/bench/bench-report.js';
 import { exitCodes } from '../src/exit-codes.js';
-import { runMain } from '../src/testing/run-main.js';
+import { runMain } from '../test/run-main.js';
 
 let data: string;
 beforeAll(async () => void (data = await mkdtemp(join(tmpdir(), 'synod-bench-test-'))));

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { connect, SynodError, type TransferOutcome } from '@synod/client';
 import type { ShortPolicy, Transfer } from '@synod/ledger';
 import type { LocalCluster } from '../src/cluster/local-cluster/local-cluster.js';
-import { auditCluster } from '../src/testing/audit-cluster.js';
+import { auditCluster } from '../test/audit-cluster.js';
 import { temporaryCluster, type TemporaryCluster } from '../src/cluster/local-cluster/temporary-cluster.js';
 
 let temporary: TemporaryCluster;

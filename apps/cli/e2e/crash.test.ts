@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { AdminConnection } from '@synod/transport/client';
 import { LocalCluster } from '../src/cluster/local-cluster/local-cluster.js';
-import { auditCluster } from '../src/testing/audit-cluster.js';
-import { seededRandom } from '../src/testing/random-file.js';
+import { auditCluster } from '../test/audit-cluster.js';
+import { seededRandom } from '../test/random-file.js';
 import {
   temporaryCluster,
   temporaryFolder,

@@ -10,8 +10,8 @@ import { exitCodes } from '../src/exit-codes.js';
 import { LocalRegisters } from '../src/cluster/local-cluster/local-registers.js';
 import { main } from '../src/main.js';
 import type { RecordingSummary } from '../src/verify/record/summary.js';
-import { captureOutput } from '../src/testing/captured-output.js';
-import { Workbench } from '../src/testing/workbench.js';
+import { captureOutput } from '../test/captured-output.js';
+import { Workbench } from '../test/workbench.js';
 
 /** What `--json` prints. */
 type Printed = RecordingSummary & { readonly seed: number; readonly judgement?: Judgement };

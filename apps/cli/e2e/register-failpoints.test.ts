@@ -7,7 +7,7 @@ import { settleAll } from '../src/settle-all.js';
 import { Recorder } from '../src/verify/record/recorder.js';
 import { temporaryRegisters } from '../src/verify/record/temporary-registers.js';
 import { readRecorded, writeRecorded } from '../src/verify/record/workload.js';
-import { MemoryHistory } from '../src/testing/memory-history.js';
+import { MemoryHistory } from '../test/memory-history.js';
 import { serverSubject } from '../src/verify/record/server-subject.js';
 
 const writer = 'S1';

@@ -8,8 +8,8 @@ import { record } from '../src/verify/record/recording.js';
 import { renderSummary } from '../src/verify/record/render-summary.js';
 import { summarise } from '../src/verify/record/summary.js';
 import { temporaryRegisters } from '../src/verify/record/temporary-registers.js';
-import { beatMs, Heartbeat, longestStandstill } from '../src/testing/heartbeat.js';
-import { MemoryHistory } from '../src/testing/memory-history.js';
+import { beatMs, Heartbeat, longestStandstill } from '../test/heartbeat.js';
+import { MemoryHistory } from '../test/memory-history.js';
 import { serverSubject } from '../src/verify/record/server-subject.js';
 
 /** `SECONDS=600 SEED=7 npm run soak`. */

@@ -9,9 +9,9 @@ import { readTransactionFile } from '@synod/ledger/file';
 import type { SetResult } from '../src/shell/play/run-result.js';
 import { auditDump } from '../src/verify/check/audit-dump.js';
 import { readDump } from '../src/verify/check/read-dump.js';
-import { ownAccounts, playOnPaper } from '../src/testing/file-model.js';
-import { randomFile } from '../src/testing/random-file.js';
-import { Workbench } from '../src/testing/workbench.js';
+import { ownAccounts, playOnPaper } from '../test/file-model.js';
+import { randomFile } from '../test/random-file.js';
+import { Workbench } from '../test/workbench.js';
 
 const named = (count: number): string[] => Array.from({ length: count }, (_, i) => `S${i + 1}`);
 const five = named(5);

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Workbench } from '../src/testing/workbench.js';
+import { Workbench } from '../test/workbench.js';
 
 let bench: Workbench;
 beforeEach(async () => {

@@ -2,9 +2,9 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Pty } from '@synod/pty';
 import { pathToFileURL } from 'node:url';
 import { join } from 'node:path';
-import { untilRestored } from '../src/testing/until-restored.js';
-import { untilSeen } from '../src/testing/until-seen.js';
-import { Workbench, type Synod } from '../src/testing/workbench.js';
+import { untilRestored } from '../test/until-restored.js';
+import { untilSeen } from '../test/until-seen.js';
+import { Workbench, type Synod } from '../test/workbench.js';
 
 /** One small set, and one that takes a while: nobody has enough, so each transfer needs a round. */
 const long = `1,"(S1, S2, 45)","[S1, S2, S3]"

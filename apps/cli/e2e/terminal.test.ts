@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { untilRestored } from '../src/testing/until-restored.js';
-import { Workbench } from '../src/testing/workbench.js';
+import { untilRestored } from '../test/until-restored.js';
+import { Workbench } from '../test/workbench.js';
 
 const file = '1,"(S1, S2, 45)","[S1, S2, S3]"\n2,"(S2, S3, 5)","[S1, S2, S3]"\n';
 const up = ['up', '--servers', '3', 'file.csv'];

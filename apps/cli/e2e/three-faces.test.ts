@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Pty } from '@synod/pty';
 import { freePorts } from '@synod/cluster';
-import { standsOn, wordsOfLines, type JsonFacts } from '../src/testing/lines-of-json.js';
-import { resultOf, roomyTerminal } from '../src/testing/result-panel.js';
-import { Workbench, type Synod } from '../src/testing/workbench.js';
+import { standsOn, wordsOfLines, type JsonFacts } from '../test/lines-of-json.js';
+import { resultOf, roomyTerminal } from '../test/result-panel.js';
+import { Workbench, type Synod } from '../test/workbench.js';
 
 /** After the first set S2 waits for money and the log of S1 holds a transfer; in the second one S2 gets the money. */
 const file = `1,"(S2, S1, 150)","[S1, S2, S3]"

@@ -7,8 +7,8 @@ import { failpointNames as registerFailpoints } from '@synod/register-server';
 import { exitCodes } from '../src/exit-codes.js';
 import { main } from '../src/main.js';
 import { faultClasses, faultClassNames, type FaultClass } from '../src/verify/nemesis/fault.js';
-import { captureOutput } from '../src/testing/captured-output.js';
-import { Workbench } from '../src/testing/workbench.js';
+import { captureOutput } from '../test/captured-output.js';
+import { Workbench } from '../test/workbench.js';
 import type { TortureReport } from '../src/verify/torture/report.js';
 
 /** `SECONDS=600 SEED=7 npm run soak`. */

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
-import { Workbench, type Synod } from '../src/testing/workbench.js';
+import { Workbench, type Synod } from '../test/workbench.js';
 
 /** Token 101 on all three; token 102, which its writer writes by itself, on the last two. */
 const scheme = (a: string, b: string, c: string) => `- token: 101

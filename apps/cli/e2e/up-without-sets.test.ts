@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
-import { Workbench } from '../src/testing/workbench.js';
+import { Workbench } from '../test/workbench.js';
 
 let bench: Workbench;
 beforeEach(async () => {

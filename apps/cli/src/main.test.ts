@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { exitCodes } from './exit-codes.js';
 import { main } from './main.js';
-import { captureOutput, type CapturedOutput } from './testing/captured-output.js';
+import { captureOutput, type CapturedOutput } from '../test/captured-output.js';
 
 const before = process.cwd();
 let folder: string;

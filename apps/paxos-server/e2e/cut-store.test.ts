@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { cutJournalIn } from '@synod/server/testing';
-import { brief, Workspace } from '../src/testing/workspace.js';
+import { brief, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { SynodError } from '@synod/kernel';
 import type { LogLine, ServerProcess } from '@synod/server/testing';
-import { brief, Workspace } from '../src/testing/workspace.js';
+import { brief, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { Workspace } from '../src/testing/workspace.js';
+import { Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

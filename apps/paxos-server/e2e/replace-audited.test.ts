@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { LedgerAudit, type LedgerBlock, type TransferCommand } from '@synod/ledger';
 import { firstReport, type ServerProcess } from '@synod/server/testing';
 import { ServerConnection } from '@synod/transport/client';
-import { brief, Workspace } from '../src/testing/workspace.js';
+import { brief, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 let processes: Map<string, ServerProcess>;

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { SynodError } from '@synod/kernel';
 import { firstReport, type ServerProcess, type Successor } from '@synod/server/testing';
-import { brief, Workspace } from '../src/testing/workspace.js';
+import { brief, Workspace } from '../test/workspace.js';
 
 const names = ['S1', 'S2', 'S3', 'S4', 'S5'];
 const others = ['S1', 'S2', 'S3', 'S5'];

@@ -2,7 +2,7 @@ import { cp } from 'node:fs/promises';
 import { readCluster } from '@synod/cluster';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { DataDirectoryError, exitCodeOf } from '../src/index.js';
-import { Workspace } from '../src/testing/workspace.js';
+import { Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

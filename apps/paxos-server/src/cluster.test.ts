@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
 import type { WatchedEvent } from '@synod/transport/client';
-import { brief, Workspace } from './testing/workspace.js';
+import { brief, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
 import { LedgerDoor } from './ledger-door.js';
-import { Workspace } from './testing/workspace.js';
+import { Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 let admin: string;

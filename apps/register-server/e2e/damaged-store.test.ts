@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { flipBitIn } from '@synod/server/testing';
-import { Workspace } from '../src/testing/workspace.js';
+import { Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

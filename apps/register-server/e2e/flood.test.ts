@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import type { SynodError } from '@synod/kernel';
 import type { ServerProcess } from '@synod/server/testing';
-import { HostileClient } from '../src/testing/hostile-client.js';
-import { Workspace } from '../src/testing/workspace.js';
+import { HostileClient } from '../test/hostile-client.js';
+import { Workspace } from '../test/workspace.js';
 
 /** `npm run soak`: ten times as many connections and values. */
 const isSoak = process.env['npm_lifecycle_event'] === 'soak';

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { firstReport, type LogLine, type ServerProcess } from '@synod/server/testing';
 import { ServerConnection } from '@synod/transport/client';
 import { failpointNames } from '../src/index.js';
-import { abc, abcStates, Workspace } from '../src/testing/workspace.js';
+import { abc, abcStates, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { firstReport, type ServerProcess } from '@synod/server/testing';
 import { ServerConnection } from '@synod/transport/client';
-import { abc, abcStates, Workspace } from '../src/testing/workspace.js';
+import { abc, abcStates, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 let scheme: string;

@@ -3,8 +3,8 @@ import { afterEach, expect, test } from '@jest/globals';
 import { checkHistory, checkTags } from '@synod/linearizability';
 import type { ServerProcess } from '@synod/server/testing';
 import type { RegisterConnection, ServerConnection } from '@synod/transport/client';
-import { RecordedTraffic } from '../src/testing/recorded-traffic.js';
-import { Workspace } from '../src/testing/workspace.js';
+import { RecordedTraffic } from '../test/recorded-traffic.js';
+import { Workspace } from '../test/workspace.js';
 
 /** What clients use; reads of it heal nodes that lack something. */
 const keys = ['config/colour', 'config/size', 'shared'];

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { SynodError } from '@synod/kernel';
 import type { ServerProcess } from '@synod/server/testing';
 import type { RegisterConnection } from '@synod/transport/client';
-import { Workspace } from '../src/testing/workspace.js';
+import { Workspace } from '../test/workspace.js';
 
 const others = ['S1', 'S2', 'S3', 'S5'];
 

@@ -6,7 +6,7 @@ import { startServer } from '@synod/server';
 import { Counter } from '@synod/server/testing';
 import { loadRegisterConfig, type RegisterConfig } from '@synod/tokens';
 import type { RegisterServerOptions } from '../src/index.js';
-import { abc, Workspace } from '../src/testing/workspace.js';
+import { abc, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 let config: RegisterConfig;

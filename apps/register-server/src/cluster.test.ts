@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
 import { loadRegisterConfig } from '@synod/tokens';
 import type { WatchedEvent } from '@synod/transport/client';
-import { abc, abcStates, Workspace } from './testing/workspace.js';
+import { abc, abcStates, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { ForeignClient } from './testing/foreign-client.js';
-import { Workspace } from './testing/workspace.js';
+import { ForeignClient } from '../test/foreign-client.js';
+import { Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeAll(async () => {

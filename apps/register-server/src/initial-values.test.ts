@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { TokenRead } from '@synod/transport/client';
-import { abc, abcStates, Workspace } from './testing/workspace.js';
+import { abc, abcStates, Workspace } from '../test/workspace.js';
 
 /** 101 has an initial value that S1 writes, and so has 102, which is S1's alone. */
 const tokens = ([s1, s2, s3]: readonly string[]): string => `

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { abc, abcStates, Workspace } from './testing/workspace.js';
+import { abc, abcStates, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 afterEach(() => workspace.close());

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { SynodError } from '@synod/kernel';
 import type { RegisterOperation, TokenOperation } from '@synod/transport/client';
-import { abc, Workspace } from './testing/workspace.js';
+import { abc, Workspace } from '../test/workspace.js';
 
 // One cluster for all: what is refused changes nothing, which is looked at after each refusal.
 let workspace: Workspace;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { SilenceOrder } from '@synod/transport/client';
-import { abc, abcStates, Workspace } from './testing/workspace.js';
+import { abc, abcStates, Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 beforeEach(async () => {

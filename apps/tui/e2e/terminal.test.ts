@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Pty, PtyOptions } from '@synod/pty';
-import { madeUp, openMadeUp } from '../src/testing/made-up.js';
+import { madeUp, openMadeUp } from '../test/made-up.js';
 
 let folder: string;
 let pty: Pty;

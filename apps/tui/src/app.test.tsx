@@ -5,8 +5,8 @@ import { Keyboard } from './keyboard.js';
 import { sizeOf } from './run-tui.js';
 import type { Feed } from './feed.js';
 import { Session } from './session.js';
-import { after, cluster, five, noonMs, report } from './testing/bank.js';
-import { NotedCommands } from './testing/commands.js';
+import { after, cluster, five, noonMs, report } from '../test/bank.js';
+import { NotedCommands } from '../test/commands.js';
 import { emptyModel } from './model/model.js';
 import type { Input } from './model/input.js';
 

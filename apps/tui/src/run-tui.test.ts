@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { runTui } from './run-tui.js';
-import { BareTerminal } from './testing/bare-terminal.js';
-import { NotedCommands } from './testing/commands.js';
+import { BareTerminal } from '../test/bare-terminal.js';
+import { NotedCommands } from '../test/commands.js';
 
 /** Opens it on a terminal of this size and leaves it again. Returns what was written meanwhile. */
 async function writtenAt(size: { readonly columns: number; readonly rows: number }): Promise<string> {

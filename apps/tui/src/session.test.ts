@@ -3,9 +3,9 @@ import type { Feed, Want } from './feed.js';
 import { screen } from './chrome/screen.js';
 import { textOf } from './layout/line.js';
 import { Session } from './session.js';
-import { cluster, event, failover, five, freshBank, noonMs, report } from './testing/bank.js';
-import { NotedCommands, rows } from './testing/commands.js';
-import { small } from './testing/frame.js';
+import { cluster, event, failover, five, freshBank, noonMs, report } from '../test/bank.js';
+import { NotedCommands, rows } from '../test/commands.js';
+import { small } from '../test/frame.js';
 import type { Input, News } from './model/input.js';
 
 class HandFeed implements Feed {

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/kernel';
 import type { Bank } from '@synod/transport/testing';
 import type { LedgerClient } from './ledger/ledger-client.js';
 import type { SynodClient } from './synod-client.js';
-import { clusters } from './testing/cluster.js';
+import { clusters } from '../test/cluster.js';
 
 const cluster = clusters(afterEach);
 const transfer = { id: 't', from: 'S1', to: 'S2', amount: 10n };

@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import type { StandNode } from '@synod/transport/testing';
-import { clusters } from './testing/cluster.js';
-import { asked, stands, three } from './testing/stand.js';
+import { clusters } from '../test/cluster.js';
+import { asked, stands, three } from '../test/stand.js';
 
 const stand = stands(afterEach);
 const cluster = clusters(afterEach);

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { Relay } from '@synod/transport/testing';
 import { connect, type SynodClient } from './index.js';
-import { clusters } from './testing/cluster.js';
+import { clusters } from '../test/cluster.js';
 
 const cluster = clusters(afterEach);
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { stands } from './testing/stand.js';
+import { stands } from '../test/stand.js';
 
 const stand = stands(afterEach);
 const proxy = createServer();

@@ -2,7 +2,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import type { StandNode } from '@synod/transport/testing';
-import { asked, stands, text, three, until } from './testing/stand.js';
+import { asked, stands, text, three, until } from '../test/stand.js';
 
 const stand = stands(afterEach);
 

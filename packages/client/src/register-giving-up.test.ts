@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { afterEach, expect, test } from '@jest/globals';
-import { asked, stands, three, until } from './testing/stand.js';
+import { asked, stands, three, until } from '../test/stand.js';
 
 const stand = stands(afterEach);
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { connect } from './index.js';
-import { stands, text, three } from './testing/stand.js';
+import { stands, text, three } from '../test/stand.js';
 
 const stand = stands(afterEach);
 const scheme = { nodes: three, tokens: [{ id: '101', writer: 'S1', replicas: three, initial: undefined }] };

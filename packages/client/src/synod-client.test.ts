@@ -3,8 +3,8 @@ import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { cleanup, Relay } from '@synod/transport/testing';
 import { connect } from './connect.js';
-import { clusters } from './testing/cluster.js';
-import { stands, three, until } from './testing/stand.js';
+import { clusters } from '../test/cluster.js';
+import { stands, three, until } from '../test/stand.js';
 
 const keep = cleanup(afterEach);
 const cluster = clusters(afterEach);

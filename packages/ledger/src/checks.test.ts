@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { Accounts } from './state/accounts.js';
 import { isMinority, isName, maxAmount, objectionTo, objectionToGather } from './checks.js';
-import { transfer } from './testing/lone-home.js';
+import { transfer } from '../test/lone-home.js';
 
 const accounts = new Accounts(
   ['S1', 'S2'].map((id) => ({ id, home: id, initial: 2n ** 63n - (id === 'S1' ? 1n : 0n) })),

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import type { TransferOutcome } from './protocol.js';
-import { transfer } from './testing/lone-home.js';
-import { MemoryBank } from './testing/memory-bank.js';
+import { transfer } from '../test/lone-home.js';
+import { MemoryBank } from '../test/memory-bank.js';
 import type { ShortPolicy } from './transfer.js';
 
 let bank: MemoryBank;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LoneHome, transfer } from './testing/lone-home.js';
+import { LoneHome, transfer } from '../test/lone-home.js';
 
 function connected(): LoneHome {
   const home = new LoneHome();

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { TransferCommand, TransferOutcome } from './protocol.js';
-import { transfer } from './testing/lone-home.js';
+import { transfer } from '../test/lone-home.js';
 import { settle } from './simulation/settle.js';
 import { SimulatedBank } from './simulation/simulated-bank.js';
 import type { ShortPolicy } from './transfer.js';

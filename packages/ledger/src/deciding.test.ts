@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LoneHome, transfer } from './testing/lone-home.js';
+import { LoneHome, transfer } from '../test/lone-home.js';
 
 /** S1's peers are connected, and S2's log holds what the test says. */
 function connected(options: ConstructorParameters<typeof LoneHome>[0] = {}): LoneHome {

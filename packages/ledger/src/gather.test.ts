@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LoneHome, transfer } from './testing/lone-home.js';
+import { LoneHome, transfer } from '../test/lone-home.js';
 
 const accounts = ['S1', 'A1', 'S2', 'S3'].map((id) => ({ id, home: id === 'A1' ? 'S1' : id, initial: 100n }));
 const all = { gather: ['S1', 'S2', 'S3'] };

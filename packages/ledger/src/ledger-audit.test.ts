@@ -3,7 +3,7 @@ import { makeBlock } from '@synod/paxos';
 import { LedgerAudit, type Holdings } from './ledger-audit.js';
 import type { LedgerBlock } from './protocol.js';
 import { genesis } from './simulation/simulated-bank.js';
-import { transfer } from './testing/lone-home.js';
+import { transfer } from '../test/lone-home.js';
 import { transferCodec, type LoggedTransfer } from './transfer.js';
 
 const accounts = ['S1', 'S2', 'S3'].map((id) => ({ id, home: id, initial: 100n }));

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { violationOf, type Schedule } from '@synod/simulator';
 import { ledgerSystem, type LedgerOperation } from './simulation/ledger-system.js';
-import { LoneHome } from './testing/lone-home.js';
+import { LoneHome } from '../test/lone-home.js';
 
 const committed = { durability: 'committed', short: 'reject' } as const;
 

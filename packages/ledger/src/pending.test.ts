@@ -1,6 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { Queues } from './state/queues.js';
-import { LoneHome, transfer } from './testing/lone-home.js';
+import { LoneHome, transfer } from '../test/lone-home.js';
 
 /** S1 is short of what `a` and `b` need, in this order; the round that showed it is over. */
 function waiting(options: ConstructorParameters<typeof LoneHome>[0] = {}): LoneHome {

@@ -7,8 +7,8 @@ import { checkHistory } from './index.js';
 import { precedes, type Operation } from './operation.js';
 import { PackedHistory } from './packed-history.js';
 import { Survey } from './survey.js';
-import { bruteForce } from './testing/brute-force.js';
-import { arbitrary, linearizable } from './testing/random-history.js';
+import { bruteForce } from '../test/brute-force.js';
+import { arbitrary, linearizable } from '../test/random-history.js';
 import { decisive, groupByValue, operationsOf } from './value-groups.js';
 
 // fast-check prints the seed and the path to the history that fails.

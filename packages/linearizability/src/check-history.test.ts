@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { checkHistory } from './index.js';
 import { checkBySearch } from './check-by-search.js';
-import { parseOperations } from './testing/parse-operations.js';
+import { parseOperations } from '../test/parse-operations.js';
 import { decisive, groupByValue, operationsOf } from './value-groups.js';
 
 const linearizable: [name: string, operations: string][] = [

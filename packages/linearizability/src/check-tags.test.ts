@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { checkTags } from './index.js';
-import { parseOperations } from './testing/parse-operations.js';
+import { parseOperations } from '../test/parse-operations.js';
 
 test.each([
   ['tags that grow', '0 write 1 0 1 1 S1\n 1 read 1 2 3 1 S1\n 0 write 2 4 5 2 S1\n 1 read 2 6 7 2 S1'],

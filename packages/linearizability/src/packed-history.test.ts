@@ -5,7 +5,7 @@ import { findViolation, type Tagged } from './check-tags.js';
 import { checkHistory, checkTags, HistoryReader, type Operation } from './index.js';
 import { PackedHistory } from './packed-history.js';
 import { acquitsTags } from './tag-survey.js';
-import { arbitrary } from './testing/random-history.js';
+import { arbitrary } from '../test/random-history.js';
 
 const seed = 1997;
 

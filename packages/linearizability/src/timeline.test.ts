@@ -3,8 +3,8 @@ import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { drawTimeline } from './index.js';
 import { precedes } from './operation.js';
-import { parseOperations } from './testing/parse-operations.js';
-import { arbitrary } from './testing/random-history.js';
+import { parseOperations } from '../test/parse-operations.js';
+import { arbitrary } from '../test/random-history.js';
 
 test('a row per process, in order of time', () => {
   const text = `0 write 1 0 100

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { ByteReader, ByteWriter } from '@synod/kernel';
 import { compareEntries, hasItsHash, makeBlock, readBlock, writeBlock, type Block } from './block.js';
-import { genesis, textCodec } from './testing/text-codec.js';
+import { genesis, textCodec } from '../test/text-codec.js';
 
 const content = {
   height: 1,

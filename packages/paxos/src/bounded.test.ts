@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { NodeId } from '@synod/kernel';
-import { Cluster } from './testing/cluster.js';
+import { Cluster } from '../test/cluster.js';
 
 /** Every wait for a majority ends within this, in virtual time. */
 const boundMs = 2500;

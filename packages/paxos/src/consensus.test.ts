@@ -2,8 +2,8 @@ import { describe, expect, test } from '@jest/globals';
 import type { NodeId } from '@synod/kernel';
 import { makeBlock } from './block.js';
 import { paxosKeys } from './encoding/records.js';
-import { LoneServer } from './testing/lone-server.js';
-import { genesis, textCodec } from './testing/text-codec.js';
+import { LoneServer } from '../test/lone-server.js';
+import { genesis, textCodec } from '../test/text-codec.js';
 
 const five = ['S1', 'S2', 'S3', 'S4', 'S5'];
 

@@ -8,8 +8,8 @@ import { makeBlock, type Block } from './block.js';
 import type { PaxosMessage } from './messages.js';
 import { faultPlan, runUnderFaults } from '@synod/simulator';
 import type { LogProtocol } from './replicated-log.js';
-import { Cluster } from './testing/cluster.js';
-import { genesis, textCodec } from './testing/text-codec.js';
+import { Cluster } from '../test/cluster.js';
+import { genesis, textCodec } from '../test/text-codec.js';
 
 const effects = () => new Effects<LogProtocol<string>>();
 

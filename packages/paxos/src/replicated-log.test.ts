@@ -2,8 +2,8 @@ import { describe, expect, test } from '@jest/globals';
 import { MemoryNetwork, MemoryStorage, NodeLoop, systemClock } from '@synod/kernel';
 import type { PaxosMessage } from './messages.js';
 import { replicatedLog, type LogProtocol } from './replicated-log.js';
-import { Cluster } from './testing/cluster.js';
-import { genesis, textCodec } from './testing/text-codec.js';
+import { Cluster } from '../test/cluster.js';
+import { genesis, textCodec } from '../test/text-codec.js';
 
 type Result = LogProtocol<string>['result'];
 

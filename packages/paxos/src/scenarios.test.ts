@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { playScenario } from './testing/scenario.js';
+import { playScenario } from '../test/scenario.js';
 
 // SYNOD_REWRITE=1 writes down what happens now; the difference is to be read and judged.
 const folder = new URL('../scenarios/', import.meta.url);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { drawCounts, faultKinds, faultPlan, forgetfulFaults, runUnderFaults } from '@synod/simulator';
-import { anyConditions, Cluster } from './testing/cluster.js';
+import { anyConditions, Cluster } from '../test/cluster.js';
 
 /** `npm run soak` tries more: SEEDS per number of servers, from FROM. */
 const seeds = Number(process.env['SEEDS'] ?? (process.env['npm_lifecycle_event'] === 'soak' ? 1000 : 30));

@@ -2,8 +2,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { defaultTiming } from './options.js';
 import { Pace } from './proposer/pace.js';
-import { Cluster } from './testing/cluster.js';
-import { LoneServer } from './testing/lone-server.js';
+import { Cluster } from '../test/cluster.js';
+import { LoneServer } from '../test/lone-server.js';
 import type { PaxosMessage } from './messages.js';
 
 const members = ['S1', 'S2', 'S3', 'S4', 'S5'];

@@ -3,7 +3,7 @@
 // 4.6 and 4.7, Read-Impose Write-Majority, and its many-writer form), and what crashes and lost disks add to it.
 import { describe, expect, test } from '@jest/globals';
 import type { NodeId } from '@synod/kernel';
-import { text } from './testing/notation.js';
+import { text } from '../test/notation.js';
 import { RegisterCluster } from './simulation/register-cluster.js';
 import { nodesUpTo } from '@synod/simulator';
 import type { RegisterResult } from './protocol.js';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { RegisterCluster } from './simulation/register-cluster.js';
 import { nodesUpTo } from '@synod/simulator';
-import { text } from './testing/notation.js';
+import { text } from '../test/notation.js';
 
 test('what a node has confirmed rises by timestamp, and each value is seen once', () => {
   const seen: string[] = [];

@@ -4,8 +4,8 @@ import { registerMachine } from './machine.js';
 import type { RegisterMessage } from './messages.js';
 import type { RegisterOptions, Replication } from './options.js';
 import type { RegisterCommand, RegisterResult, ReplicaReply } from './protocol.js';
-import { life, LoneNode } from './testing/lone-node.js';
-import { bytes } from './testing/notation.js';
+import { life, LoneNode } from '../test/lone-node.js';
+import { bytes } from '../test/notation.js';
 
 const members = ['S1', 'S2', 'S3'];
 const everywhere: Replication = { writer: 'any', replicas: members };

@@ -4,7 +4,7 @@ import { nodesUpTo } from '@synod/simulator';
 import type { RegisterResult } from './protocol.js';
 import { RegisterCluster } from './simulation/register-cluster.js';
 import { sparePlace } from './simulation/place.js';
-import { text } from './testing/notation.js';
+import { text } from '../test/notation.js';
 
 function valueOf(result: RegisterResult): string {
   expect(result.type).toBe('value');

@@ -4,7 +4,7 @@ import { nodesUpTo, Simulation, type SimulationOptions } from '@synod/simulator'
 import { registerMachine } from './machine.js';
 import type { RegisterMessage } from './messages.js';
 import type { RegisterProtocol, RegisterResult } from './protocol.js';
-import { LoneNode } from './testing/lone-node.js';
+import { LoneNode } from '../test/lone-node.js';
 
 const nodes = nodesUpTo(3);
 const replication = { writer: 'any', replicas: nodes };

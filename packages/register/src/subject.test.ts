@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { subjectOf } from './subject.js';
-import { parseMessage } from './testing/notation.js';
+import { parseMessage } from '../test/notation.js';
 
 test.each([
   ['read i1#1 a', 'a, request 1'],

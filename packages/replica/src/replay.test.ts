@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { LevelStorage } from '@synod/storage';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Follower } from './follower.js';
-import { WordCluster } from './testing/words.js';
+import { WordCluster } from '../test/words.js';
 
 let cluster: WordCluster;
 beforeEach(async () => {

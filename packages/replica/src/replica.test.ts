@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { AdminConnection, NodeConnection } from '@synod/transport/client';
 import { SynodError, type ReplicaOptions } from './index.js';
-import { WordCluster } from './testing/words.js';
+import { WordCluster } from '../test/words.js';
 
 let cluster: WordCluster;
 beforeEach(async () => {

@@ -5,7 +5,7 @@ import { readSchedule, writeSchedule, type Schedule } from './schedule.js';
 import { shrink } from './shrink.js';
 import { simulate } from './simulate.js';
 import type { Probe } from './simulation.js';
-import { counterSystem, type Increment } from './testing/counter-system.js';
+import { counterSystem, type Increment } from '../test/counter-system.js';
 import { Violation } from './violation.js';
 
 const sound = counterSystem();

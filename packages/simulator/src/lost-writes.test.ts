@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import type { Simulation } from './simulation.js';
-import { notes, startPost, type Post } from './testing/post.js';
+import { notes, startPost, type Post } from '../test/post.js';
 
 let refused: string[];
 let simulation: Simulation<Post>;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { delivered, links, startPost } from './testing/post.js';
+import { delivered, links, startPost } from '../test/post.js';
 import type { Simulation } from './simulation.js';
-import type { Post } from './testing/post.js';
+import type { Post } from '../test/post.js';
 
 const texts = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`);
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Time } from '@synod/kernel';
-import { delivered, notes, startPost } from './testing/post.js';
+import { delivered, notes, startPost } from '../test/post.js';
 
 const SLOW_DISK = { writeMs: [5, 5], survival: 0 } as const;
 

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from '@jest/globals';
 import { ByteReader, ByteWriter, type RecordCodec } from '@synod/kernel';
 import { simulate } from './simulate.js';
-import { coverage, peaks } from './testing/peaks.js';
+import { coverage, peaks } from '../test/peaks.js';
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 
@@ -18,9 +18,11 @@ test.each(['../README.md', '../../kernel/README.md'])(
   },
 );
 
-test("the README's system is the one in testing/peaks.ts, and keeps its promises over 20 seeds", () => {
+test("the README's system is the one in test/peaks.ts, and keeps its promises over 20 seeds", () => {
   const [, , system] = read('../README.md').split(/^```ts\n/m);
-  expect(system!.split('```\n')[0]).toBe(read('testing/peaks.ts').replaceAll("'../index.js'", "'@synod/simulator'"));
+  expect(system!.split('```\n')[0]).toBe(
+    read('../test/peaks.ts').replaceAll("'../src/index.js'", "'@synod/simulator'"),
+  );
   expect(coverage.seeds).toBe(20);
 });
 

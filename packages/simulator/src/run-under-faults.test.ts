@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { Fault } from './fault.js';
 import { runUnderFaults } from './run-under-faults.js';
 import type { Simulation } from './simulation.js';
-import { delivered, links, notes, startPost, type Post } from './testing/post.js';
+import { delivered, links, notes, startPost, type Post } from '../test/post.js';
 
 const nodes = ['S1', 'S2', 'S3', 'S4', 'S5'];
 

@@ -4,7 +4,7 @@ import { faultPlan } from './fault-plan.js';
 import { faultKinds } from './fault.js';
 import { seededRandom } from './random.js';
 import { readSchedule, writeSchedule } from './schedule.js';
-import { counterSystem } from './testing/counter-system.js';
+import { counterSystem } from '../test/counter-system.js';
 
 const system = counterSystem();
 const schedule = system.plan(1);

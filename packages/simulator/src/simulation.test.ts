@@ -4,9 +4,9 @@ import { faultKinds, forgetfulFaults } from './fault.js';
 import { runUnderFaults } from './run-under-faults.js';
 import { crashPoints } from './crash-point.js';
 import type { SimulationOptions } from './simulation.js';
-import { defineCounter, type CounterOptions, type Counting } from './testing/counter.js';
-import { CountingCluster } from './testing/counter-system.js';
-import { startPost } from './testing/post.js';
+import { defineCounter, type CounterOptions, type Counting } from '../test/counter.js';
+import { CountingCluster } from '../test/counter-system.js';
+import { startPost } from '../test/post.js';
 import { Violation } from './violation.js';
 
 const NODES = ['S1', 'S2', 'S3', 'S4', 'S5'];

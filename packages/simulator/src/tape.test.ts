@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { Schedule } from './schedule.js';
 import { Tape } from './tape.js';
-import { counterSystem, type Increment } from './testing/counter-system.js';
+import { counterSystem, type Increment } from '../test/counter-system.js';
 
 const schedule: Schedule<Increment> = {
   system: 'counter',

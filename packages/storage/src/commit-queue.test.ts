@@ -5,7 +5,7 @@ import { openDatabase, type Database } from './database.js';
 import { JOURNAL_START } from './journal/entry.js';
 import { SyncedFile } from './journal/synced-file.js';
 import { LevelStorage } from './level-storage.js';
-import { content, IDENTITY, put, read, TemporaryStore } from './testing/temporary-store.js';
+import { content, IDENTITY, put, read, TemporaryStore } from '../test/temporary-store.js';
 
 const FULL = new Error('IO error: No space left on device');
 const failed = expect.objectContaining({ name: 'SynodError', code: 'storage_failed', definite: false, cause: FULL });

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { content, put, TemporaryStore } from './testing/temporary-store.js';
+import { content, put, TemporaryStore } from '../test/temporary-store.js';
 
 let store: TemporaryStore;
 beforeEach(() => {
@@ -16,7 +16,7 @@ const here = (file: string) => fileURLToPath(new URL(`./${file}`, import.meta.ur
 async function killedAfter(count: number, directory: string): Promise<number[]> {
   const writer = spawn(
     process.execPath,
-    ['--conditions=@synod/source', '--import', here('../test/typescript.mjs'), here('testing/writer.ts'), directory],
+    ['--conditions=@synod/source', '--import', here('../test/typescript.mjs'), here('../test/writer.ts'), directory],
     { stdio: ['ignore', 'pipe', 'inherit'] },
   );
   const acknowledged: number[] = [];

@@ -6,7 +6,7 @@ import type { Database } from './database.js';
 import { BLOCK } from './journal/blocks.js';
 import { CHECKPOINT_KEY, IDENTITY_KEY, tableKey } from './layout.js';
 import { sealCheckpoint } from './checkpoint.js';
-import { content, put, read, TemporaryStore } from './testing/temporary-store.js';
+import { content, put, read, TemporaryStore } from '../test/temporary-store.js';
 
 const corrupt = (message: string) =>
   expect.objectContaining({ name: 'SynodError', code: 'corrupt', message: expect.stringContaining(message) });

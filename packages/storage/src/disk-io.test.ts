@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { ClassicLevel } from 'classic-level';
 import type { DiskIo } from './index.js';
-import { put, read, TemporaryStore } from './testing/temporary-store.js';
+import { put, read, TemporaryStore } from '../test/temporary-store.js';
 
 let store: TemporaryStore;
 beforeEach(() => {

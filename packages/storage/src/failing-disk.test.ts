@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { openDatabase } from './database.js';
 import { LevelStorage } from './level-storage.js';
-import { FailingDisk, IO_ERROR, type Left } from './testing/failing-disk.js';
-import { MountedDisk } from './testing/mounted-disk.js';
-import { content, IDENTITY, put, TemporaryStore } from './testing/temporary-store.js';
+import { FailingDisk, IO_ERROR, type Left } from '../test/failing-disk.js';
+import { MountedDisk } from '../test/mounted-disk.js';
+import { content, IDENTITY, put, TemporaryStore } from '../test/temporary-store.js';
 
 const poisoned = { name: 'SynodError', code: 'storage_failed', definite: false };
 const failed = expect.objectContaining(poisoned);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { tablesInUse } from './index.js';
 import { BLOCK } from './journal/blocks.js';
-import { WrittenStore, type Verdict } from './testing/written-store.js';
+import { WrittenStore, type Verdict } from '../test/written-store.js';
 
 /** `SEED=7 FLIPS=20000 npm run soak`. */
 const isSoak = process.env['npm_lifecycle_event'] === 'soak';

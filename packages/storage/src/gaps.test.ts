@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, jest, test } from '@jest/globals';
 import { ClassicLevel } from 'classic-level';
 import { Gaps } from './gaps.js';
-import { put, read, TemporaryStore } from './testing/temporary-store.js';
+import { put, read, TemporaryStore } from '../test/temporary-store.js';
 
 /** Has missed `b` often enough to look behind it. */
 function looking(found: Promise<string | undefined>): Gaps {

@@ -7,7 +7,7 @@ import type { Database } from './database.js';
 import { IDENTITY_KEY } from './layout.js';
 import { LevelStorage } from './level-storage.js';
 import { seal } from './seal.js';
-import { IDENTITY, put, read, TemporaryStore } from './testing/temporary-store.js';
+import { IDENTITY, put, read, TemporaryStore } from '../test/temporary-store.js';
 
 const config = (message: string) => expect.objectContaining({ name: 'SynodError', code: 'config', message });
 

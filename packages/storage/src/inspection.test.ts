@@ -5,7 +5,7 @@ import { ClassicLevel } from 'classic-level';
 import type { Database } from './database.js';
 import { Inspection } from './inspection.js';
 import { CHECKPOINT_KEY } from './layout.js';
-import { content, IDENTITY, put, read, TemporaryStore } from './testing/temporary-store.js';
+import { content, IDENTITY, put, read, TemporaryStore } from '../test/temporary-store.js';
 
 let store: TemporaryStore;
 let directory: string;

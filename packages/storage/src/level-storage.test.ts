@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { storageSuite } from '@synod/kernel/testing';
-import { content, put, read, TemporaryStore } from './testing/temporary-store.js';
+import { content, put, read, TemporaryStore } from '../test/temporary-store.js';
 
 storageSuite({ name: 'LevelStorage', test, place: () => new TemporaryStore(), survives: 'crash' });
 

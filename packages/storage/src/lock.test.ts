@@ -8,7 +8,7 @@ import { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { ClassicLevel } from 'classic-level';
 import { Inspection } from './inspection.js';
-import { IDENTITY, TemporaryStore } from './testing/temporary-store.js';
+import { IDENTITY, TemporaryStore } from '../test/temporary-store.js';
 
 let store: TemporaryStore;
 let directory: string;

@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { argMin, hashOf } from './index.js';
 import { lesser } from './arg-min.js';
-import { golden } from './testing/golden.js';
+import { golden } from '../test/golden.js';
 
 test.each(golden)('%s [%d, %d) → %d, %d', (name, low, high, x, hash) => {
   expect(argMin(name, low, high)).toEqual({ x, hash });

@@ -6,7 +6,7 @@ import { describe, expect, test } from '@jest/globals';
 import { loadScheme, readScheme, type TokenScheme } from './index.js';
 
 function fixture(name: string): string {
-  return readFileSync(new URL(`./testing/schemes/${name}.yaml`, import.meta.url), 'utf8');
+  return readFileSync(new URL(`../test/schemes/${name}.yaml`, import.meta.url), 'utf8');
 }
 
 function read(text: string): TokenScheme {

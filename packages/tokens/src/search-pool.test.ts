@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { argMin, SearchPool } from './index.js';
-import { golden } from './testing/golden.js';
+import { golden } from '../test/golden.js';
 
 const pool = new SearchPool({ threads: 2, maxRange: 2n ** 40n });
 afterAll(() => pool.close());

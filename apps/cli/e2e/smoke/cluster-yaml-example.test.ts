@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
-import { Workbench } from '../../src/testing/workbench.js';
+import { Workbench } from '../../test/workbench.js';
 
 const readme = readFileSync(new URL('../../../../packages/cluster/README.md', import.meta.url), 'utf8');
 

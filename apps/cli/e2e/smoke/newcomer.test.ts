@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { Newcomer } from '../../src/testing/newcomer.js';
-import { untilRestored } from '../../src/testing/until-restored.js';
-import { Workbench } from '../../src/testing/workbench.js';
+import { Newcomer } from '../../test/newcomer.js';
+import { untilRestored } from '../../test/until-restored.js';
+import { Workbench } from '../../test/workbench.js';
 
 /**
  * S2 is short of money in the first set, and gets it in the second. Of each set the last transfer needs a round: led by

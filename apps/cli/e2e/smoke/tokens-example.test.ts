@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
-import { Workbench } from '../../src/testing/workbench.js';
+import { Workbench } from '../../test/workbench.js';
 
 const script = fileURLToPath(new URL('../../../../examples/tokens.sh', import.meta.url));
 

@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import type { Judgement } from '../verify/check/judgement.js';
 import { exitCodes } from '../exit-codes.js';
 import { main } from '../main.js';
-import { captureOutput, type CapturedOutput } from '../testing/captured-output.js';
-import { Workbench } from '../testing/workbench.js';
+import { captureOutput, type CapturedOutput } from '../../test/captured-output.js';
+import { Workbench } from '../../test/workbench.js';
 
 const before = process.cwd();
 let folder: string;

@@ -7,8 +7,8 @@ import { startPaxosServer, type PaxosServer, type PaxosServerOptions } from '@sy
 import { LedgerConnection } from '@synod/transport/client';
 import { adminService, GrpcHost, nodeService, type AdminBackend, type NodeBackend } from '@synod/transport/server';
 import { exitCodes } from '../exit-codes.js';
-import { RegisterServers } from '../testing/register-servers.js';
-import { runMain } from '../testing/run-main.js';
+import { RegisterServers } from '../../test/register-servers.js';
+import { runMain } from '../../test/run-main.js';
 
 async function freeAddress(): Promise<string> {
   const [port] = await freePorts(1);

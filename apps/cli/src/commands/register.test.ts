@@ -2,9 +2,9 @@ import { readFile, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { exitCodes } from '../exit-codes.js';
-import { RegisterServers } from '../testing/register-servers.js';
-import { runMain } from '../testing/run-main.js';
-import { Workbench } from '../testing/workbench.js';
+import { RegisterServers } from '../../test/register-servers.js';
+import { runMain } from '../../test/run-main.js';
+import { Workbench } from '../../test/workbench.js';
 
 let servers: RegisterServers;
 beforeAll(async () => {

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { writeSchedule, type Schedule } from '@synod/simulator';
 import { exitCodes } from '../exit-codes.js';
-import { runMain } from '../testing/run-main.js';
+import { runMain } from '../../test/run-main.js';
 
 const synod = fileURLToPath(new URL('../../bin/synod.js', import.meta.url));
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
-import { captureOutput, type CapturedOutput } from '../testing/captured-output.js';
+import { captureOutput, type CapturedOutput } from '../../test/captured-output.js';
 import { request } from './request.js';
 
 let output: CapturedOutput;

@@ -4,8 +4,8 @@ import { startPaxosServer, type PaxosServer } from '@synod/paxos-server';
 import { RegisterConnection } from '@synod/transport/client';
 import { join } from 'node:path';
 import { exitCodes } from '../exit-codes.js';
-import { RegisterServers } from '../testing/register-servers.js';
-import { runMain } from '../testing/run-main.js';
+import { RegisterServers } from '../../test/register-servers.js';
+import { runMain } from '../../test/run-main.js';
 
 let servers: RegisterServers;
 beforeAll(async () => {

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { readSchedule } from '@synod/simulator';
 import { exitCodes } from '../exit-codes.js';
 import type { SimulationReport } from '../verify/simulate/simulation-report.js';
-import { runMain } from '../testing/run-main.js';
+import { runMain } from '../../test/run-main.js';
 
 const before = process.cwd();
 let folder: string;

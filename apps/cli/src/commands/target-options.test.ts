@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { exitCodes } from '../exit-codes.js';
-import { runMain } from '../testing/run-main.js';
+import { runMain } from '../../test/run-main.js';
 
 const at = ['--host', '127.0.0.1', '--port', '8000'];
 const max = '18446744073709551615';

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { ErrorCode } from '@synod/kernel';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
-import { RegisterServers } from '../testing/register-servers.js';
-import { runMain } from '../testing/run-main.js';
+import { RegisterServers } from '../../test/register-servers.js';
+import { runMain } from '../../test/run-main.js';
 
 const strange = 'a b/../__proto__';
 let servers: RegisterServers;

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { exitCodes } from '../exit-codes.js';
-import { runMain } from '../testing/run-main.js';
+import { runMain } from '../../test/run-main.js';
 
 test.each([
   [[], 'which cluster? --connect host:port,… or --config FILE says so'],

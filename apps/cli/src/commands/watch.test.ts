@@ -3,10 +3,10 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, tes
 import { RegisterConnection } from '@synod/transport/client';
 import { exitCodes } from '../exit-codes.js';
 import { main } from '../main.js';
-import { captureOutput, type CapturedOutput } from '../testing/captured-output.js';
-import { RegisterServers } from '../testing/register-servers.js';
-import { runMain } from '../testing/run-main.js';
-import { Workbench, type Synod } from '../testing/workbench.js';
+import { captureOutput, type CapturedOutput } from '../../test/captured-output.js';
+import { RegisterServers } from '../../test/register-servers.js';
+import { runMain } from '../../test/run-main.js';
+import { Workbench, type Synod } from '../../test/workbench.js';
 
 let servers: RegisterServers;
 let writer: RegisterConnection;

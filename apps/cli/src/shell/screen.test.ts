@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { Screen } from './screen.js';
-import { captureOutput, type CapturedOutput } from '../testing/captured-output.js';
-import { logWithoutTimes } from '../testing/without-times.js';
+import { captureOutput, type CapturedOutput } from '../../test/captured-output.js';
+import { logWithoutTimes } from '../../test/without-times.js';
 
 let folder: string;
 let output: CapturedOutput;

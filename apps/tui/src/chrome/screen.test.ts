@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, expect, test } from '@jest/globals';
-import { after, failover, five, freshBank, played, playing, report } from '../testing/bank.js';
-import { NotedCommands, rows } from '../testing/commands.js';
-import { frame, large, small } from '../testing/frame.js';
-import { nodeReport, tokenCluster } from '../testing/tokens.js';
+import { after, failover, five, freshBank, played, playing, report } from '../../test/bank.js';
+import { NotedCommands, rows } from '../../test/commands.js';
+import { frame, large, small } from '../../test/frame.js';
+import { nodeReport, tokenCluster } from '../../test/tokens.js';
 import { lineWidth } from '../layout/width.js';
 import { textOf } from '../layout/line.js';
 import { emptyModel, type Model } from '../model/model.js';

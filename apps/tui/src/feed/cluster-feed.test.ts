@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { cleanup, Relay } from '@synod/transport/testing';
-import { frame } from '../testing/frame.js';
-import { servedBanks } from '../testing/served-banks.js';
-import { Watched } from '../testing/watched.js';
+import { frame } from '../../test/frame.js';
+import { servedBanks } from '../../test/served-banks.js';
+import { Watched } from '../../test/watched.js';
 import { clusterFeed } from './cluster-feed.js';
 
 const keep = cleanup(afterEach);

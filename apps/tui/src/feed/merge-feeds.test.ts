@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { Feed, Want } from '../feed.js';
 import type { Input, News } from '../model/input.js';
-import { Watched } from '../testing/watched.js';
+import { Watched } from '../../test/watched.js';
 import { mergeFeeds } from './merge-feeds.js';
 
 class HandFeed implements Feed {

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
 import { cleanup, RegisterStand, type Bank } from '@synod/transport/testing';
-import { servedBanks } from '../testing/served-banks.js';
-import { viewFrame } from '../testing/frame.js';
-import { Watched } from '../testing/watched.js';
+import { servedBanks } from '../../test/served-banks.js';
+import { viewFrame } from '../../test/frame.js';
+import { Watched } from '../../test/watched.js';
 import { clusterFeed } from './cluster-feed.js';
 
 const keep = cleanup(afterEach);

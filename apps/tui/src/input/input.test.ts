@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { rows } from '../testing/commands.js';
+import { rows } from '../../test/commands.js';
 import { viewIds } from '../views/view.js';
 import { complete } from './completion.js';
 import { appendHistory, readHistory } from './history-file.js';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { LedgerBlock } from '@synod/ledger';
-import { after, block, firstBlock, five, freshBank, hashOf, logged, report, transfer } from '../testing/bank.js';
+import { after, block, firstBlock, five, freshBank, hashOf, logged, report, transfer } from '../../test/bank.js';
 import { addBlocks, emptyChain } from './chain.js';
 
 const many = (from: number, count: number, transfers = 1): LedgerBlock[] =>

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { RegisterReport } from '@synod/client';
-import { after, cluster, freshBank, noonMs, playing, report } from '../testing/bank.js';
+import { after, cluster, freshBank, noonMs, playing, report } from '../../test/bank.js';
 import type { Input, News } from './input.js';
 import { emptyModel, serverOf, topHeight, type Model } from './model.js';
 import { stateOf, type ServerState } from './server-model.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { after } from '../testing/bank.js';
-import { cell, layout, tokenCluster } from '../testing/tokens.js';
+import { after } from '../../test/bank.js';
+import { cell, layout, tokenCluster } from '../../test/tokens.js';
 import { registerNames, registerRow } from './register-rows.js';
 
 const names = (model = tokenCluster()) =>

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { noonMs, roundMessages } from '../testing/bank.js';
+import { noonMs, roundMessages } from '../../test/bank.js';
 import { addToRounds, type Round } from './rounds.js';
 
 const first = { round: 1, leader: 'S1', height: 1 };

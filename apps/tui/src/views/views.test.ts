@@ -14,13 +14,13 @@ import {
   playing,
   report,
   transfer,
-} from '../testing/bank.js';
-import { large, small, viewFrame } from '../testing/frame.js';
-import { performanceOf } from '../testing/performance.js';
-import { nodeReport, tokenCluster } from '../testing/tokens.js';
+} from '../../test/bank.js';
+import { large, small, viewFrame } from '../../test/frame.js';
+import { performanceOf } from '../../test/performance.js';
+import { nodeReport, tokenCluster } from '../../test/tokens.js';
 import { emptyModel, type Model } from '../model/model.js';
 import { Sequence } from '../model/sequence.js';
-import { rows as commands } from '../testing/commands.js';
+import { rows as commands } from '../../test/commands.js';
 import { freshView, type ViewId } from './view.js';
 import { views } from './views.js';
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { asked, stands, text, three, until } from '../testing/stand.js';
+import { asked, stands, text, three, until } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 

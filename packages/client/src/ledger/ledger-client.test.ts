@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { connect } from '../connect.js';
-import { clusters } from '../testing/cluster.js';
+import { clusters } from '../../test/cluster.js';
 
 const cluster = clusters(afterEach);
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { connect } from '../index.js';
-import { asked, stands, text, three, until } from '../testing/stand.js';
+import { asked, stands, text, three, until } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 const readFrom = 'replicas';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { asked, stands, text, three } from '../testing/stand.js';
+import { asked, stands, text, three } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 

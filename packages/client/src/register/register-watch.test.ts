@@ -3,7 +3,7 @@ import { SynodError } from '@synod/kernel';
 import type { RegisterValue } from '@synod/transport/client';
 import { ClientCore } from '../client-core.js';
 import { watchRegister } from './register-watch.js';
-import { asked, stands, text, three, until } from '../testing/stand.js';
+import { asked, stands, text, three, until } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 const cores: ClientCore[] = [];

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { choose } from './choose.js';
 import type { ServerLink } from './server-link.js';
 import { Standing } from './standing.js';
-import { three } from '../testing/stand.js';
+import { three } from '../../test/stand.js';
 
 function servers(...ids: string[]) {
   const links = new Map(ids.map((id) => [id, { id, standing: new Standing() } as unknown as ServerLink]));

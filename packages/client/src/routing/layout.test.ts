@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import type { RegisterLayout } from '@synod/transport/client';
 import type { StandNode } from '@synod/transport/testing';
-import { asked, stands, three } from '../testing/stand.js';
+import { asked, stands, three } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 const silent: Server[] = [];

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import type { TokenScheme } from '@synod/tokens';
-import { asked, stands, three, until } from '../testing/stand.js';
+import { asked, stands, three, until } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 

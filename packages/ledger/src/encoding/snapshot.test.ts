@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { readBalances, writeBalances } from './snapshot.js';
-import { LoneHome } from '../testing/lone-home.js';
+import { LoneHome } from '../../test/lone-home.js';
 
 const balances = { S1: 30n, S2: 150n, S3: 120n };
 

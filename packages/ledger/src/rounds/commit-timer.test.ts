@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { simulate } from '@synod/simulator';
 import { ledgerSystem } from '../simulation/ledger-system.js';
 import { SimulatedBank } from '../simulation/simulated-bank.js';
-import { LoneHome, transfer } from '../testing/lone-home.js';
+import { LoneHome, transfer } from '../../test/lone-home.js';
 
 function homeWithTransfer(options: ConstructorParameters<typeof LoneHome>[0]): LoneHome {
   const home = new LoneHome(options);

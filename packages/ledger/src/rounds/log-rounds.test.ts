@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { LogRounds } from './log-rounds.js';
-import { LoneHome } from '../testing/lone-home.js';
+import { LoneHome } from '../../test/lone-home.js';
 
 /** Of logs of these lengths, one after the other, those for which a round is due. */
 function due(limit: number, lengths: readonly number[]): number[] {

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { makeBlock, type Entry } from '@synod/paxos';
 import { Accounts } from './accounts.js';
 import type { LedgerBlock } from '../protocol.js';
-import { transfer } from '../testing/lone-home.js';
+import { transfer } from '../../test/lone-home.js';
 import { transferCodec, type Transfer } from '../transfer.js';
 
 const accounts = (): Accounts =>

@@ -1,6 +1,6 @@
 import { expect, jest, test } from '@jest/globals';
 import { Accounts } from './accounts.js';
-import { LoneHome } from '../testing/lone-home.js';
+import { LoneHome } from '../../test/lone-home.js';
 
 test('who asks for the accounts of one home costs the balances of these, not of all', () => {
   const homes = { S1: 'S1', S2: 'S2', savings: 'S1', rent: 'S3' };

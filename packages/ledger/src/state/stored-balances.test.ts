@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { LoneHome, transfer } from '../testing/lone-home.js';
+import { LoneHome, transfer } from '../../test/lone-home.js';
 
 test.each([1, 7, 30])('a start after every %i blocks finds the balances of the last block, folded or not', (every) => {
   const home = new LoneHome({ servers: 4 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { transfer } from '../testing/lone-home.js';
+import { transfer } from '../../test/lone-home.js';
 import { Waiting } from './waiting.js';
 
 const item = (id: string, from = 'S1') => ({ transfer: transfer(id, '1 to S9', from) });

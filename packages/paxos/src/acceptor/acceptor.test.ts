@@ -3,7 +3,7 @@ import { Effects } from '@synod/kernel';
 import { Acceptor } from './acceptor.js';
 import { makeBlock } from '../block.js';
 import type { LogProtocol } from '../replicated-log.js';
-import { genesis, textCodec } from '../testing/text-codec.js';
+import { genesis, textCodec } from '../../test/text-codec.js';
 
 const low = { round: 1, server: 'S1' };
 const same = { round: 1, server: 'S2' };

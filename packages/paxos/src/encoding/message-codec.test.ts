@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { messageCodec } from './message-codec.js';
 import type { PaxosMessage } from '../messages.js';
-import { Cluster } from '../testing/cluster.js';
-import { textCodec } from '../testing/text-codec.js';
+import { Cluster } from '../../test/cluster.js';
+import { textCodec } from '../../test/text-codec.js';
 
 const codec = messageCodec(textCodec);
 

@@ -4,7 +4,7 @@ import { encoded } from '@synod/kernel/testing';
 import fc from 'fast-check';
 import { liveKeys, nodeOfKey, paxosKeys, type PaxosRecord } from './records.js';
 import { paxosRecordCodec } from '../replicated-log.js';
-import { textCodec } from '../testing/text-codec.js';
+import { textCodec } from '../../test/text-codec.js';
 
 const codec = paxosRecordCodec(textCodec);
 const number = fc.maxSafeNat();

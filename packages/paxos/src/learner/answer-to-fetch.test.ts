@@ -7,7 +7,7 @@ import { Membership } from '../membership/membership.js';
 import { defaultLimits, type Application } from '../options.js';
 import type { PaxosRecord } from '../encoding/records.js';
 import type { LogProtocol } from '../replicated-log.js';
-import { genesis, textCodec } from '../testing/text-codec.js';
+import { genesis, textCodec } from '../../test/text-codec.js';
 
 const ballot = { round: 1, server: 'S1' };
 const limits = { ...defaultLimits, snapshotEntries: 2 };

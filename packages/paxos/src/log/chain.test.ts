@@ -5,7 +5,7 @@ import { Chain } from './chain.js';
 import { defaultLimits } from '../options.js';
 import type { PaxosRecord } from '../encoding/records.js';
 import type { LogProtocol } from '../replicated-log.js';
-import { genesis, textCodec } from '../testing/text-codec.js';
+import { genesis, textCodec } from '../../test/text-codec.js';
 
 const ballot = { round: 1, server: 'S1' };
 

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { Effects } from '@synod/kernel';
 import { LocalLog } from './local-log.js';
 import type { LogProtocol } from '../replicated-log.js';
-import { textCodec } from '../testing/text-codec.js';
+import { textCodec } from '../../test/text-codec.js';
 
 const entry = (sequence: number, owner = 'S1') => ({ owner, sequence, value: `v${sequence}` });
 const sequences = (log: LocalLog<string>) => [...log.entries()].map(({ sequence }) => sequence);

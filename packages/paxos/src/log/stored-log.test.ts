@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { LocalLog } from './local-log.js';
 import { entriesOf, sequenceOfKey, type EntryRecord } from '../encoding/records.js';
 import { paxosRecordCodec, type LogProtocol } from '../replicated-log.js';
-import { textCodec } from '../testing/text-codec.js';
+import { textCodec } from '../../test/text-codec.js';
 
 const codec = paxosRecordCodec(textCodec);
 

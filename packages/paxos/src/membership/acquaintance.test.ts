@@ -4,7 +4,7 @@ import { Acquaintance } from './acquaintance.js';
 import { Membership } from './membership.js';
 import { paxosKeys } from '../encoding/records.js';
 import type { LogProtocol } from '../replicated-log.js';
-import { Cluster } from '../testing/cluster.js';
+import { Cluster } from '../../test/cluster.js';
 
 const ballot = { round: 0, server: 'S1' };
 const effects = () => new Effects<LogProtocol<string>>();

@@ -4,7 +4,7 @@ import { Attempt } from './attempt.js';
 import type { Ballot } from '../ballot.js';
 import { makeBlock, type Block } from '../block.js';
 import type { Promise } from '../messages.js';
-import { genesis, textCodec } from '../testing/text-codec.js';
+import { genesis, textCodec } from '../../test/text-codec.js';
 
 const ballot = { round: 9, server: 'S1' };
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { Consultation } from './consultation.js';
 import type { ReplicaReply } from '../protocol.js';
-import { life } from '../testing/lone-node.js';
-import { bytes } from '../testing/notation.js';
+import { life } from '../../test/lone-node.js';
+import { bytes } from '../../test/notation.js';
 
 const timestamp = { counter: 3, writer: 'S1', incarnation: life(1) };
 const reply: ReplicaReply = { timestamp, value: bytes('x'), replicas: 3, basis: life(9) };

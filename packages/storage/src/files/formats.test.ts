@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { put, TemporaryStore } from '../testing/temporary-store.js';
+import { put, TemporaryStore } from '../../test/temporary-store.js';
 import { storedCrc32c } from './crc32c.js';
 import { readLogFile } from './log-file.js';
 import { unsnappy } from './snappy.js';

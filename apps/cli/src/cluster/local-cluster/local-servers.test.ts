@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { ObedientServers } from '../../testing/obedient-servers.js';
+import { ObedientServers } from '../../../test/obedient-servers.js';
 import type { LocalServers } from './local-servers.js';
 
 let obedient: ObedientServers;

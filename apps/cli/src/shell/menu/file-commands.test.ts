@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
 import { readTransactionFile } from '@synod/ledger/file';
 import { Player } from '../play/player.js';
-import { StandInLedger } from '../../testing/stand-in-ledger.js';
+import { StandInLedger } from '../../../test/stand-in-ledger.js';
 import { Interpreter } from './interpreter.js';
 import { LedgerOperator } from './ledger-operator.js';
 import { Operator } from './operator.js';

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { StandInOperator } from '../../testing/stand-in-operator.js';
+import { StandInOperator } from '../../../test/stand-in-operator.js';
 import { commands } from './commands.js';
 
 let standIn: StandInOperator;

@@ -6,9 +6,9 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
 import type { LocalLog } from '@synod/ledger';
 import { Screen } from '../screen.js';
-import { captureOutput } from '../../testing/captured-output.js';
-import { StandInOperator } from '../../testing/stand-in-operator.js';
-import { logWithoutTimes } from '../../testing/without-times.js';
+import { captureOutput } from '../../../test/captured-output.js';
+import { StandInOperator } from '../../../test/stand-in-operator.js';
+import { logWithoutTimes } from '../../../test/without-times.js';
 import { Menu } from './menu.js';
 
 let folder: string;

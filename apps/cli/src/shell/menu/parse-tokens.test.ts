@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { both, ledgerAlone, refusal, registerNames, registersAlone, understood } from '../../testing/menu-lines.js';
+import { both, ledgerAlone, refusal, registerNames, registersAlone, understood } from '../../../test/menu-lines.js';
 import { commands } from './commands.js';
 import type { KnownNames } from './known-names.js';
 import { helpLines, menuLines } from './menu-text.js';

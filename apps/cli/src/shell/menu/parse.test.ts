@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { both, ledgerAlone, refusal as refusalIn, understood as understoodIn } from '../../testing/menu-lines.js';
+import { both, ledgerAlone, refusal as refusalIn, understood as understoodIn } from '../../../test/menu-lines.js';
 import { commands } from './commands.js';
 import type { ArgumentKind, KnownNames } from './known-names.js';
 

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
 import { SynodError } from '@synod/kernel';
 import { readTransactionFile } from '@synod/ledger/file';
-import { StandInLedger } from '../../testing/stand-in-ledger.js';
+import { StandInLedger } from '../../../test/stand-in-ledger.js';
 import { Player } from './player.js';
 
 test('a set that fails is the next one again, with the same ids, and its error speaks of those in the file', async () => {

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
 import type { TransferOutcome } from '@synod/ledger';
 import { readTransactionFile } from '@synod/ledger/file';
-import { StandInLedger } from '../../testing/stand-in-ledger.js';
+import { StandInLedger } from '../../../test/stand-in-ledger.js';
 import type { PlayedTransfer } from './fates.js';
 import { SetPlay, type PlayOptions } from './set-play.js';
 

@@ -5,9 +5,9 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
 import { commands } from '../menu/commands.js';
 import { Screen } from '../screen.js';
-import { captureOutput } from '../../testing/captured-output.js';
-import { StandInOperator, type StandInOptions } from '../../testing/stand-in-operator.js';
-import { logWithoutTimes } from '../../testing/without-times.js';
+import { captureOutput } from '../../../test/captured-output.js';
+import { StandInOperator, type StandInOptions } from '../../../test/stand-in-operator.js';
+import { logWithoutTimes } from '../../../test/without-times.js';
 import { TerminalCommands } from './terminal-commands.js';
 
 let folder: string;

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { auditDump } from './audit-dump.js';
 import { readDump } from './read-dump.js';
-import { ownAccounts } from '../../testing/file-model.js';
+import { ownAccounts } from '../../../test/file-model.js';
 
 const accounts = ownAccounts(['S1', 'S2'], 100n);
 const tx = (id: string, from: string, to: string, amount: number, seq: number | null) => ({

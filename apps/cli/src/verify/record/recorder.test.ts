@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { Writable } from 'node:stream';
 import { expect, test } from '@jest/globals';
-import { MemoryHistory } from '../../testing/memory-history.js';
+import { MemoryHistory } from '../../../test/memory-history.js';
 import { Recorder } from './recorder.js';
 
 /** A clock that starts at `start` and goes on by one at each look. */

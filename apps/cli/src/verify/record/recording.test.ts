@@ -3,8 +3,8 @@ import { describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { checkHistory } from '@synod/linearizability';
 import { seededRandom } from '@synod/simulator';
-import { MemoryHistory } from '../../testing/memory-history.js';
-import { MemoryRegisters } from '../../testing/memory-registers.js';
+import { MemoryHistory } from '../../../test/memory-history.js';
+import { MemoryRegisters } from '../../../test/memory-registers.js';
 import type { Breakable } from '../nemesis/nemesis.js';
 import { record, type RecordingOptions } from './recording.js';
 

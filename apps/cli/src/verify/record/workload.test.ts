@@ -4,8 +4,8 @@ import { describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { checkHistory, checkTags } from '@synod/linearizability';
 import { seededRandom } from '@synod/simulator';
-import { MemoryHistory } from '../../testing/memory-history.js';
-import { MemoryRegisters, type Mistake } from '../../testing/memory-registers.js';
+import { MemoryHistory } from '../../../test/memory-history.js';
+import { MemoryRegisters, type Mistake } from '../../../test/memory-registers.js';
 import { Recorder } from './recorder.js';
 import { Workload, type Subject, type WorkloadOptions } from './workload.js';
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { textOf } from '../../layout/line.js';
-import { after, five, freshBank, playing, report } from '../../testing/bank.js';
-import { rows } from '../../testing/commands.js';
-import { nodeReport } from '../../testing/tokens.js';
+import { after, five, freshBank, playing, report } from '../../../test/bank.js';
+import { rows } from '../../../test/commands.js';
+import { nodeReport } from '../../../test/tokens.js';
 import type { Model } from '../../model/model.js';
 import { explanation, nextStep } from './next-step.js';
 

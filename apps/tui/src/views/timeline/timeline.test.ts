@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { TracedMessage } from '@synod/kernel';
-import { after, failover, five, freshBank, noonMs, playing, roundMessages } from '../../testing/bank.js';
-import { large, small, viewFrame } from '../../testing/frame.js';
+import { after, failover, five, freshBank, noonMs, playing, roundMessages } from '../../../test/bank.js';
+import { large, small, viewFrame } from '../../../test/frame.js';
 import type { Model } from '../../model/model.js';
 import { freshView, type ViewState } from '../view.js';
 import { timelineJson } from './timeline-json.js';
