@@ -17,7 +17,7 @@ export const mutants = [
     file: 'src/state/outcomes.ts',
     find: 'this.#recent.set(key, record);',
     replace: 'this.#recent.delete(key);',
-    killedBy: { file: 'src/lobby.test.ts', test: 'executes a transfer once that is repeated while it waits' },
+    killedBy: { file: 'src/state/outcomes.test.ts', test: 'of the running step are seen, however many they are' },
   },
   {
     name: 'lists of balances that stay when they are folded',

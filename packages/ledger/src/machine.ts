@@ -27,7 +27,6 @@ import {
 } from './checks.js';
 import { CommitTimer } from './rounds/commit-timer.js';
 import { Inspection } from './state/inspection.js';
-import { Lobby } from './lobby.js';
 import { LogRounds } from './rounds/log-rounds.js';
 import { checkOptions, type LedgerOptions } from './options.js';
 import type { LedgerBlock, LedgerCommand, LedgerProtocol, TransferCommand } from './protocol.js';
@@ -60,7 +59,6 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   readonly #pendingEntries: number;
   readonly #consensus: Consensus<Transfer>;
   readonly #books: Books;
-  readonly #lobby: Lobby;
   readonly #replies: Replies;
   readonly #shortage: Shortage;
   readonly #queueRounds: QueueRounds;
@@ -89,7 +87,6 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       now,
     );
     this.#books = new Books({ self, accounts, consensus: this.#consensus, reader });
-    this.#lobby = new Lobby(this.#consensus);
     this.#replies = new Replies(this.#consensus);
     this.#shortage = new Shortage({
       self,
@@ -129,8 +126,6 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     const effects = (this.#effects = new Effects<LedgerProtocol>());
     this.#books.outcomes.begin();
     this.#consensus.begin(effects, now);
-    if (this.#lobby.keeps(input)) return effects;
-    for (const { id, command } of this.#lobby.before(input)) this.#transfer(id, command, now);
     switch (input.kind) {
       case 'invoke':
         this.#invoke(input.id, input.command, now);
@@ -148,7 +143,6 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       case 'turn': // it gathers nothing
         break;
     }
-    for (const { id, command } of this.#lobby.after(input)) this.#transfer(id, command, now);
     if (this.#books.queues.isEmpty) this.#queueRounds.rest();
     else this.#queueRounds.keep(now);
     if (this.#logRounds.due(this.#consensus.log.length)) this.#consensus.want(undefined, effects, now);
