@@ -9,14 +9,6 @@ const formats = 'src/files/formats.test.ts';
 
 export const mutants = [
   {
-    name: 'a gap that outlives a checkpoint',
-    rule: 'what was written is found',
-    file: 'src/level-storage.ts',
-    find: 'this.#gaps.forget();',
-    replace: '',
-    killedBy: { file: 'src/gaps.test.ts', test: 'a store stops asking LevelDB within a gap' },
-  },
-  {
     name: 'answering before the write has ended',
     rule: 'acknowledged is durable',
     file: 'src/journal/journal.ts',

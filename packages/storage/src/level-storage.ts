@@ -4,13 +4,12 @@ import { apply, changesIn, overlay, type Changes } from './changes.js';
 import { prepareCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
 import { closingOnError, openDatabase, type Database } from './database.js';
-import { Gaps } from './gaps.js';
 import { requireNames, type StoreIdentity } from './identity.js';
 import type { Journal, OpenFile } from './journal/journal.js';
 import { SyncedFile } from './journal/synced-file.js';
 import { PagedEntries } from './pages.js';
 import { recover, type RecoveredStore } from './recovery.js';
-import { firstKeyFrom, readTable, scanTable } from './table.js';
+import { readTable, scanTable } from './table.js';
 
 /** How many operations a checkpoint prepares in a turn at least: about a millisecond's worth. */
 const FEWEST_PER_TURN = 500;
@@ -64,7 +63,6 @@ export class LevelStorage implements Storage {
   readonly #checkpointBytes: number;
   readonly #checkpointOperations: number;
   readonly #commits: CommitQueue;
-  readonly #gaps = new Gaps((key) => firstKeyFrom(this.#database, key));
 
   /** What changed since the last checkpoint was begun, durable or not. */
   #changes: Changes = new Map();
@@ -183,10 +181,7 @@ export class LevelStorage implements Storage {
       const value = this.#tableCopy.get(key);
       return value && new Uint8Array(value);
     }
-    if (!this.#closed && this.#gaps.cover(key)) return undefined;
-    const value = readTable(this.#database, key);
-    if (value === undefined) this.#gaps.missed(key);
-    return value;
+    return readTable(this.#database, key);
   }
 
   async #finish(): Promise<void> {
@@ -224,7 +219,6 @@ export class LevelStorage implements Storage {
       throw this.#commits.fail(error);
     } finally {
       this.#frozen = undefined;
-      this.#gaps.forget(); // until now what has filled them was found among the frozen changes
     }
   }
 

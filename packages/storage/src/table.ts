@@ -20,14 +20,6 @@ export function readTable(database: Database, key: string): Uint8Array | undefin
   }
 }
 
-/** The first key of the table from this one on; undefined: none. Rejects with `corrupt` if its checksum fails. */
-export async function firstKeyFrom(database: Database, key: string): Promise<string | undefined> {
-  const [first] = await database.iterator({ gte: tableKey(key), limit: 1 }).all();
-  if (!first) return undefined;
-  unseal(...first);
-  return fromTableKey(first[0]);
-}
-
 /** The table as it stands now, in key order, in pages: the snapshot is taken by the call, not by the first read. */
 export function scanTable(database: Database, range: KeyRange): AsyncIterable<Page> {
   try {
