@@ -10,9 +10,10 @@ const may = {
   cluster: ['kernel'],
   storage: ['kernel'],
   metrics: ['kernel'],
-  transport: ['kernel', 'paxos', 'ledger', 'register', 'tokens'],
+  rpc: ['kernel'],
+  transport: ['kernel', 'rpc', 'paxos', 'ledger', 'register', 'tokens'],
   client: ['kernel', 'ledger', 'register', 'tokens', 'transport'],
-  server: ['kernel', 'cluster', 'storage', 'metrics', 'transport'],
+  server: ['kernel', 'cluster', 'storage', 'metrics', 'rpc'],
   replica: ['kernel', 'paxos', 'cluster', 'server'],
   simulator: ['kernel'],
   linearizability: ['kernel'],
@@ -45,10 +46,22 @@ const mayToSimulate = {
   register: ['simulator', 'linearizability'],
   ledger: ['simulator'],
 };
-const secrets = {
-  transport: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/',
-  storage: 'node_modules/(classic-level|fs-native-extensions)/',
-};
+/** What a published `testing` folder may import besides, as an optional peer dependency. */
+const mayInTesting = { server: ['transport'] };
+/** Libraries and internal modules, and the only packages that know them. The rule is named after the first. */
+const secrets = [
+  { owners: ['transport', 'rpc'], path: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/' },
+  { owners: ['storage'], path: 'node_modules/(classic-level|fs-native-extensions)/' },
+  { owners: ['rpc', 'transport'], path: '/rpc/src/(?!(index|client|server|testing/index)\\.ts$)' },
+];
+
+// No application below the replica: whoever embeds a replicated log installs none of these.
+const applications = ['ledger', 'register', 'tokens', 'transport'];
+const belowReplica = new Set(['replica']);
+for (const name of belowReplica) {
+  if (applications.includes(name)) throw new Error(`.dependency-cruiser.cjs puts ${name} below the replica`);
+  for (const lower of may[name]) belowReplica.add(lower);
+}
 
 const self = basename(process.cwd());
 if (!may[self]) throw new Error(`.dependency-cruiser.cjs does not say what ${self} may import`);
@@ -61,7 +74,8 @@ const testPath = published['./testing'] ? '^src/.*\\.test\\.tsx?$' : '^src/.*(\\
 /** Made of the published proto files alone, as others would make it: it knows the libraries, and nothing of ours. */
 const foreignClient = '^test/foreign-client\\.ts$';
 const simulationPath = '^src/simulation/';
-const sources = { path: '^src/', pathNot: [testPath, simulationPath] };
+const testingPath = '^src/testing/';
+const sources = { path: '^src/', pathNot: [testPath, simulationPath, ...(mayInTesting[self] ? [testingPath] : [])] };
 const simulations = { path: simulationPath, pathNot: testPath };
 const tests = { path: [testPath, '^(test|e2e)/'] };
 /** Any other package of the workspace but those named, seen from a package folder. */
@@ -94,6 +108,21 @@ module.exports = {
       from: simulations,
       to: otherPackagesBut(packagesOf({ ...dependencies, ...peerDependencies })),
     },
+    ...(mayInTesting[self]
+      ? [
+          {
+            name: 'testing-imports-only-what-is-below',
+            severity: 'error',
+            from: { path: testingPath, pathNot: testPath },
+            to: otherPackagesBut(
+              [...may[self], ...mayInTesting[self]].filter((name) =>
+                packagesOf({ ...dependencies, ...peerDependencies }).includes(name),
+              ),
+            ),
+          },
+          { name: 'the-rest-needs-no-testing', severity: 'error', from: sources, to: { path: testingPath } },
+        ]
+      : []),
     { name: 'the-rest-needs-no-simulation', severity: 'error', from: sources, to: { path: simulationPath } },
     {
       name: 'declared-for-tests-in-package-json',
@@ -110,10 +139,10 @@ module.exports = {
     { name: 'tests-are-for-tests', severity: 'error', from: { path: '^src/', pathNot: testPath }, to: tests },
     { name: 'no-cycles', severity: 'error', from: { path: '^(src|test|e2e)/' }, to: { circular: true } },
     { name: 'not-unresolvable', severity: 'error', from: { path: '^(src|test|e2e)/' }, to: { couldNotResolve: true } },
-    ...Object.entries(secrets)
-      .filter(([owner]) => owner !== self)
-      .map(([owner, path]) => ({
-        name: `only-${owner}-knows-its-libraries`,
+    ...secrets
+      .filter(({ owners }) => !owners.includes(self))
+      .map(({ owners, path }) => ({
+        name: `only-${owners[0]}-knows-its-libraries`,
         severity: 'error',
         from: { path: '^(src|test|e2e)/', pathNot: foreignClient },
         to: { path },

@@ -6,7 +6,7 @@ inputs:
   - directory: ../node_modules/grpc-health-check/proto
 plugins:
   - local: protoc-gen-ts_proto
-    out: ../packages/transport/src/gen
+    out: ../packages/rpc/src/gen
     opt:
       - env=node
       - outputServices=grpc-js

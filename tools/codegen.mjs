@@ -1,32 +1,42 @@
-// Generates packages/transport/src/gen from proto/ and from gRPC's own health service (buf with ts-proto, see
-// proto/buf.gen.yaml), and what the published package needs beside its code in packages/transport/proto: the proto files,
-// for clients in any language, and the descriptors of all services, that of health among them, for server reflection.
+// node tools/codegen.mjs [code | proto]; without an argument, both.
+// code: generates packages/rpc/src/gen from proto/ and from gRPC's own health service (buf with ts-proto, see
+// proto/buf.gen.yaml), with the descriptors of all services for server reflection.
+// proto: copies the proto files and those descriptors to packages/transport/proto, for clients in any language.
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { delimiter } from 'node:path';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = new URL('../', import.meta.url);
 const path = (relative) => fileURLToPath(new URL(relative, root));
-const shipped = path('packages/transport/proto');
+const [only] = process.argv.slice(2);
 
-buf('generate');
-rmSync(shipped, { recursive: true, force: true });
-mkdirSync(shipped, { recursive: true });
-cpSync(path('proto/synod'), `${shipped}/synod`, { recursive: true });
+const scratch = mkdtempSync(join(tmpdir(), 'synod-codegen-'));
+process.on('exit', () => rmSync(scratch, { recursive: true }));
 // Descriptor sets are lists: one behind the other they are one list.
-const sets = ['proto', 'node_modules/grpc-health-check/proto'].map((folder, i) => {
-  const file = `${shipped}/${i}.binpb`;
-  buf('build', path(folder), '--as-file-descriptor-set', '-o', file); // with comments: reflection shows them
-  const set = readFileSync(file);
-  rmSync(file);
-  return set;
-});
-writeFileSync(`${shipped}/descriptors.binpb`, Buffer.concat(sets));
-writeFileSync(
-  path('packages/transport/src/gen/descriptors.ts'),
-  `export const descriptors: string = '${Buffer.concat(sets).toString('base64')}';\n`,
+const descriptors = Buffer.concat(
+  ['proto', 'node_modules/grpc-health-check/proto'].map((folder) => {
+    const file = join(scratch, 'set.binpb');
+    buf('build', path(folder), '--as-file-descriptor-set', '-o', file); // with comments: reflection shows them
+    return readFileSync(file);
+  }),
 );
+
+if (only !== 'proto') {
+  buf('generate');
+  writeFileSync(
+    path('packages/rpc/src/gen/descriptors.ts'),
+    `export const descriptors: string = '${descriptors.toString('base64')}';\n`,
+  );
+}
+if (only !== 'code') {
+  const shipped = path('packages/transport/proto');
+  rmSync(shipped, { recursive: true, force: true });
+  mkdirSync(shipped, { recursive: true });
+  cpSync(path('proto/synod'), `${shipped}/synod`, { recursive: true });
+  writeFileSync(`${shipped}/descriptors.binpb`, descriptors);
+}
 
 function buf(...args) {
   const { status, error } = spawnSync(process.execPath, [path('node_modules/@bufbuild/buf/bin/buf'), ...args], {

@@ -31,10 +31,10 @@ const packages = ['packages', 'apps'].flatMap((parent) =>
   })),
 );
 const libraries = packages.filter(({ manifest }) => !manifest.bin);
-/** What can be imported: exports with conditions. The others are files, such as package.json. */
+/** What can be imported: exports with conditions. The others are files, such as package.json. Patterns are internal. */
 const entryPoints = packages.flatMap(({ name, manifest }) =>
   Object.entries(manifest.exports).flatMap(([path, target]) =>
-    typeof target === 'string' ? [] : [name + path.slice(1)],
+    typeof target === 'string' || path.includes('*') ? [] : [name + path.slice(1)],
   ),
 );
 const commands = packages.flatMap(({ manifest }) => Object.keys(manifest.bin ?? {}));
@@ -94,7 +94,7 @@ describe.each(packages)('$name', ({ name, manifest }) => {
     const targets = Object.values(manifest.exports).flatMap((entry) =>
       typeof entry === 'string' ? [entry] : Object.values(entry),
     );
-    const paths = targets.map((target) => target.replace('./', ''));
+    const paths = targets.map((target) => target.replace('./', '').replace('*', 'index'));
     expect(files).toEqual(expect.arrayContaining([...paths, 'LICENSE', 'README.md']));
     const unwanted = manifest.exports['./testing'] ? /\.test\.|tsbuildinfo/ : /\.test\.|tsbuildinfo|\/testing\//;
     expect(files.filter((file) => unwanted.test(file))).toEqual([]);

@@ -20,8 +20,10 @@ export function shippedWorkspaces() {
     .map((folder) => {
       /** @type {Manifest} */
       const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-      // Exports without conditions are files, such as package.json and workers.
-      const paths = Object.keys(manifest.exports).filter((path) => typeof manifest.exports[path] !== 'string');
+      // Exports without conditions are files, such as package.json and workers. Patterns are internal.
+      const paths = Object.keys(manifest.exports).filter(
+        (path) => typeof manifest.exports[path] !== 'string' && !path.includes('*'),
+      );
       return {
         folder,
         manifest,

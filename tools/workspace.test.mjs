@@ -13,13 +13,13 @@ test('what is generated from proto/ is there before anything builds, lints or ty
   const { graph, tasks } = plan('build', 'lint', 'typecheck');
   const projects = (name) => graph.dependencies[name].map(({ target }) => target);
   const restsOnWire = Object.values(tasks.tasks).filter(
-    ({ target }) => target.target !== 'codegen' && reachable(target.project, projects).includes('@synod/transport'),
+    ({ target }) => target.target !== 'codegen' && reachable(target.project, projects).includes('@synod/rpc'),
   );
   expect(restsOnWire.map(({ id }) => id)).toEqual(
     expect.arrayContaining(['@synod/transport:build', '@synod/client:lint', '@synod/cli:typecheck']),
   );
   const waitsFor = (task) => tasks.dependencies[task];
-  const early = restsOnWire.filter(({ id }) => !reachable(id, waitsFor).includes('@synod/transport:codegen'));
+  const early = restsOnWire.filter(({ id }) => !reachable(id, waitsFor).includes('@synod/rpc:codegen'));
   expect(early.map(({ id }) => id)).toEqual([]);
 });
 

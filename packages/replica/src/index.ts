@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 export { SynodError, type ErrorCode } from '@synod/kernel';
-export { DataDirectoryError } from '@synod/server';
+export { DataDirectoryError } from '@synod/server/embed';
 export type { Position, ReplicaOptions } from './options.js';
 export type { Replica } from './replica.js';
 export { startReplica } from './start-replica.js';

@@ -1,6 +1,6 @@
 import { hash as digest } from 'node:crypto';
 import { messageCodec, replicatedLog, type ValueCodec } from '@synod/paxos';
-import { Door, systemRandom, type Application, type Instruments } from '@synod/server';
+import { Door, systemRandom, type Application, type Instruments } from '@synod/server/embed';
 import type { Follower } from './follower.js';
 import type { ReplicaOptions } from './options.js';
 import type { Log, OutcomeRecords } from './outcome-records.js';

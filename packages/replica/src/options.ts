@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import type { RunOptions } from '@synod/server';
+import type { RunOptions } from '@synod/server/embed';
 
 /** Where a command stands. */
 export interface Position {

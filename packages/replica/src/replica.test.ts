@@ -3,7 +3,7 @@ import { cp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
-import { AdminConnection, NodeConnection } from '@synod/transport/client';
+import { AdminConnection, NodeConnection } from '@synod/rpc/client';
 import { SynodError, type ReplicaOptions } from './index.js';
 import { WordCluster } from '../test/words.js';
 

@@ -1,5 +1,5 @@
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { Door, RunningServer } from '@synod/server';
+import type { Door, RunningServer } from '@synod/server/embed';
 import type { Follower } from './follower.js';
 import type { Log } from './outcome-records.js';
 

@@ -1,6 +1,6 @@
-import { checkCluster } from '@synod/cluster';
+import { checkCluster } from '@synod/cluster/check';
 import { SynodError, unknownOptionCheck, type OptionNames, type ServerEvent } from '@synod/kernel';
-import { startServer, type Door, type Instruments, type RunOptions } from '@synod/server';
+import { startServer, type Door, type Instruments, type RunOptions } from '@synod/server/embed';
 import { Follower } from './follower.js';
 import { logApplication } from './log-application.js';
 import type { ReplicaOptions } from './options.js';

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { Instruments } from '@synod/server';
+import type { Instruments } from '@synod/server/embed';
 
 /** At most one line in this time. */
 const quietMs = 1_000;

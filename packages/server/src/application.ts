@@ -1,5 +1,5 @@
 import type { MachineDefinition, Observer } from '@synod/kernel';
-import type { GrpcService, MessageCodec, Replaced, Replacement, SilenceSubject, Topic } from '@synod/transport/server';
+import type { GrpcService, MessageCodec, Replaced, Replacement, SilenceSubject, Topic } from '@synod/rpc/server';
 import type { StoreConfiguration } from './data-directory.js';
 import type { Door } from './doors/door.js';
 import type { Instruments } from './observation/instruments.js';

@@ -1,6 +1,6 @@
 import { systemClock, thisMoment } from '@synod/kernel';
 import { Metrics } from '@synod/metrics';
-import { Backlog, PeerLinks, Silences, wholeServer, type NodeDescription, type Topic } from '@synod/transport/server';
+import { Backlog, PeerLinks, Silences, wholeServer, type NodeDescription, type Topic } from '@synod/rpc/server';
 import type { Application, Build } from './application.js';
 import { AdminDoor } from './doors/admin-door.js';
 import { NodeDoor } from './doors/node-door.js';

@@ -1,5 +1,5 @@
 import { compareNatural, SynodError, type Failpoints as FailpointsPort, type Input, type Stepped } from '@synod/kernel';
-import type { Failpoint, FailpointState } from '@synod/transport/server';
+import type { Failpoint, FailpointState } from '@synod/rpc/server';
 import type { ServedProtocol } from './served-protocol.js';
 
 const points = ['before-write', 'after-write', 'after-release'] as const;

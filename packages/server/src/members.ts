@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import type { DiskIdentity, LinkMember, NodeDescription } from '@synod/transport/server';
+import type { DiskIdentity, LinkMember, NodeDescription } from '@synod/rpc/server';
 import type { EventLog } from './observation/event-log.js';
 
 type ServerAddress = NodeDescription['servers'][number];

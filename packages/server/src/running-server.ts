@@ -1,6 +1,6 @@
 import { SynodError, type NodeId, type NodeLoop } from '@synod/kernel';
 import type { LevelStorage } from '@synod/storage';
-import type { GrpcHost } from '@synod/transport/server';
+import type { GrpcHost } from '@synod/rpc/server';
 import type { Application } from './application.js';
 import type { Door } from './doors/door.js';
 import type { HealthPage } from './observation/health-page.js';

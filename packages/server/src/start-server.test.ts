@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { ServerEvent } from '@synod/kernel';
-import { AdminConnection } from '@synod/transport/client';
+import { AdminConnection } from '@synod/rpc/client';
 import type { ServerOptions } from './options.js';
 import type { Counter } from './testing/counter.js';
 import { Counters } from './testing/counters.js';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterServer } from '@synod/cluster';
 import { NodeLoop, SynodError, systemClock } from '@synod/kernel';
 import type { LevelStorage } from '@synod/storage';
-import { adminService, GrpcHost, nodeService } from '@synod/transport/server';
+import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { logIn, openStore, refusedByStore, toldDamage } from './data-directory.js';

@@ -1,6 +1,6 @@
 // What the processes of the floor tell each other: bytes over one gRPC stream a pair, on the same fast path as Synod's.
 import grpc from '@grpc/grpc-js';
-import { readFast, writeFast } from '../../../packages/transport/dist/stream/fast-path.js';
+import { readFast, writeFast } from '../../../packages/rpc/dist/stream/fast-path.js';
 
 const same = (bytes) => bytes;
 

@@ -1,5 +1,6 @@
 import type { SynodError } from '@synod/kernel';
-import { isLaterTag, type Tag } from '@synod/register';
+import { isLaterTag } from '@synod/register/vocabulary';
+import type { Tag } from '@synod/register';
 import type { OperationOutcome } from '@synod/transport/client';
 import { ask, strange } from '../calls/ask.js';
 import type { ClientCore } from '../client-core.js';

@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/kernel';
-import { Consultation, tagOf, type ReplicaReply } from '@synod/register';
+import { Consultation, tagOf } from '@synod/register/vocabulary';
+import type { ReplicaReply } from '@synod/register';
 import type { KeyOperation, OperationOutcome } from '@synod/transport/client';
 import type { Asked, Inquirer, Inquiry } from './inquiry.js';
 import { Operation } from '../calls/operation.js';

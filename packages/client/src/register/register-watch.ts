@@ -1,5 +1,5 @@
 import { SynodError, type ErrorCode, type NodeId } from '@synod/kernel';
-import { isLaterTag } from '@synod/register';
+import { isLaterTag } from '@synod/register/vocabulary';
 import type { RegisterValue } from '@synod/transport/client';
 import { Backoff } from '../calls/backoff.js';
 import { choose, type Chooser } from '../routing/choose.js';

@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import { replicationByPattern } from '@synod/register';
+import { replicationByPattern } from '@synod/register/vocabulary';
 import type { RegisterLayout, TokenLayout } from '@synod/transport/client';
 
 /** Who may do what with one register or token. */

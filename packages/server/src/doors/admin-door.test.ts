@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { AdminConnection, type SilenceOrder, type SilenceSubject } from '@synod/transport/client';
+import { AdminConnection, type SilenceOrder, type SilenceSubject } from '@synod/rpc/client';
 import type { Counter } from '../testing/counter.js';
 import { Counters } from '../testing/counters.js';
 

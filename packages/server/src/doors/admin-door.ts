@@ -11,7 +11,7 @@ import type {
   SilenceOrder,
   Silences,
   SilenceSubject,
-} from '@synod/transport/server';
+} from '@synod/rpc/server';
 import type { Application } from '../application.js';
 import type { Members } from '../members.js';
 import type { Failpoints } from '../failpoints.js';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Effects, MemoryNetwork, MemoryStorage, NodeLoop, systemClock } from '@synod/kernel';
 import { Metrics } from '@synod/metrics';
-import { Backlog, Silences } from '@synod/transport/server';
+import { Backlog, Silences } from '@synod/rpc/server';
 import { Members } from '../members.js';
 import { EventLog } from '../observation/event-log.js';
 import { Counter, type CounterProtocol } from '../testing/counter.js';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { invariant, SynodError, type NodeLoop } from '@synod/kernel';
-import type { ReportChange } from '@synod/transport/server';
+import type { ReportChange } from '@synod/rpc/server';
 import type { Instruments } from '../observation/instruments.js';
 import { Listeners } from '../observation/listeners.js';
 import type { Refusal, ServedProtocol } from '../served-protocol.js';

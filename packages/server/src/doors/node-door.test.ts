@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { NodeConnection, type WatchedEvent } from '@synod/transport/client';
+import { NodeConnection, type WatchedEvent } from '@synod/rpc/client';
 import { Counters } from '../testing/counters.js';
 
 let counters: Counters;

@@ -1,5 +1,5 @@
 import type { PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
-import type { NodeBackend, NodeDescription, PerformanceOptions } from '@synod/transport/server';
+import type { NodeBackend, NodeDescription, PerformanceOptions } from '@synod/rpc/server';
 import type { Instruments } from '../observation/instruments.js';
 import type { Listeners } from '../observation/listeners.js';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
-import { GrpcHost } from '@synod/transport/server';
+import { GrpcHost } from '@synod/rpc/server';
 import { Counters } from '../testing/counters.js';
 
 let counters: Counters;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { SynodError } from '@synod/kernel';
 import { PROMETHEUS_CONTENT_TYPE, type Metrics } from '@synod/metrics';
-import type { MissingPeer } from '@synod/transport/server';
+import type { MissingPeer } from '@synod/rpc/server';
 
 /** Who asks for a page asks soon, and is few: others must not take the files that the store needs. */
 const most = { connections: 64, headersMs: 5_000 };

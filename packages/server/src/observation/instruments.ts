@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { Metrics } from '@synod/metrics';
-import type { Backlog, Silences } from '@synod/transport/server';
+import type { Backlog, Silences } from '@synod/rpc/server';
 import type { Members } from '../members.js';
 import type { EventLog } from './event-log.js';
 

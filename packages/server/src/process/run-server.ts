@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { silenceGrpcLog } from '@synod/transport/server';
+import { silenceGrpcLog } from '@synod/rpc/server';
 import { escapeControls } from '@synod/kernel';
 import type { RunningServer } from '../running-server.js';
 import { exitCodeOf, exitCodes } from './exit-codes.js';

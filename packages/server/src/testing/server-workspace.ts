@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defaultCluster, freeAddresses, writeCluster, type Cluster } from '@synod/cluster';
-import { AdminConnection, NodeConnection } from '@synod/transport/client';
+import { AdminConnection, NodeConnection } from '@synod/rpc/client';
 import { ServerProcess } from './server-process.js';
 import { Successor } from './successor.js';
 

@@ -1,4 +1,5 @@
-import { ServerConnection, type AdminConnection, type Replaced } from '@synod/transport/client';
+import type { AdminConnection, Replaced } from '@synod/rpc/client';
+import { ServerConnection } from '@synod/transport/client';
 import type { ServerProcess } from './server-process.js';
 
 /** A server that takes the place of another, on a disk of its own and at an address of its own. */

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { afterEach, expect, test } from '@jest/globals';
-import { GrpcHost } from '../host/grpc-host.js';
+import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
+import { nodeService } from '@synod/rpc/internal/node/node-service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { ledgerService } from '../ledger/ledger-service.js';
-import { nodeService } from '../node/node-service.js';
 import { registerService } from '../register/register-service.js';
-import { cleanup } from '../testing/cleanup.js';
 import { Bank, RegisterStand } from '../testing/index.js';
 import { ServerConnection } from './server-connection.js';
 

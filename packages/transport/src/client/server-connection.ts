@@ -1,9 +1,9 @@
 import type { NodeId } from '@synod/kernel';
-import { AdminConnection } from '../admin/admin-connection.js';
-import type { ConnectionOptions } from '../connection/call-options.js';
-import { Connection } from '../connection/connection.js';
+import { AdminConnection } from '@synod/rpc/internal/admin/admin-connection';
+import type { ConnectionOptions } from '@synod/rpc/internal/connection/call-options';
+import { Connection } from '@synod/rpc/internal/connection/connection';
+import { NodeConnection } from '@synod/rpc/internal/node/node-connection';
 import { LedgerConnection } from '../ledger/ledger-connection.js';
-import { NodeConnection } from '../node/node-connection.js';
 import { RegisterConnection } from '../register/register-connection.js';
 import { TokenConnection } from '../token/token-connection.js';
 

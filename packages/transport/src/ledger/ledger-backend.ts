@@ -1,5 +1,5 @@
 import type { LedgerCommand, LedgerResult, ServerReport } from '@synod/ledger';
-import type { ReportSource } from '../node/report-source.js';
+import type { ReportSource } from '@synod/rpc/internal/node/report-source';
 
 /** What the ledger's gRPC service needs from a server: the operations of the machine, and its report. */
 export interface LedgerBackend extends ReportSource<ServerReport> {

@@ -9,11 +9,11 @@ import type {
   TransferCommand,
   TransferOutcome,
 } from '@synod/ledger';
-import { defaultTimeoutMs, type CallOptions } from '../connection/call-options.js';
-import { ServiceConnection } from '../connection/service-connection.js';
-import { watchLatest } from '../connection/watch-latest.js';
-import { LedgerServiceService as methods } from '../gen/synod/ledger/v1/ledger_service.js';
-import { SessionStream, type Session, type SessionOptions } from '../session/session-stream.js';
+import { defaultTimeoutMs, type CallOptions } from '@synod/rpc/internal/connection/call-options';
+import { ServiceConnection } from '@synod/rpc/internal/connection/service-connection';
+import { watchLatest } from '@synod/rpc/internal/connection/watch-latest';
+import { LedgerServiceService as methods } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
 import { ledgerSessionWire } from './ledger-session-wire.js';
 import { readBlocks, readLog } from './page-wire.js';
 import { readBalance, readReport } from './report-wire.js';

@@ -7,8 +7,8 @@ import {
   type Durability,
   type ShortPolicy,
   type TransferRequest,
-} from '../gen/synod/ledger/v1/ledger_service.js';
-import { cleanup } from '../testing/cleanup.js';
+} from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { Bank, serveBank } from '../testing/index.js';
 import { LedgerConnection } from './ledger-connection.js';
 import type { LedgerServiceOptions } from './ledger-service.js';

@@ -1,6 +1,5 @@
 import { SynodError, type CallObserver } from '@synod/kernel';
 import type { ServerReport } from '@synod/ledger';
-import { ledgerSession } from '../codec/ledger-session-frames.js';
 import {
   LedgerServiceService,
   protobufPackage,
@@ -11,20 +10,21 @@ import {
   type LogResponse,
   type TransferRequest,
   type TransferResult,
-} from '../gen/synod/ledger/v1/ledger_service.js';
-import type { GrpcService } from '../host/grpc-service.js';
-import { paged, unary } from '../host/handlers.js';
-import { ask } from '../node/ask.js';
-import { StatusFeed } from '../node/status-feed.js';
-import { Backlog } from '../session/backlog.js';
-import { LargeAnswers } from '../session/large-answers.js';
-import type { OpenCall } from '../session/open-call.js';
-import { Sessions } from '../session/sessions.js';
-import { never, wholeServer, type Muting } from '../silence/topic.js';
+} from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import type { GrpcService } from '@synod/rpc/internal/host/grpc-service';
+import { paged, unary } from '@synod/rpc/internal/host/handlers';
+import { ask } from '@synod/rpc/internal/node/ask';
+import { StatusFeed } from '@synod/rpc/internal/node/status-feed';
+import { Backlog } from '@synod/rpc/internal/session/backlog';
+import { LargeAnswers } from '@synod/rpc/internal/session/large-answers';
+import type { OpenCall } from '@synod/rpc/internal/session/open-call';
+import { Sessions } from '@synod/rpc/internal/session/sessions';
+import { never, wholeServer, type Muting } from '@synod/rpc/internal/silence/topic';
+import { checkName } from '@synod/rpc/internal/encoding/name-checks';
+import { ledgerSession } from './ledger-session-frames.js';
 import type { LedgerBackend } from './ledger-backend.js';
 import { writeBlocks, writeLog } from './page-wire.js';
 import { writeBalanceMap, writeReport } from './report-wire.js';
-import { checkName } from './transfer-checks.js';
 import { TransferDoor } from './transfer-door.js';
 import { readGather, writeOutcome } from './transfer-wire.js';
 

@@ -1,7 +1,7 @@
 import type { TransferCommand, TransferOutcome } from '@synod/ledger';
-import { ledgerSession } from '../codec/ledger-session-frames.js';
-import type { TransferRequest, TransferResult } from '../gen/synod/ledger/v1/ledger_service.js';
-import type { SessionWire } from '../session/session-wire.js';
+import type { TransferRequest, TransferResult } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
+import { ledgerSession } from './ledger-session-frames.js';
 import { readResult, writeTransferRequest } from './transfer-wire.js';
 
 /** Transfers as they travel on a session. */

@@ -1,8 +1,8 @@
 import { Client, credentials } from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import type { TransferCommand } from '@synod/ledger';
-import { LedgerServiceService, type SessionResponse } from '../gen/synod/ledger/v1/ledger_service.js';
-import { cleanup } from '../testing/cleanup.js';
+import { LedgerServiceService, type SessionResponse } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { Bank, serveBank } from '../testing/index.js';
 import { LedgerConnection, type LedgerSession } from './ledger-connection.js';
 import type { TransferResult } from './transfer-wire.js';

@@ -3,8 +3,8 @@ import { Client, credentials } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
 import { transferCodec, type LoggedTransfer } from '@synod/ledger';
 import { hasItsHash } from '@synod/paxos';
-import { LedgerServiceService } from '../gen/synod/ledger/v1/ledger_service.js';
-import { cleanup } from '../testing/cleanup.js';
+import { LedgerServiceService } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { Bank, serveBank } from '../testing/index.js';
 import { LedgerConnection } from './ledger-connection.js';
 

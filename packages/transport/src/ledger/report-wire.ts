@@ -1,8 +1,8 @@
 import type { AccountBalance, BalanceMap, LedgerStatus, ServerReport } from '@synod/ledger';
-import { hashLength, readBallot, readBallotOrNone } from '../codec/ledger-types.js';
-import { hex, reject, required, unhex } from '../codec/wire-checks.js';
-import type { BalanceMapResponse } from '../gen/synod/ledger/v1/ledger_service.js';
-import * as wire from '../gen/synod/ledger/v1/reports.js';
+import { hex, reject, required, unhex } from '@synod/rpc/internal/encoding/wire-checks';
+import type { BalanceMapResponse } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import * as wire from '@synod/rpc/internal/gen/synod/ledger/v1/reports';
+import { hashLength, readBallot, readBallotOrNone } from './ledger-types.js';
 
 /*
  * What servers tell about themselves. Types that look the same on both sides only need a check that they are there.

@@ -1,25 +1,9 @@
 import { SynodError } from '@synod/kernel';
 import type { Transfer } from '@synod/ledger';
-
-/** As ledger_service.proto says of every name; in UTF-16 code units. */
-const maxNameLength = 128;
+import { checkName } from '@synod/rpc/internal/encoding/name-checks';
 
 /** The largest uint64. */
 const maxAmount = 2n ** 64n - 1n;
-
-/*
- * Control characters would forge lines in logs and terminals. U+FFFD is what a decoder makes of bytes that are not
- * UTF-8, and lone surrogates are what an encoder would turn into it: two such names could become one.
- */
-const forbidden = /[\p{Cc}\p{Cs}\uFFFD]/u;
-
-/** A name of an account, a server or a transfer. Throws `SynodError` `invalid_argument`, naming the field. */
-export function checkName(name: string, field: string): string {
-  if (name === '') throw invalid(field, 'is empty');
-  if (name.length > maxNameLength) throw invalid(field, `is longer than ${maxNameLength} characters`);
-  if (forbidden.test(name)) throw invalid(field, 'has control characters, or is not valid Unicode');
-  return name;
-}
 
 /** Throws `SynodError` `invalid_argument`, naming the field. */
 export function checkTransfer(transfer: Transfer): Transfer {

@@ -1,9 +1,12 @@
 import { SynodError } from '@synod/kernel';
 import type { TransferOutcome } from '@synod/ledger';
-import type { TransferRequest, TransferResult as WireResult } from '../gen/synod/ledger/v1/ledger_service.js';
-import { resultOr } from '../node/ask.js';
-import { Door, type DoorOptions } from '../session/door.js';
-import { wholeServer, type Topic } from '../silence/topic.js';
+import type {
+  TransferRequest,
+  TransferResult as WireResult,
+} from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import { resultOr } from '@synod/rpc/internal/node/ask';
+import { Door, type DoorOptions } from '@synod/rpc/internal/session/door';
+import { wholeServer, type Topic } from '@synod/rpc/internal/silence/topic';
 import type { LedgerBackend } from './ledger-backend.js';
 import { readTransferRequest, writeResult } from './transfer-wire.js';
 

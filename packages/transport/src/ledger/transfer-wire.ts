@@ -1,10 +1,11 @@
 import { SynodError } from '@synod/kernel';
 import type { GatherFrom, TransferCommand, TransferOutcome, TransferStatus } from '@synod/ledger';
-import { reject, required } from '../codec/wire-checks.js';
-import { readFailure, writeFailure } from '../errors/failure-wire.js';
-import { senseless } from '../errors/wire-errors.js';
-import * as wire from '../gen/synod/ledger/v1/ledger_service.js';
-import { checkName, checkTransfer } from './transfer-checks.js';
+import { reject, required } from '@synod/rpc/internal/encoding/wire-checks';
+import { readFailure, writeFailure } from '@synod/rpc/internal/errors/failure-wire';
+import { senseless } from '@synod/rpc/internal/errors/wire-errors';
+import * as wire from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import { checkName } from '@synod/rpc/internal/encoding/name-checks';
+import { checkTransfer } from './transfer-checks.js';
 
 /** A transfer's end: what was decided, or why it was not. */
 export type TransferResult = TransferOutcome | SynodError;

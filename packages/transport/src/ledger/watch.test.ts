@@ -1,9 +1,12 @@
 import { Client, credentials, type ClientReadableStream } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
-import { LedgerServiceService as methods, type WatchStatusResponse } from '../gen/synod/ledger/v1/ledger_service.js';
-import { cleanup } from '../testing/cleanup.js';
+import {
+  LedgerServiceService as methods,
+  type WatchStatusResponse,
+} from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
+import { until } from '@synod/rpc/internal/testing/until';
 import { Bank, serveBank } from '../testing/index.js';
-import { until } from '../testing/until.js';
 import { LedgerConnection } from './ledger-connection.js';
 
 const opened = cleanup(afterEach);

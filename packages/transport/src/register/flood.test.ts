@@ -5,13 +5,13 @@ import {
   RegisterServiceService as methods,
   type SessionRequest,
   type SessionResponse,
-} from '../gen/synod/register/v1/register_service.js';
-import { Backlog } from '../session/backlog.js';
-import { cleanup } from '../testing/cleanup.js';
+} from '@synod/rpc/internal/gen/synod/register/v1/register_service';
+import { Backlog } from '@synod/rpc/internal/session/backlog';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
+import { grpcMessage, RawStreams } from '@synod/rpc/internal/testing/raw-streams';
+import { until } from '@synod/rpc/internal/testing/until';
 import { RegisterStand, type StandNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
-import { grpcMessage, RawStreams } from '../testing/raw-streams.js';
-import { until } from '../testing/until.js';
 import type { OperationOutcome, RegisterOperation } from './operation.js';
 import { RegisterConnection, type RegisterSession } from './register-connection.js';
 

@@ -1,7 +1,7 @@
 import { invariant, SynodError } from '@synod/kernel';
 import { defaultLimits, type ConsultCommand, type RegisterResult } from '@synod/register';
-import { Door, type DoorOptions } from '../session/door.js';
-import type { Topic } from '../silence/topic.js';
+import { Door, type DoorOptions } from '@synod/rpc/internal/session/door';
+import type { Topic } from '@synod/rpc/internal/silence/topic';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
 import type { RegisterBackend } from './register-backend.js';
 import { checkOperation } from './register-checks.js';

@@ -1,5 +1,5 @@
 import type { RegisterCommand, RegisterResult } from '@synod/register';
-import type { ReportSource } from '../node/report-source.js';
+import type { ReportSource } from '@synod/rpc/internal/node/report-source';
 import type { RegisterLayout } from './register-layout.js';
 import type { RegisterReport } from './register-report.js';
 

@@ -1,24 +1,11 @@
-import { isText } from '@synod/kernel';
 import type { ConsultCommand } from '@synod/register';
-import { reject } from '../codec/wire-checks.js';
+import { checkKey, maxKeyLength } from '@synod/rpc/internal/encoding/name-checks';
+import { reject } from '@synod/rpc/internal/encoding/wire-checks';
 import type { RegisterOperation } from './operation.js';
 
-/** As register_service.proto says of every key; in UTF-16 code units. */
-const maxKeyLength = 512;
 const maxValueBytes = 1024 * 1024;
 /** Of which one message asks. */
 export const maxConsultKeys = 1_000;
-
-/**
- * U+FFFD is what a decoder makes of bytes that are not UTF-8, and lone surrogates are what an encoder would turn into
- * it: two such keys could become one. Throws `SynodError` `invalid_argument`, naming the field.
- */
-export function checkKey(key: string, field = 'key'): string {
-  if (key === '') reject(field, 'is empty');
-  if (key.length > maxKeyLength) reject(field, `is longer than ${maxKeyLength} characters`);
-  if (!isText(key)) reject(field, 'is not valid Unicode');
-  return key;
-}
 
 /** Throws `SynodError` `invalid_argument`. */
 export function checkValue(value: Uint8Array): Uint8Array {

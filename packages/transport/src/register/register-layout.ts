@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { KeyPattern } from '@synod/register';
-import type { ServerAddress } from '../node/node-backend.js';
+import type { ServerAddress } from '@synod/rpc/internal/node/node-backend';
 
 /** Which registers and tokens there are, and who may do what with them. All nodes say the same. */
 export interface RegisterLayout {

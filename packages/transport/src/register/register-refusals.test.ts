@@ -5,8 +5,8 @@ import {
   type Operation,
   type SessionRequest,
   type SessionResponse,
-} from '../gen/synod/register/v1/register_service.js';
-import { cleanup } from '../testing/cleanup.js';
+} from '@synod/rpc/internal/gen/synod/register/v1/register_service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { RegisterStand } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { RegisterConnection } from './register-connection.js';

@@ -1,3 +1,5 @@
+import type { SilenceReport } from '@synod/rpc/internal/silence/topic';
+
 import type { NodeId, PerformanceReport } from '@synod/kernel';
 
 /** What a node that holds registers reports continuously. */
@@ -23,15 +25,6 @@ export interface PeerReport {
   readonly linked: boolean;
   /** The peer knows this node's disk, durably. */
   readonly knowsThis: boolean;
-}
-
-export interface SilenceReport {
-  /** The register; undefined: everything. */
-  readonly key: string | undefined;
-  /** Undefined: in both phases, and in what belongs to neither. */
-  readonly phase: 'read' | 'write' | undefined;
-  /** It is silent now; otherwise it will be. */
-  readonly active: boolean;
 }
 
 /** Times in milliseconds. */

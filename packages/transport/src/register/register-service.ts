@@ -1,26 +1,26 @@
 import { invariant, type CallObserver } from '@synod/kernel';
 import type { RegisterResult } from '@synod/register';
-import { inPages } from '../codec/pages.js';
-import { registerSession } from '../codec/register-session-frames.js';
-import { writeCell, writeKeyedCell } from '../codec/register-types.js';
+import { inPages } from '@synod/rpc/internal/encoding/pages';
 import {
   protobufPackage,
   RegisterServiceService,
   type CellsResponse,
   type RegisterServiceServer,
-} from '../gen/synod/register/v1/register_service.js';
-import type { GrpcService } from '../host/grpc-service.js';
-import { fail, paged, unary } from '../host/handlers.js';
-import { ask } from '../node/ask.js';
-import { StatusFeed } from '../node/status-feed.js';
-import { Backlog } from '../session/backlog.js';
-import type { SessionCall } from '../session/session-server.js';
-import { Sessions } from '../session/sessions.js';
-import { never, type Muting } from '../silence/topic.js';
+} from '@synod/rpc/internal/gen/synod/register/v1/register_service';
+import type { GrpcService } from '@synod/rpc/internal/host/grpc-service';
+import { fail, paged, unary } from '@synod/rpc/internal/host/handlers';
+import { ask } from '@synod/rpc/internal/node/ask';
+import { StatusFeed } from '@synod/rpc/internal/node/status-feed';
+import { Backlog } from '@synod/rpc/internal/session/backlog';
+import type { SessionCall } from '@synod/rpc/internal/session/session-server';
+import { Sessions } from '@synod/rpc/internal/session/sessions';
+import { never, type Muting } from '@synod/rpc/internal/silence/topic';
+import { checkKey } from '@synod/rpc/internal/encoding/name-checks';
+import { registerSession } from './register-session-frames.js';
+import { writeCell, writeKeyedCell } from './register-types.js';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
 import { OperationDoor } from './operation-door.js';
 import type { RegisterBackend } from './register-backend.js';
-import { checkKey } from './register-checks.js';
 import type { RegisterReport } from './register-report.js';
 import { readOperation, writeRead, writeWritten } from './register-wire.js';
 import { writeLayout, writeReport } from './report-wire.js';

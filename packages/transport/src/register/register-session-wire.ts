@@ -1,5 +1,5 @@
-import { registerSession } from '../codec/register-session-frames.js';
-import type { SessionWire } from '../session/session-wire.js';
+import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
+import { registerSession } from './register-session-frames.js';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
 import { checkOperation } from './register-checks.js';
 import { readResult } from './register-wire.js';

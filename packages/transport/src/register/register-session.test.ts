@@ -4,11 +4,11 @@ import {
   RegisterServiceService as methods,
   type SessionRequest,
   type SessionResponse,
-} from '../gen/synod/register/v1/register_service.js';
-import { cleanup } from '../testing/cleanup.js';
+} from '@synod/rpc/internal/gen/synod/register/v1/register_service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
+import { until } from '@synod/rpc/internal/testing/until';
 import { RegisterStand, type StandNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
-import { until } from '../testing/until.js';
 import type { OperationOutcome, RegisterOperation } from './operation.js';
 import { RegisterConnection, type RegisterSession } from './register-connection.js';
 

@@ -1,11 +1,11 @@
 import type { SynodError } from '@synod/kernel';
 import type { ReadResult, ReplicaReply, Tag, Timestamp } from '@synod/register';
-import { asBuffer } from '../codec/as-buffer.js';
-import { readTag, writeTag } from '../codec/register-types.js';
-import { hex, positive, reject, required } from '../codec/wire-checks.js';
-import { readFailure } from '../errors/failure-wire.js';
-import { senseless } from '../errors/wire-errors.js';
-import type * as wire from '../gen/synod/register/v1/register_service.js';
+import { asBuffer } from '@synod/rpc/internal/encoding/as-buffer';
+import { hex, positive, reject, required } from '@synod/rpc/internal/encoding/wire-checks';
+import { readFailure } from '@synod/rpc/internal/errors/failure-wire';
+import { senseless } from '@synod/rpc/internal/errors/wire-errors';
+import type * as wire from '@synod/rpc/internal/gen/synod/register/v1/register_service';
+import { readTag, writeTag } from './register-types.js';
 import type { OperationOutcome, RegisterOperation } from './operation.js';
 
 /*

@@ -1,7 +1,8 @@
-import { required } from '../codec/wire-checks.js';
-import * as wire from '../gen/synod/register/v1/register_service.js';
+import { required } from '@synod/rpc/internal/encoding/wire-checks';
+import * as wire from '@synod/rpc/internal/gen/synod/register/v1/register_service';
+import type { SilenceReport } from '@synod/rpc/internal/silence/topic';
 import type { RegisterLayout } from './register-layout.js';
-import type { RegisterReport, SilenceReport } from './register-report.js';
+import type { RegisterReport } from './register-report.js';
 
 /* What nodes that hold registers tell about themselves. Readers throw `SynodError` `invalid_argument`. */
 

@@ -1,10 +1,10 @@
 import { SynodError } from '@synod/kernel';
 import type { ReadResult } from '@synod/register';
-import { asSynodError } from '../errors/wire-errors.js';
-import { stopping } from '../host/handlers.js';
-import { resultOr } from '../node/ask.js';
-import type { Backlog, Waiting } from '../session/backlog.js';
-import type { Muting } from '../silence/topic.js';
+import { asSynodError } from '@synod/rpc/internal/errors/wire-errors';
+import { stopping } from '@synod/rpc/internal/host/handlers';
+import { resultOr } from '@synod/rpc/internal/node/ask';
+import type { Backlog, Waiting } from '@synod/rpc/internal/session/backlog';
+import type { Muting } from '@synod/rpc/internal/silence/topic';
 import type { RegisterBackend } from './register-backend.js';
 import type { ValueWatcher } from './value-watcher.js';
 

@@ -1,9 +1,10 @@
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
-import { isLaterTag, type ReadResult, type Tag } from '@synod/register';
-import type { WatchRequest, WatchResponse } from '../gen/synod/register/v1/register_service.js';
-import { fail } from '../host/handlers.js';
-import type { Backlog } from '../session/backlog.js';
+import { isLaterTag } from '@synod/register/vocabulary';
+import type { ReadResult, Tag } from '@synod/register';
+import type { WatchRequest, WatchResponse } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
+import { fail } from '@synod/rpc/internal/host/handlers';
+import type { Backlog } from '@synod/rpc/internal/session/backlog';
 import { writeRead } from './register-wire.js';
 
 export type WatchCall = ServerWritableStream<WatchRequest, WatchResponse>;

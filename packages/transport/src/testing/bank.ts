@@ -21,9 +21,9 @@ import {
   type TransferOutcome,
 } from '@synod/ledger';
 import { makeBlock, noBallot } from '@synod/paxos';
+import type { NodeBackend, NodeDescription, PerformanceOptions } from '@synod/rpc/internal/node/node-backend';
+import type { ReportChange } from '@synod/rpc/internal/node/report-source';
 import type { LedgerBackend } from '../ledger/ledger-backend.js';
-import type { NodeBackend, NodeDescription, PerformanceOptions } from '../node/node-backend.js';
-import type { ReportChange } from '../node/report-source.js';
 
 export interface BankOptions {
   readonly server?: string;

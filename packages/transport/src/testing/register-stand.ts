@@ -18,10 +18,10 @@ import {
   type RegisterResult,
 } from '@synod/register';
 import { LoopRegisters, SearchPool, tokenKey, TokenManager, type TokenScheme } from '@synod/tokens';
-import { GrpcHost, type GrpcHostOptions } from '../host/grpc-host.js';
-import type { NodeBackend, NodeDescription } from '../node/node-backend.js';
-import { nodeService } from '../node/node-service.js';
-import type { ReportChange } from '../node/report-source.js';
+import { GrpcHost, type GrpcHostOptions } from '@synod/rpc/internal/host/grpc-host';
+import type { NodeBackend, NodeDescription } from '@synod/rpc/internal/node/node-backend';
+import { nodeService } from '@synod/rpc/internal/node/node-service';
+import type { ReportChange } from '@synod/rpc/internal/node/report-source';
 import { CellSizes } from '../register/cell-sizes.js';
 import type { RegisterBackend } from '../register/register-backend.js';
 import type { RegisterLayout } from '../register/register-layout.js';

@@ -1,6 +1,6 @@
-import { GrpcHost, type GrpcHostOptions } from '../host/grpc-host.js';
+import { GrpcHost, type GrpcHostOptions } from '@synod/rpc/internal/host/grpc-host';
+import { nodeService } from '@synod/rpc/internal/node/node-service';
 import { ledgerService, type LedgerServiceOptions } from '../ledger/ledger-service.js';
-import { nodeService } from '../node/node-service.js';
 import type { Bank } from './bank.js';
 
 /** Serves a bank on a free port of the loopback. It counts its own calls. */

@@ -1,4 +1,4 @@
-import type { Muting, Topic } from '../silence/topic.js';
+import type { Muting, Topic } from '@synod/rpc/internal/silence/topic';
 
 /** Silent about what a test says, from when it says so. */
 export class SilentAbout implements Muting {

@@ -1,7 +1,10 @@
-import type { CallOptions } from '../connection/call-options.js';
-import { ServiceConnection } from '../connection/service-connection.js';
-import { TokenServiceService as methods, type WriteResponse } from '../gen/synod/token/v1/token_service.js';
-import { SessionStream, type Session, type SessionOptions } from '../session/session-stream.js';
+import type { CallOptions } from '@synod/rpc/internal/connection/call-options';
+import { ServiceConnection } from '@synod/rpc/internal/connection/service-connection';
+import {
+  TokenServiceService as methods,
+  type WriteResponse,
+} from '@synod/rpc/internal/gen/synod/token/v1/token_service';
+import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenChanged, TokenRead, TokenWrite, TokenWritten } from './token-backend.js';
 import { tokenSessionWire } from './token-session-wire.js';

@@ -1,8 +1,8 @@
 import type { SynodError } from '@synod/kernel';
-import { asSynodError } from '../errors/wire-errors.js';
-import type { Operation, OperationResult } from '../gen/synod/token/v1/token_service.js';
-import { Door, type DoorOptions } from '../session/door.js';
-import { wholeServer, type Topic } from '../silence/topic.js';
+import { asSynodError } from '@synod/rpc/internal/errors/wire-errors';
+import type { Operation, OperationResult } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
+import { Door, type DoorOptions } from '@synod/rpc/internal/session/door';
+import { wholeServer, type Topic } from '@synod/rpc/internal/silence/topic';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenBackend } from './token-backend.js';
 import { readOperation, writeResult } from './token-wire.js';

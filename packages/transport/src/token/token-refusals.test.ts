@@ -5,8 +5,8 @@ import {
   type Operation,
   type SessionRequest,
   type SessionResponse,
-} from '../gen/synod/token/v1/token_service.js';
-import { cleanup } from '../testing/cleanup.js';
+} from '@synod/rpc/internal/gen/synod/token/v1/token_service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { RegisterStand } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { TokenConnection } from './token-connection.js';

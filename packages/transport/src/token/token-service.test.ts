@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError, type ErrorCode } from '@synod/kernel';
-import { TokenServiceService as methods } from '../gen/synod/token/v1/token_service.js';
-import { cleanup } from '../testing/cleanup.js';
+import { TokenServiceService as methods } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { RegisterStand } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { TokenOperation, TokenOutcome } from './operation.js';

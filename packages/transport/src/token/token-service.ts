@@ -1,17 +1,17 @@
 import { invariant, type CallObserver } from '@synod/kernel';
-import { writeTag } from '../codec/register-types.js';
 import {
   protobufPackage,
   TokenServiceService,
   type Operation,
   type TokenServiceServer,
-} from '../gen/synod/token/v1/token_service.js';
-import type { GrpcService } from '../host/grpc-service.js';
-import { unary } from '../host/handlers.js';
-import type { Backlog } from '../session/backlog.js';
-import type { OpenCall } from '../session/open-call.js';
-import { Sessions } from '../session/sessions.js';
-import { never, wholeServer, type Muting } from '../silence/topic.js';
+} from '@synod/rpc/internal/gen/synod/token/v1/token_service';
+import type { GrpcService } from '@synod/rpc/internal/host/grpc-service';
+import { unary } from '@synod/rpc/internal/host/handlers';
+import type { Backlog } from '@synod/rpc/internal/session/backlog';
+import type { OpenCall } from '@synod/rpc/internal/session/open-call';
+import { Sessions } from '@synod/rpc/internal/session/sessions';
+import { never, wholeServer, type Muting } from '@synod/rpc/internal/silence/topic';
+import { writeTag } from '../register/register-types.js';
 import type { TokenOutcome } from './operation.js';
 import type { TokenBackend } from './token-backend.js';
 import { TokenDoor } from './token-door.js';

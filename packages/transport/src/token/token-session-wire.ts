@@ -1,5 +1,9 @@
-import { TokenServiceService, type Operation, type OperationResult } from '../gen/synod/token/v1/token_service.js';
-import type { SessionWire } from '../session/session-wire.js';
+import {
+  TokenServiceService,
+  type Operation,
+  type OperationResult,
+} from '@synod/rpc/internal/gen/synod/token/v1/token_service';
+import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import { readResult, writeOperation } from './token-wire.js';
 

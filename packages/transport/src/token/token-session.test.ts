@@ -4,12 +4,12 @@ import {
   TokenServiceService as methods,
   type Operation,
   type SessionResponse,
-} from '../gen/synod/token/v1/token_service.js';
-import { GrpcHost } from '../host/grpc-host.js';
-import { cleanup } from '../testing/cleanup.js';
+} from '@synod/rpc/internal/gen/synod/token/v1/token_service';
+import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
+import { cleanup } from '@synod/rpc/internal/testing/cleanup';
+import { until } from '@synod/rpc/internal/testing/until';
 import { RegisterStand } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
-import { until } from '../testing/until.js';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenBackend, TokenCallOptions, TokenChanged } from './token-backend.js';
 import { TokenConnection } from './token-connection.js';

@@ -1,10 +1,10 @@
 import { SynodError } from '@synod/kernel';
 import { checkDomain, checkId, checkName } from '@synod/tokens/vocabulary';
-import { readTag, writeTag } from '../codec/register-types.js';
-import { reject, required } from '../codec/wire-checks.js';
-import { readFailure, writeFailure } from '../errors/failure-wire.js';
-import { senseless } from '../errors/wire-errors.js';
-import type * as wire from '../gen/synod/token/v1/token_service.js';
+import { reject, required } from '@synod/rpc/internal/encoding/wire-checks';
+import { readFailure, writeFailure } from '@synod/rpc/internal/errors/failure-wire';
+import { senseless } from '@synod/rpc/internal/errors/wire-errors';
+import type * as wire from '@synod/rpc/internal/gen/synod/token/v1/token_service';
+import { readTag, writeTag } from '../register/register-types.js';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenRead, TokenWrite } from './token-backend.js';
 

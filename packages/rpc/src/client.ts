@@ -1,0 +1,16 @@
+export type {
+  Failpoint,
+  FailpointState,
+  LinkFaults,
+  Replaced,
+  Replacement,
+  SilenceOrder,
+  SilenceSubject,
+} from './admin/admin-backend.js';
+export { AdminConnection } from './admin/admin-connection.js';
+export { usesProxy, type CallOptions, type ConnectionOptions } from './connection/call-options.js';
+export type { NodeDescription, ServerAddress } from './node/node-backend.js';
+export { NodeConnection, type WatchedEvent, type WatchedMessage } from './node/node-connection.js';
+export { checkKey } from './encoding/name-checks.js';
+export type { SilenceReport } from './silence/topic.js';
+export type { Session, SessionOptions, Submission } from './session/session-stream.js';

@@ -1,0 +1,2 @@
+export { cleanup } from './cleanup.js';
+export { grpcMessage, RawStreams } from './raw-streams.js';

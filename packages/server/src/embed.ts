@@ -1,0 +1,18 @@
+/**
+ * A server inside another program: all of `@synod/server` but flags, signals and exit codes. Loads no CLI parser.
+ *
+ * @packageDocumentation
+ */
+export type { Application, Build, Recovered } from './application.js';
+export { DataDirectoryError, type StoreConfiguration } from './data-directory.js';
+export { Door } from './doors/door.js';
+export { failpointNames } from './failpoints.js';
+export { EventLog } from './observation/event-log.js';
+export type { Instruments } from './observation/instruments.js';
+export { Listeners } from './observation/listeners.js';
+export type { LogLevel } from './observation/log.js';
+export type { RunOptions, ServerOptions } from './options.js';
+export { systemRandom } from './random.js';
+export type { RunningServer } from './running-server.js';
+export type { Refusal, ServedProtocol } from './served-protocol.js';
+export { startServer } from './start-server.js';

@@ -1,0 +1,95 @@
+import type { LoggedTransfer, LedgerBlock, Transfer } from '@synod/ledger';
+import type { Ballot, Change } from '@synod/paxos';
+import type * as wire from '@synod/rpc/internal/gen/synod/ledger/v1/types';
+import { hex, nonEmpty, positive, reject, required, unhex } from '@synod/rpc/internal/encoding/wire-checks';
+
+/*
+ * The types of synod/ledger/v1/types.proto and those of the ledger. Ballots and transfers look the same on both
+ * sides, so that only their reading needs a function. All readers throw `SynodError` `invalid_argument`.
+ */
+
+/** Bytes of a SHA-256. */
+export const hashLength = 32;
+const sha256 = /^[\da-f]{64}$/;
+
+/** A ballot that some server made. */
+export function readBallot(from: wire.Ballot | undefined, field: string): Ballot {
+  const { round, server } = required(from, field);
+  return { round: positive(round, `${field}.round`), server: nonEmpty(server, `${field}.server`) };
+}
+
+/** The same, or the value of `noBallot`, which is spelled out so that clients load no Paxos code. */
+export function readBallotOrNone(from: wire.Ballot | undefined, field: string): Ballot {
+  return from?.round === 0 && from.server === '' ? { round: 0, server: '' } : readBallot(from, field);
+}
+
+export function readTransfer(wireTransfer: wire.Transfer | undefined, field: string): Transfer {
+  const transfer = required(wireTransfer, field);
+  if (transfer.amount === 0n) reject(`${field}.amount`, 'must be at least 1');
+  if (transfer.id === '') reject(`${field}.id`, 'is empty');
+  if (transfer.from === '') reject(`${field}.from`, 'is empty');
+  if (transfer.to === '') reject(`${field}.to`, 'is empty');
+  return transfer;
+}
+
+export function writeEntry({ owner, sequence, value }: LoggedTransfer): wire.Entry {
+  return { owner, sequence, transfer: value };
+}
+
+export function readEntry(entry: wire.Entry): LoggedTransfer {
+  return checkEntry(uncheckedEntry(entry));
+}
+
+export function checkEntry(entry: LoggedTransfer): LoggedTransfer {
+  nonEmpty(entry.owner, 'entry.owner');
+  positive(entry.sequence, 'entry.sequence');
+  readTransfer(entry.value, 'entry.transfer');
+  return entry;
+}
+
+function uncheckedEntry({ owner, sequence, transfer }: wire.Entry): LoggedTransfer {
+  return { owner, sequence, value: required(transfer, 'entry.transfer') };
+}
+
+export function writeBlock(block: LedgerBlock): wire.Block {
+  return {
+    height: block.height,
+    previous: unhex(block.previous, hashLength),
+    ballot: block.ballot,
+    entries: block.entries.map(writeEntry),
+    hash: unhex(block.hash, hashLength),
+    change: block.change,
+  };
+}
+
+/** To be spread into a block, which has no such field without one. */
+export function readChange(from: wire.Change | undefined): { change?: Change } {
+  if (!from) return {};
+  const server = nonEmpty(from.server, 'change.server');
+  const disk = nonEmpty(from.disk, 'change.disk');
+  return { change: { server, disk, address: nonEmpty(from.address, 'change.address') } };
+}
+
+/** Whether the block has the hash it claims is for the protocol to check. */
+export function readBlock(from: wire.Block | undefined): LedgerBlock {
+  const { height, previous, ballot, entries, change, hash } = required(from, 'block');
+  return checkBlock({
+    height,
+    previous: hex(previous, hashLength, 'block.previous'),
+    ballot: required(ballot, 'block.ballot'),
+    entries: entries.map(uncheckedEntry),
+    ...(change && { change }),
+    hash: hex(hash, hashLength, 'block.hash'),
+  });
+}
+
+export function checkBlock(block: LedgerBlock): LedgerBlock {
+  if (block.entries.length === 0 && !block.change) reject('block.entries', 'is empty');
+  if (!sha256.test(block.previous)) reject('block.previous', 'is no SHA-256');
+  if (!sha256.test(block.hash)) reject('block.hash', 'is no SHA-256');
+  positive(block.height, 'block.height');
+  readBallot(block.ballot, 'block.ballot');
+  readChange(block.change);
+  block.entries.forEach(checkEntry);
+  return block;
+}

@@ -1,0 +1,213 @@
+import type { NodeId } from '@synod/kernel';
+import type { Transfer } from '@synod/ledger';
+import type { Member, PaxosMessage, Survey } from '@synod/paxos';
+import type * as ledger from '@synod/rpc/internal/gen/synod/ledger/v1/types';
+import type * as wire from '@synod/rpc/internal/gen/synod/paxos/v1/messages';
+import { asBuffer } from '@synod/rpc/internal/encoding/as-buffer';
+import type { MessageCodec } from '@synod/rpc/internal/encoding/message-codec';
+import { parseMessage } from '@synod/rpc/internal/encoding/parse-message';
+import { hex, nonEmpty, positive, required, unhex } from '@synod/rpc/internal/encoding/wire-checks';
+import { hashLength, readBallot, readBallotOrNone, readBlock, writeBlock } from './ledger-types.js';
+import { packBlock, packLog, unpackBlock, unpackLog } from './packed-blocks.js';
+import { roundMessages } from './round-messages.js';
+
+type Content = NonNullable<wire.Message['content']>;
+
+const identityLength = 8;
+const ofProposals = new Set(['prepare', 'promise', 'nack', 'accept', 'accepted', 'commit', 'withdraw']);
+
+/** The ledger's messages between servers, as synod/paxos/v1/messages.proto. */
+export const paxosMessageCodec: MessageCodec<PaxosMessage<Transfer>> = {
+  encode: (message) => roundMessages.encode(toContent(message)),
+  decode: (bytes) => fromContent(required(parseMessage(roundMessages, bytes).content, 'message')),
+};
+
+function toContent(message: PaxosMessage<Transfer>): Content {
+  const { type, ballot, height } = message;
+  switch (type) {
+    case 'prepare':
+    case 'backfill':
+      return { $case: type, value: { ballot, height } };
+    case 'accepted':
+      return { $case: type, value: { ballot, height, asked: message.asked, more: message.more } };
+    case 'withdraw':
+      return { $case: type, value: { ballot, height, survey: writeSurvey(message.survey) } };
+    case 'fetch':
+      return { $case: type, value: { ballot, height, entries: message.entries, whole: message.whole } };
+    case 'promise': {
+      const { accepted, log, more, wants, asked } = message;
+      const acceptedBlock = accepted && { ballot: accepted.ballot, block: writeBlock(accepted.block) };
+      return {
+        $case: type,
+        value: { ballot, height, accepted: acceptedBlock, log: packLog(log), more, wants, asked },
+      };
+    }
+    case 'nack': {
+      const { promised, promisedFor, committed, blocks } = message;
+      return {
+        $case: type,
+        value: { ballot, height, promised, promisedFor, committed, blocks: blocks.map(writeBlock) },
+      };
+    }
+    case 'accept':
+      return { $case: type, value: { ballot, height, block: packBlock(message.block) } };
+    case 'commit': {
+      const { hash, next = '' } = message;
+      const survey = writeSurvey(message.survey);
+      return { $case: type, value: { ballot, height, hash: unhex(hash, hashLength), next, survey } };
+    }
+    case 'status':
+      return { $case: type, value: { ballot, height, hash: unhex(message.hash, hashLength) } };
+    case 'blocks':
+    case 'history':
+      return { $case: type, value: { ballot, height, blocks: message.blocks.map(writeBlock) } };
+    case 'snapshot': {
+      const { hash, state } = message;
+      const sequences = message.sequences.map(([owner, sequence]) => ({ owner, sequence }));
+      const members = message.members.map(([server, member]) => ({ server, ...member }));
+      return {
+        $case: type,
+        value: { ballot, height, hash: unhex(hash, hashLength), sequences, members, state: asBuffer(state) },
+      };
+    }
+    case 'introduce': {
+      const { established } = message;
+      return { $case: type, value: { ballot, height, identity: unhex(message.identity, identityLength), established } };
+    }
+    case 'acquainted':
+      return { $case: type, value: { ballot, height, identity: unhex(message.identity, identityLength) } };
+  }
+}
+
+function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
+  const { ballot, height } = ofProposals.has(type) ? readProposal(value) : readStanding(value);
+  switch (type) {
+    case 'prepare':
+      return { type, ballot, height };
+    case 'accepted':
+      return { type, ballot, height, asked: value.asked, more: value.more };
+    case 'withdraw':
+      return { type, ballot, height, survey: readSurvey(value.survey) };
+    case 'promise': {
+      const { accepted, log, more, wants, asked } = value;
+      return {
+        type,
+        ballot,
+        height,
+        accepted: accepted && {
+          ballot: readBallot(accepted.ballot, 'accepted.ballot'),
+          block: readBlock(accepted.block),
+        },
+        log: unpackLog(log),
+        more,
+        wants,
+        asked,
+      };
+    }
+    case 'nack': {
+      const { promised, promisedFor, committed, blocks } = value;
+      return {
+        type,
+        ballot,
+        height,
+        promised: readBallotOrNone(promised, 'promised'),
+        promisedFor,
+        committed,
+        blocks: blocks.map(readBlock),
+      };
+    }
+    case 'accept':
+      return { type, ballot, height, block: unpackBlock(value.block) };
+    case 'commit': {
+      const { hash, next } = value;
+      return {
+        type,
+        ballot,
+        height,
+        hash: hex(hash, hashLength, 'hash'),
+        next: next || undefined,
+        survey: readSurvey(value.survey),
+      };
+    }
+    case 'status':
+      return { type, ballot, height, hash: hex(value.hash, hashLength, 'hash') };
+    case 'fetch':
+      return {
+        type,
+        ballot,
+        height: positive(height, 'height'),
+        entries: value.entries,
+        whole: value.whole,
+      };
+    case 'blocks':
+      return { type, ballot, height, blocks: value.blocks.map(readBlock) };
+    case 'snapshot': {
+      const { hash, sequences, members, state } = value;
+      return {
+        type,
+        ballot,
+        height: positive(height, 'height'),
+        hash: hex(hash, hashLength, 'hash'),
+        sequences: sequences.map(readSequence),
+        members: members.map(readMember),
+        state,
+      };
+    }
+    case 'backfill':
+      return { type, ballot, height: positive(height, 'height') };
+    case 'history':
+      return {
+        type,
+        ballot,
+        height: positive(height, 'height'),
+        blocks: value.blocks.map(readBlock),
+      };
+    case 'introduce': {
+      const { established } = value;
+      return { type, ballot, height, identity: hex(value.identity, identityLength, 'identity'), established };
+    }
+    case 'acquainted':
+      return { type, ballot, height, identity: hex(value.identity, identityLength, 'identity') };
+  }
+}
+
+function writeSurvey(survey: Survey | undefined): wire.Survey | undefined {
+  if (!survey) return undefined;
+  const { gathered, more, asked } = survey;
+  return { gathered: [...gathered], more, asked: asked.map(([server, number]) => ({ server, number })) };
+}
+
+function readSurvey(survey: wire.Survey | undefined): Survey | undefined {
+  if (!survey) return undefined;
+  const { gathered, more, asked } = survey;
+  return { gathered, more, asked: asked.map(({ server, number }) => [server, number] as const) };
+}
+
+function readSequence({ owner, sequence }: wire.CommittedSequence): readonly [NodeId, number] {
+  return [nonEmpty(owner, 'sequences.owner'), positive(sequence, 'sequences.sequence')];
+}
+
+function readMember({ server, height, disk, address, sequence }: wire.Member): readonly [NodeId, Member] {
+  const member = {
+    height: positive(height, 'members.height'),
+    disk: nonEmpty(disk, 'members.disk'),
+    address: nonEmpty(address, 'members.address'),
+    sequence,
+  };
+  return [nonEmpty(server, 'members.server'), member];
+}
+
+interface Named {
+  readonly ballot: ledger.Ballot | undefined;
+  readonly height: number;
+}
+
+/** A message of a running proposal: some server made its ballot, for a height that can be decided. */
+function readProposal({ ballot, height }: Named) {
+  return { ballot: readBallot(ballot, 'ballot'), height: positive(height, 'height') };
+}
+
+/** A message of the background exchange: its sender may have seen no ballot and committed no block yet. */
+function readStanding({ ballot, height }: Named) {
+  return { ballot: readBallotOrNone(ballot, 'ballot'), height };
+}
