@@ -39,7 +39,7 @@ export const mutants = [
   {
     name: 'changes that overtake one another',
     rule: 'create, drop and write of a token run one at a time at its single writer',
-    file: 'src/turns.ts',
+    file: 'src/token-manager.ts',
     find: '(this.#last.get(key) ?? Promise.resolve()).then(task)',
     replace: 'Promise.resolve().then(task)',
     killedBy: { file: manager, test: 'changes of a token wait for one another' },

@@ -1,6 +1,22 @@
+import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
 import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/register';
-import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
-import { LoopRegisters, registerFingerprint, replicationIn, SearchPool, tokenKey, TokenManager } from '@synod/tokens';
+import {
+  systemRandom,
+  type Application,
+  type Instruments,
+  type Recovered,
+  type StoreConfiguration,
+} from '@synod/server';
+import {
+  LoopRegisters,
+  registerFingerprint,
+  replicationIn,
+  SearchPool,
+  tokenKey,
+  TokenManager,
+  type RegisterConfig,
+} from '@synod/tokens';
+import type { SilenceSubject } from '@synod/transport/server';
 import {
   audiblePart,
   CellSizes,
@@ -14,10 +30,7 @@ import { Adoptions } from './observation/adoptions.js';
 import { MembershipEvents } from './observation/membership-events.js';
 import { RegisterObserver } from './observation/register-observer.js';
 import { checkInitial, type RegisterServerOptions } from './options.js';
-import { peersOf } from './peers.js';
 import { RegisterDoor } from './register-door.js';
-import { storeConfiguration } from './store-configuration.js';
-import { subjectKey } from './subject-key.js';
 import { TokenDesk } from './token-desk.js';
 
 /** All that makes a server a node of registers and tokens. */
@@ -88,4 +101,31 @@ async function recovered(door: RegisterDoor, { server, members: { disk } }: Inst
   const { cells } = await door.report();
   const waiting = disk?.waits ? `waits to be accepted as ${server} (disk ${disk.identity}), ` : '';
   return { text: `${waiting}${cells} registers`, fields: { registers: String(cells) } };
+}
+
+/** Every node that shares a register with this one, itself included, in natural order. */
+function peersOf(self: NodeId, { registers, tokens }: RegisterConfig): NodeId[] {
+  const sets = [...registers, ...tokens].map(({ replicas }) => replicas).filter((set) => set.includes(self));
+  return [...new Set([self, ...sets.flat()])].sort(compareNatural);
+}
+
+/** The store of a node: replica sets are kept with the registers themselves, and compared by the machine. */
+function storeConfiguration({ servers }: RegisterConfig): StoreConfiguration {
+  return {
+    format: 'register-1',
+    configuration: servers.map(({ id }) => id).join('\n'),
+    difference: () => undefined,
+    whenDamaged:
+      'Remove the data directory and start the node again: it copies its registers from its peers, of which all must run.',
+  };
+}
+
+/** The register that a silence is about. Throws `SynodError` `unknown_token` or `unknown_key`. */
+function subjectKey({ key, token }: SilenceSubject, config: RegisterConfig): string {
+  if (token !== undefined) {
+    if (config.tokens.some(({ id }) => id === token)) return tokenKey(token);
+    throw new SynodError('unknown_token', `no token ${JSON.stringify(token)} is configured`);
+  }
+  if (key !== undefined && replicationIn(config)(key)) return key;
+  throw new SynodError('unknown_key', `no register ${JSON.stringify(key)} is configured`);
 }

@@ -1,13 +1,13 @@
 import { compareNatural } from '@synod/kernel';
 import { checkBySearch } from './check-by-search.js';
 import { checkUniqueWrites, hasUniqueWrites } from './check-unique-writes.js';
-import { checkWritten } from './check-written.js';
-import { explain, type Counterexample } from './counterexample.js';
+import { explain, nameOf, type Counterexample } from './counterexample.js';
 import type { SearchLimits, Verdict } from './model.js';
 import { compareInstants, type History, type Operation, type Value } from './operation.js';
 import { PackedHistory } from './packed-history.js';
 import { Survey } from './survey.js';
-import { decisive, groupByValue, operationsOf } from './value-groups.js';
+import { show } from './timeline.js';
+import { decisive, groupByValue, operationsOf, type ValueGroup } from './value-groups.js';
 
 export interface CheckOptions extends SearchLimits {
   /** What every register holds before its first write; `null` by default. */
@@ -75,4 +75,20 @@ function checkRegister(
   if (!hasUniqueWrites(remaining, initial)) return checkBySearch(operationsOf(remaining), initial, limits);
   const counterexample = checkUniqueWrites(remaining, initial);
   return { verdict: counterexample ? 'violated' : 'linearizable', counterexample };
+}
+
+/**
+ * Finds a read of a value that nobody wrote, or else of one whose every write failed: a write that failed did not
+ * happen. The first kind is the smaller proof.
+ */
+function checkWritten(groups: readonly ValueGroup[], initial: Value): Counterexample | undefined {
+  const unwritten = groups.filter(({ value, writes, reads }) => {
+    return reads.length > 0 && writes.length === 0 && value !== initial;
+  });
+  const group = unwritten.find(({ failed }) => failed.length === 0) ?? unwritten[0];
+  if (!group) return undefined;
+  const read = group.reads[0]!;
+  const failed = group.failed.slice(0, 1);
+  const why = failed.length > 0 ? `the write of ${show(group.value)} failed` : `nobody wrote ${show(group.value)}`;
+  return { operations: [read, ...failed], reasons: [`${nameOf(read)}: ${why}`] };
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { certainFaults } from './certain-faults.js';
+import { certainFaults } from './draw-schedule.js';
 import { faultPlan } from './fault-plan.js';
 import { faultKinds } from './fault.js';
 import { seededRandom } from './random.js';

@@ -10,7 +10,22 @@ import type { SearchPool } from './search-pool.js';
 import { decodeToken, encodeToken, type TokenValue } from './token-codec.js';
 import { tokenKey } from './token-key.js';
 import { checkId, checkName, type Token } from './token.js';
-import { Turns } from './turns.js';
+
+/** Runs what is done to one key one at a time, in order of arrival; different keys do not wait for one another. */
+class Turns {
+  readonly #last = new Map<string, Promise<unknown>>();
+
+  async take<T>(key: string, task: () => Promise<T>): Promise<T> {
+    const turn = (this.#last.get(key) ?? Promise.resolve()).then(task);
+    const end = turn.catch(() => {});
+    this.#last.set(key, end);
+    try {
+      return await turn;
+    } finally {
+      if (this.#last.get(key) === end) this.#last.delete(key);
+    }
+  }
+}
 
 export interface TokenManagerOptions {
   /** This node's access point. */

@@ -1,16 +1,21 @@
+import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { tmpdir, availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { SynodError } from '@synod/kernel';
 import { ensureWritable } from '@synod/server/writable';
 import { benchReport, type BenchReport, type Stretch } from './bench-report.js';
 import type { LoadResult } from './load.js';
 import { isInMemory, machineFacts } from './machine-facts.js';
-import { keepToCores } from './keep-to-cores.js';
 import type { BenchPlan } from './plan.js';
 import { usageOf } from './process-usage.js';
-import { openStage } from './stages/open-stage.js';
-import type { Stage } from './stages/stage.js';
+import { ledgerStage } from './stages/ledger-stage.js';
+import { memberStage } from './stages/member-stage.js';
+import { registerStage } from './stages/register-stage.js';
+import { singleStage } from './stages/single-stage.js';
+import type { Stage, BenchProcess } from './stages/stage.js';
 import { syncRate } from './sync-rate.js';
 
 /** How long the disk alone is measured, before and after. */
@@ -110,4 +115,36 @@ export async function measure(
     Object.entries(countersAfter).map(([name, count]) => [name, count - (countersBefore[name] ?? 0)]),
   );
   return { results, processes, counters };
+}
+
+/**
+ * Keeps each process with all its threads to one core, in turn, servers first. Processes that wake one another over
+ * loopback are otherwise put on one core by the kernel, again and again, while another one idles. Rejects with `SynodError`
+ * `config` where this can not be done.
+ */
+async function keepToCores(processes: readonly BenchProcess[]): Promise<void> {
+  const servers = processes.filter(({ role }) => role !== 'client');
+  const clients = processes.filter(({ role }) => role === 'client');
+  const cores = availableParallelism();
+  for (const [i, { pid }] of [...servers, ...clients].entries()) {
+    const args = ['--all-tasks', '--cpu-list', '--pid', String(i % cores), String(pid)];
+    await promisify(execFile)('taskset', args).catch((cause: Error) => {
+      throw new SynodError('config', `--pin: needs taskset of util-linux: ${cause.message.trim()}`, { cause });
+    });
+  }
+}
+
+/** Starts what is measured and who measures it. Rejects with `SynodError`, leaving nothing but files in the directory. */
+function openStage(plan: BenchPlan, directory: string): Promise<Stage> {
+  switch (plan.system) {
+    case 'register':
+      return plan.embedded ? singleStage(plan, directory) : registerStage(plan, directory);
+    case 'ledger':
+      return ledgerStage(plan, directory);
+    case 'paxos':
+    case 'transport':
+      return memberStage(plan, directory);
+    case 'storage':
+      return singleStage(plan, directory);
+  }
 }

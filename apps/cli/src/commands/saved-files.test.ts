@@ -7,8 +7,8 @@ import { afterAll, expect, test } from '@jest/globals';
 import { loadCluster } from '@synod/cluster';
 import { judge } from '../verify/check/judge.js';
 import { readDump } from '../verify/check/read-dump.js';
-import { pipedText } from '../shell/menu/piped-text.js';
 import { readTransactions } from './transaction-source.js';
+import { pipedText } from './up.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-saved-'));
 afterAll(() => rmSync(folder, { recursive: true }));

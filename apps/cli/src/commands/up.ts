@@ -1,11 +1,12 @@
 import { resolve } from 'node:path';
+import { Readable } from 'node:stream';
+import { utf8Pieces } from '@synod/kernel/text';
 import { Option, type Command } from 'commander';
 import { escapeControls, SynodError } from '@synod/kernel';
 import { isTerminal } from '@synod/tui';
 import { ensureWritable } from '@synod/server/writable';
 import { Interpreter } from '../shell/menu/interpreter.js';
 import { LedgerOperator } from '../shell/menu/ledger-operator.js';
-import { pipedText } from '../shell/menu/piped-text.js';
 import { Menu } from '../shell/menu/menu.js';
 import { Operator } from '../shell/menu/operator.js';
 import { RegisterOperator } from '../shell/menu/register-operator.js';
@@ -17,6 +18,7 @@ import { startAll, type Started } from '../cluster/start-servers.js';
 import { LocalFeed } from '../shell/terminal/local-feed.js';
 import { showTerminal } from '../shell/terminal/show-terminal.js';
 import { isUnattended, letRun } from '../shell/unattended.js';
+import { inFile } from './in-file.js';
 import { withServers, type Place } from './with-servers.js';
 import { withPlayOptions } from './play-options.js';
 import { readSetup, setupLines, type UpChoices, type UpSetup } from './up-setup.js';
@@ -125,4 +127,18 @@ function interpreterOf({ setup, started, choices }: Opened, observer: PlayObserv
 /** What is left when the screen is gone. */
 function tellWhere(screen: Screen, data: string | undefined): void {
   process.stdout.write(escapeControls(`Output: ${screen.path}\n${data === undefined ? '' : `Data: ${data}\n`}`));
+}
+
+/** Piped menu commands in UTF-8: PowerShell writes them in UTF-16. */
+export function pipedText(input: Readable): Readable {
+  async function* pieces(): AsyncGenerator<Uint8Array> {
+    try {
+      yield* utf8Pieces(input, 'plain text');
+    } catch (error) {
+      // After `quit`, the input is destroyed while it is still open.
+      if ((error as NodeJS.ErrnoException).code !== 'ERR_STREAM_PREMATURE_CLOSE') throw inFile('stdin', error, 'text');
+    }
+  }
+  // The menu reports errors while it reads. Those in what follows `quit` do not matter.
+  return Readable.from(pieces(), { objectMode: false }).on('error', () => undefined);
 }

@@ -5,7 +5,7 @@ import { paxosKeys } from '@synod/paxos';
 import { EventLog } from '@synod/server';
 import { CatchUpEvents } from './catch-up-events.js';
 import { DecisionEvents } from './decision-events.js';
-import { changeIn } from './report-changes.js';
+import { changeIn } from './ledger-observer.js';
 import { RoundEvents } from './round-events.js';
 
 type Message = LedgerProtocol['message'];

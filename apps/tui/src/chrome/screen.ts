@@ -1,8 +1,10 @@
-import { blank, line, type Line } from '../layout/line.js';
-import { fit } from '../layout/width.js';
+import { letterOf } from '../input/general-keys.js';
+import { blank, line, inverse, join, span, type Line } from '../layout/line.js';
+import { fit, lineWidth } from '../layout/width.js';
 import type { Commands } from '../commands.js';
 import type { Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
+import { viewIds, type ViewId } from '../views/view.js';
 import { views } from '../views/views.js';
 import { bodyRows, isTooSmall, least, middleRows, resultRows } from './areas.js';
 import { commandLine } from './command-line.js';
@@ -11,7 +13,6 @@ import { header } from './header.js';
 import { drawHelp } from './help.js';
 import { palette } from './palette.js';
 import { drawResult } from './result.js';
-import { tabs } from './tabs.js';
 
 /** The whole screen: exactly as many lines as there are rows, each as wide as the terminal. */
 export function screen(model: Model, ui: Ui, commands: Commands): Line[] {
@@ -49,4 +50,17 @@ function middle(model: Model, ui: Ui, commands: Commands): Line[] {
 
 function exactly(lines: readonly Line[], rows: number, columns: number): Line[] {
   return Array.from({ length: rows }, (_, i) => fit(lines[i] ?? blank, columns));
+}
+
+/** The views with their letters; the one that is seen stands in brackets. */
+function tabs(current: ViewId, columns: number): Line {
+  const long = draw(current, 'title');
+  return fit(lineWidth(long) <= columns ? long : draw(current, 'short'), columns);
+}
+
+function draw(current: ViewId, name: 'title' | 'short'): Line {
+  return viewIds.flatMap((id) => {
+    const label = join(span(letterOf(id), 'accent'), ` ${views[id][name]}`);
+    return id === current ? inverse(join('[', label, ']')) : join(' ', label, ' ');
+  });
 }

@@ -1,3 +1,4 @@
+import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId } from '@synod/kernel';
 import {
@@ -10,7 +11,6 @@ import {
 import type { Deadline } from '../calls/deadline.js';
 import type { ConnectOptions } from '../options.js';
 import { ServerLink } from './server-link.js';
-import { takesConnections } from './takes-connections.js';
 
 /** A server that does not say who it is in this time is taken for silent. */
 const patienceMs = 2_000;
@@ -221,4 +221,20 @@ function isAddress(text: string): boolean {
 
 function isUnknown(error: Error): boolean {
   return error instanceof SynodError && error.code === 'unknown_server';
+}
+
+/** Whether anybody is at an address, `host:port`. grpc-js would try for minutes, and keep the process from ending meanwhile. */
+function takesConnections(address: string, timeoutMs: number): Promise<boolean> {
+  const at = address.lastIndexOf(':');
+  const host = address.slice(0, at).replace(/^\[(.*)\]$/, '$1');
+  const socket = connect({ host, port: Number(address.slice(at + 1)) }).unref();
+  return new Promise((resolve) => {
+    const end = (isTaken: boolean): void => {
+      socket.destroy();
+      resolve(isTaken);
+    };
+    socket.once('connect', () => end(true));
+    socket.once('error', () => end(false));
+    socket.setTimeout(timeoutMs, () => end(false));
+  });
 }

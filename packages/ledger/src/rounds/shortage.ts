@@ -7,9 +7,26 @@ import type { LedgerProtocol, TransferCommand } from '../protocol.js';
 import { QueueAttempts, type QueueAttempt } from './queue-attempts.js';
 import type { Outcome } from '../encoding/records.js';
 import type { Replies } from '../replies.js';
-import type { AccountId, Durability, GatherFrom, LoggedTransfer, Transfer } from '../transfer.js';
-import type { Undecided } from '../state/undecided.js';
+import type { AccountId, Durability, GatherFrom, LoggedTransfer, Transfer, ShortPolicy } from '../transfer.js';
 import { Waiting } from '../state/waiting.js';
+
+/** Who waits for the outcome of a transfer, and how sure it must be. */
+interface Asker {
+  readonly id: OperationId;
+  readonly durability: Durability;
+}
+
+/** A transfer that is short and waits for a round. It is in no log and no queue: a crash forgets it. */
+interface Undecided {
+  readonly transfer: Transfer;
+  /** As the first caller wished. */
+  readonly short: ShortPolicy;
+  readonly gather: GatherFrom;
+  /** The first caller and those who repeated it meanwhile. */
+  readonly askers: Asker[];
+  /** Only a round that begins after this asking shows that the money is not there. */
+  readonly asked: number;
+}
 
 type LedgerEffects = Effects<LedgerProtocol>;
 

@@ -3,10 +3,27 @@ import { entriesOf, type Consensus } from '@synod/paxos';
 import { Accounts, type Account } from './accounts.js';
 import { Outcomes } from './outcomes.js';
 import type { LedgerBlock, LedgerProtocol } from '../protocol.js';
-import { Queues } from './queues.js';
 import { ledgerKeys, type Balance, type LedgerRecord, type Outcome, type PendingRecord } from '../encoding/records.js';
 import { StoredBalances } from './stored-balances.js';
 import type { AccountId, LoggedTransfer, Transfer } from '../transfer.js';
+import { Waiting } from './waiting.js';
+
+/** The durable queues of transfers that wait for money. */
+export class Queues extends Waiting<PendingRecord> {
+  #last = 0;
+
+  /** Records arrive in the order of their numbers. */
+  recover(record: PendingRecord): void {
+    this.#last = record.number;
+    this.push(record);
+  }
+
+  enqueue(transfer: Transfer): PendingRecord {
+    const record: PendingRecord = { kind: 'pending', number: ++this.#last, transfer };
+    this.push(record);
+    return record;
+  }
+}
 
 type LedgerEffects = Effects<LedgerProtocol>;
 

@@ -1,7 +1,7 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { ServerConnection, type AdminConnection } from '@synod/transport/client';
-import { serverDirectory } from './server-directory.js';
 import { ServerProcess } from './server-process.js';
 
 export interface LocalServersOptions {
@@ -181,4 +181,17 @@ export class LocalServers {
 
 function notRunning(server: NodeId): SynodError {
   return new SynodError('unavailable', `${server} does not run`);
+}
+
+/**
+ * The data directory of a server below `parent`, named by its id. Windows forbids some characters in names, such as
+ * the colon of `127.0.0.1:8101`: there they are percent-encoded. A folder that exists in either spelling is used.
+ */
+export function serverDirectory(parent: string, server: NodeId, platform = process.platform): string {
+  const plain = join(parent, server);
+  const encoded = join(
+    parent,
+    server.replace(/[<>:"/\\|?*%]|\.$/g, (it) => `%${it.charCodeAt(0).toString(16).toUpperCase()}`),
+  );
+  return [plain, encoded].find((folder) => existsSync(folder)) ?? (platform === 'win32' ? encoded : plain);
 }

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { serverDirectory } from './server-directory.js';
+import { serverDirectory } from './local-servers.js';
 
 const parent = mkdtempSync(join(tmpdir(), 'synod-folders-'));
 afterAll(() => rmSync(parent, { recursive: true }));

@@ -2,7 +2,6 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { SynodError } from '@synod/kernel';
-import { mostTelling } from './last-words.js';
 
 /** How long a server may take to end by itself before it is killed. */
 const gracefulStopMs = 5000;
@@ -95,4 +94,10 @@ function findOnPath(name: string): string | undefined {
       return false;
     }
   });
+}
+
+/** The line of stderr that says why: an error's first line where there is a stack trace, else the last line. */
+export function mostTelling(stderr: string): string | undefined {
+  const lines = stderr.split('\n').filter((line) => line.trim() !== '');
+  return lines.find((line) => /^\w*Error\b/.test(line)) ?? lines.at(-1);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { mostTelling } from './last-words.js';
+import { mostTelling } from './server-process.js';
 
 const address = 'synod-paxos-server: 127.0.0.1:7001: the address is in use';
 const trace = `node:internal/modules/run_main:123
