@@ -1,13 +1,21 @@
 // Each rule whose absence is known to break something has a mutant, and each mutant a scenario of its own.
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { expect, test } from '@jest/globals';
-import { allMutants, mutantTable, tableFile } from './mutant-table.mjs';
+import { allMutants } from './mutant-table.mjs';
 
 const lists = await allMutants();
 const all = lists.flatMap(({ name, mutants }) => mutants.map((mutant) => ({ ...mutant, package: name })));
 
-test('docs/mutants.md says what the lists say: `npm run mutants` writes it', async () => {
-  expect(readFileSync(tableFile, 'utf8')).toBe(await mutantTable());
+test('`npm run mutants` prints every mutant with its rule and its test', () => {
+  const program = fileURLToPath(new URL('mutant-table.mjs', import.meta.url));
+  const entries = execFileSync(process.execPath, [program], { encoding: 'utf8' }).trim().split('\n\n');
+  expect(entries.pop()).toBe(`${all.length} mutants`);
+  expect(entries).toHaveLength(all.length);
+  for (const [i, { package: folder, name, rule, killedBy }] of all.entries()) {
+    for (const part of [name, rule, killedBy.test, `packages/${folder}/${killedBy.file}`])
+      expect(entries[i]).toContain(part);
+  }
 });
 
 test('every mutant has a name of its own', () => {
