@@ -7,17 +7,17 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { ratioChart } from '../versus/chart.mjs';
 import { measure, whyMissing } from '../versus/contenders.mjs';
-import { documentWith, pictureOf, published, readReport } from '../versus/publish.mjs';
+import { page, pageWith, readReport } from '../versus/publish.mjs';
 import { rows } from '../versus/rows.mjs';
-import { floorTable, markdownTable, median, summarise } from '../versus/summary.mjs';
-import { inTurns, onEnoughClusters } from '../versus/turns.mjs';
+import { markdownTable, median, summarise } from '../versus/summary.mjs';
+import { inTurns, onClusters } from '../versus/turns.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
 
 describe('what is said of pairs of runs', () => {
-  const more = { work: 'put', against: 'other', measure: 'perSecond', solid: 2, moonshot: 4 };
-  const less = { work: 'p99', against: 'other', measure: 'p99', solid: 0.6, moonshot: 0.3 };
+  const more = { work: 'put', against: 'other', measure: 'perSecond' };
+  const less = { work: 'p99', against: 'other', measure: 'p99' };
   const pairs = [
     { ours: run(300, 2), theirs: run(100, 10) },
     { ours: run(30, 2), theirs: run(10, 4) }, // a busy moment, for both
@@ -28,35 +28,34 @@ describe('what is said of pairs of runs', () => {
     expect(summarise(more, pairs)).toMatchObject({ ours: 300, theirs: 100, ratio: 3, lowest: 3, highest: 5 });
   });
 
-  test('of throughput more is better, of times less', () => {
-    expect(summarise(more, pairs).reached).toBe('solid');
-    expect(summarise(less, pairs)).toMatchObject({ ratio: 0.2, reached: 'moonshot' });
-    expect(summarise({ ...less, solid: 0.1, moonshot: 0.05 }, pairs).reached).toBe('no');
+  test('a row of latencies compares latencies, and its bar is turned around so that more is better', () => {
+    const summary = summarise(less, pairs);
+    expect(summary).toMatchObject({ ours: 2, theirs: 10, ratio: 0.2 });
+    expect(ratioChart('title', [{ row: less, summary }])).toContain('>5.0×</text>');
   });
 
   const pairOf = (perSecond) => ({ ours: run(perSecond), theirs: run(100) });
 
-  test.each([
-    ['far below the aim', [170, 300, 300], 1],
-    ['just below it', [180, 100, 100], 3],
-    ['just above it', [225, 100, 300], 3],
-    ['far above it', [235, 100, 100], 1],
-  ])('whether more clusters are started the first decides, and all count: %s', async (_, figures, started) => {
-    const left = [...figures];
-    const measured = await onEnoughClusters(more, { pairs: 1, clusters: 3 }, async () => [pairOf(left.shift())]);
-    expect(measured.map(({ ours }) => ours.perSecond)).toEqual(figures.slice(0, started));
-  });
+  test.each([[[10, 300, 300]], [[100, 100, 100]], [[900, 100, 100]]])(
+    'the number of clusters does not depend on the results: %j',
+    async (figures) => {
+      const left = [...figures, 7];
+      const measured = await onClusters({ pairs: 1, clusters: 3 }, async () => [pairOf(left.shift())]);
+      expect(measured).toEqual(figures.map(pairOf));
+    },
+  );
 
-  test('pairs on both sides of the aim leave it in doubt, wherever their median is; those that are known stand', async () => {
+  test('a resumed row keeps its pairs and measures only the missing ones', async () => {
     const known = [190, 300, 300].map(pairOf);
     const later = [100, 100, 100].map(pairOf);
-    const measured = await onEnoughClusters(more, { pairs: 3, clusters: 2 }, async () => later, known);
-    expect(measured).toEqual([...known, ...later]);
+    expect(await onClusters({ pairs: 3, clusters: 2 }, async () => later, known)).toEqual([...known, ...later]);
+    expect(await onClusters({ pairs: 3, clusters: 1 }, async () => later, known)).toEqual(known);
   });
 
-  test('a ratio just short of its aim is not rounded up to it', () => {
-    const summary = summarise(more, [pairOf(198)]);
-    expect(markdownTable([{ row: more, summary }])[2]).toMatch(/\*\*1\.98×\*\* .* no \|$/);
+  test('the table gives the medians, the ratio, its range and the number of pairs', () => {
+    expect(markdownTable([{ row: more, pairs, summary: summarise(more, pairs) }])[2]).toBe(
+      '| put | other | 300/s | 100/s | **3.0×** | 3.0× … 5.0× | 3 |',
+    );
   });
 
   test('the median of an even number of figures lies between the middle ones', () => {
@@ -65,50 +64,15 @@ describe('what is said of pairs of runs', () => {
 
   test('a row that could not be measured says why, in the table; the picture leaves it out', () => {
     const results = [
-      { row: more, summary: summarise(more, pairs) },
+      { row: more, pairs, summary: summarise(more, pairs) },
       { row: less, missing: 'etcd: not installed' },
     ];
     expect(markdownTable(results)).toHaveLength(4);
     expect(markdownTable(results)[3]).toContain('etcd: not installed');
     const picture = ratioChart('a <title>', results);
-    expect(picture.match(/<rect class="solid"/g)).toHaveLength(1);
+    expect(picture.match(/<rect class="bar"/g)).toHaveLength(1);
     expect(picture).toContain('a &#60;title&#62;');
   });
-
-  test('a row without targets is there to be known: dashes in the tables, a grey bar without a mark', () => {
-    const known = { work: 'put', against: 'other', measure: 'perSecond' };
-    const summary = summarise(known, pairs);
-    expect(summary.reached).toBe('');
-    const report = { ...readReport(), results: [{ row: known, summary, pairs }] };
-    const reread = JSON.parse(JSON.stringify(report));
-    expect(markdownTable(reread.results)[2]).toMatch(/\| \*\*3\.0×\*\* \| .* \| — \| — \| {2}\|$/);
-    for (const { lines } of published) expect(lines(reread).join('\n')).not.toMatch(/undefined|NaN/);
-    const picture = pictureOf(reread);
-    expect(picture).toContain('<rect class="quiet"');
-    expect(picture).not.toMatch(/class="target"|undefined|NaN/);
-  });
-});
-
-test('what targets ask of the machine stands beside the floor of the same work; who has none is left out', () => {
-  const result = (name, ours, theirs, solid) => ({
-    row: { name, work: name, against: 'other', measure: 'perSecond', solid },
-    summary: { ours, theirs },
-  });
-  const results = [
-    result('put-1', 500, 800, 2),
-    result('put-h2load', 600, 300, 4),
-    result('read-1', 5, 5, 2),
-    result('floor-read-1', 5, 10),
-    result('floor-put-1', 500, 1000),
-    result('floor-put-256', 600, 2000),
-    result('unary-read', 30, 80, 1),
-    result('floor-unary-read', 30, 60),
-  ];
-  expect(floorTable(results).slice(2)).toEqual([
-    '| put-1 | other | 800/s | 1,000/s | 2× | 160 % | 50 % |',
-    '| put-h2load | other | 300/s | 2,000/s | 4× | 60 % | 30 % |',
-    '| unary-read | other | 80/s | 60/s | 1× | 133 % | 50 % |',
-  ]);
 });
 
 test('a run that was cut short goes on behind the rows that it has, and only by the same command', () => {
@@ -157,15 +121,8 @@ test('missing programs are named with the packages to install, and installed one
   }
 });
 
-test.each([...new Set(published.map(({ document }) => document))])(
-  '%s says what the report in docs/samples says',
-  async (document) => {
-    expect(readFileSync(join(root, document), 'utf8')).toBe(await documentWith(readReport(), document));
-  },
-);
-
-test('the picture shows the report in docs/samples', () => {
-  expect(readFileSync(join(root, 'docs/samples/versus.svg'), 'utf8')).toBe(pictureOf(readReport()));
+test('the performance page shows the report in docs/samples', async () => {
+  expect(readFileSync(page, 'utf8')).toBe(await pageWith(readReport()));
 });
 
 describe('whoever is installed is measured, and leaves nothing', () => {

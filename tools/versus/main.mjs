@@ -1,16 +1,17 @@
 // `npm run versus`: Synod beside what people would use instead, on the same disk, in turns. Prints medians and ratios.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, tmpdir, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { whyMissing } from './contenders.mjs';
+import { ratioChart } from './chart.mjs';
 import { curveTable, drawCurves } from './curves.mjs';
-import { pictureOf, publish } from './publish.mjs';
+import { publish } from './publish.mjs';
 import { rows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
 import { benchModule } from './synod.mjs';
-import { inTurns, onEnoughClusters } from './turns.mjs';
+import { inTurns, onClusters } from './turns.mjs';
 
 const help = `node tools/versus/main.mjs [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
                            [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--curves] [--publish]
@@ -50,7 +51,17 @@ if (values.publish) await publish(report);
 
 function newReport() {
   const date = new Date().toISOString();
-  return { date, command: command(), machine: machine(), pairs, seconds, warmUp, results: [], curves: [] };
+  return {
+    date,
+    commit: commit(),
+    command: command(),
+    machine: machine(),
+    pairs,
+    seconds,
+    warmUp,
+    results: [],
+    curves: [],
+  };
 }
 
 /** Of a run that was cut short. Every pair that it has stands. */
@@ -73,7 +84,8 @@ function command() {
 /** After each row: it takes long, and what was measured is not to be lost. */
 function keep(report) {
   if (values.json) writeFileSync(values.json, `${JSON.stringify(report)}\n`);
-  if (values.svg) writeFileSync(values.svg, pictureOf(report));
+  if (values.svg)
+    writeFileSync(values.svg, ratioChart(`Synod beside others, ${report.date.slice(0, 10)}`, report.results));
 }
 
 /** `known`: its pairs in a run that goes on. */
@@ -88,12 +100,7 @@ async function compare(row, known) {
     const [a, b] = [ours, theirs].map((run) => run[row.measure].toPrecision(4));
     tell(`${row.name} ${i}/${pairs}: ${a} beside ${b} (${row.measure})`);
   };
-  const measured = await onEnoughClusters(
-    row,
-    { pairs, clusters },
-    () => inTurns(row, { ...warmed, pairs }, told),
-    known,
-  );
+  const measured = await onClusters({ pairs, clusters }, () => inTurns(row, { ...warmed, pairs }, told), known);
   return { row, pairs: measured, summary: summarise(row, measured) };
 }
 
@@ -134,6 +141,13 @@ function beside(checkout, wanted) {
 function rowNamed(name) {
   if (name === '') return [];
   return rows.find((row) => row.name === name) ?? refuse(`--rows: there is no ${name}`);
+}
+
+/** @returns {string | undefined} The commit that is measured; undefined outside a git checkout. */
+function commit() {
+  const cwd = new URL('.', import.meta.url);
+  const { status, stdout } = spawnSync('git', ['describe', '--always', '--dirty'], { cwd, encoding: 'utf8' });
+  return status === 0 ? stdout.trim() : undefined;
 }
 
 function machine() {

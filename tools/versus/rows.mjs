@@ -1,7 +1,5 @@
-// What is compared with what, and the targets. One entry is one row of the table; `measure`: which figure; for times less is
-// better. `solid`: to be reached; `moonshot`: to be hoped for; without either it is there to be known. `inDetail`: of no use
-// to who wants to know how much, and not how it came about.
-
+// What is compared with what. Each entry is one row of the table. `measure` names the figure that is compared; for
+// latencies less is better. Rows marked `inDetail` are left out of the picture.
 const etcd = (work, inFlight, more = {}) => ({ system: 'etcd', work, servers: 3, inFlight, ...more });
 /** Puts go to registers with one writer, the first server of all of them: as etcd's leader takes all puts. */
 const flagsOf = {
@@ -32,31 +30,28 @@ const viaH2load = { via: 'h2load' };
 const five = { servers: 5 };
 
 /** What a row is called by: a client that reads asks the replicas itself, unless it is said otherwise. */
-const worded = { put: 'put', read: 'read from the replicas' };
+const worded = { put: 'put, one writer', read: 'read from the replicas' };
 
-/** The same work at several loads: `targets` are [in flight, solid, moonshot]. */
-const atLoads = (work, targets) =>
-  targets.map(([inFlight, solid, moonshot]) => ({
+/** The same work with 1, 16, 64 and 256 operations in flight. */
+const atLoads = (work) =>
+  [1, 16, 64, 256].map((inFlight) => ({
     name: `${work}-${inFlight}`,
     work: `${worded[work]}, ${inFlight} in flight`,
     against: 'etcd, grpc-js',
     ours: registers(work, inFlight),
     theirs: etcd(work, inFlight),
-    ...{ measure: 'perSecond', solid, moonshot },
+    measure: 'perSecond',
   }));
 
-const row = (name, work, against, [ours, theirs], [solid, moonshot] = [], measure = 'perSecond') => {
-  return { name, work, against, ours, theirs, measure, solid, moonshot };
+const row = (name, work, against, [ours, theirs], measure = 'perSecond') => {
+  return { name, work, against, ours, theirs, measure };
 };
 
 const besideUnaryFloor = (work) => ({
-  ...row(
-    `floor-unary-${work}`,
-    `unary ${work}, h2load on both`,
-    'the floor: unary calls of grpc-js that do nothing',
-    [unary(work, 256), { system: 'unary-floor', servers: 3, inFlight: 256 }],
-    [],
-  ),
+  ...row(`floor-unary-${work}`, `unary ${work}, h2load on both`, 'the floor: unary calls of grpc-js that do nothing', [
+    unary(work, 256),
+    { system: 'unary-floor', servers: 3, inFlight: 256 },
+  ]),
   inDetail: true,
 });
 
@@ -66,7 +61,6 @@ const besideFloor = (work, inFlight, ours = work, through = '') => ({
     `${work}${through}, ${inFlight} in flight`,
     'the floor: frames and synced writes alone',
     [registers(ours, inFlight), { system: 'floor', work, servers: 3, inFlight }],
-    [],
   ),
   inDetail: true,
 });
@@ -80,18 +74,8 @@ export function warmUpsOf({ ours }) {
 }
 
 export const rows = [
-  ...atLoads('put', [
-    [1, 1.4, 2.5],
-    [16, 4, 7],
-    [64, 8, 14],
-    [256, 15, 30],
-  ]),
-  ...atLoads('read', [
-    [1, 1.9, 2.9],
-    [16, 7, 15],
-    [64, 15, 30],
-    [256, 25, 50],
-  ]),
+  ...atLoads('put'),
+  ...atLoads('read'),
   ...[16, 256].map((inFlight) =>
     row(`put-any-${inFlight}`, `put, any server may write, ${inFlight} in flight`, 'etcd, grpc-js', [
       registers('put by any', inFlight),
@@ -104,78 +88,54 @@ export const rows = [
       etcd('read', inFlight),
     ]),
   ),
-  row('put-h2load', 'put, 256 in flight', 'etcd, h2load', [registers('put', 256), etcd('put', 256, viaH2load)], [4, 8]),
-  row(
-    'read-h2load',
-    'read from the replicas, 256 in flight',
-    'etcd, h2load',
-    [registers('read', 256), etcd('read', 256, viaH2load)],
-    [8, 16],
-  ),
-  row(
-    'put-txn',
-    'put, 256 in flight',
-    'etcd, Txn of 128',
-    [registers('put', 256), etcd('put', 256, { via: 'txn' })],
-    [1.5, 3],
-  ),
-  row('unary-put', 'unary put, h2load on both', 'etcd', [unary('put', 256), etcd('put', 256, viaH2load)], [0.8, 1.2]),
-  row(
-    'unary-read',
-    'unary read, h2load on both',
-    'etcd',
-    [unary('read', 256), etcd('read', 256, viaH2load)],
-    [0.9, 1.6],
-  ),
-  row(
-    'put-redis',
-    'put, 256 in flight',
-    'Redis, synced, WAIT 1 (a weaker promise)',
-    [registers('put', 256), { system: 'redis', servers: 3, inFlight: 256 }],
-    [1.2, 2],
-  ),
+  row('put-h2load', 'put, one writer, 256 in flight', 'etcd, h2load', [
+    registers('put', 256),
+    etcd('put', 256, viaH2load),
+  ]),
+  row('read-h2load', 'read from the replicas, 256 in flight', 'etcd, h2load', [
+    registers('read', 256),
+    etcd('read', 256, viaH2load),
+  ]),
+  row('put-txn', 'put, one writer, 256 in flight', 'etcd, Txn of 128', [
+    registers('put', 256),
+    etcd('put', 256, { via: 'txn' }),
+  ]),
+  row('unary-put', 'unary put, h2load on both', 'etcd', [unary('put', 256), etcd('put', 256, viaH2load)]),
+  row('unary-read', 'unary read, h2load on both', 'etcd', [unary('read', 256), etcd('read', 256, viaH2load)]),
+  row('put-redis', 'put, one writer, 256 in flight', 'Redis, synced, WAIT 1 (a weaker promise)', [
+    registers('put', 256),
+    { system: 'redis', servers: 3, inFlight: 256 },
+  ]),
   row(
     'put-p99',
-    'p99 of puts, 256 in flight',
+    'p99 of puts, one writer, 256 in flight',
     'etcd, h2load',
     [registers('put', 256), etcd('put', 256, viaH2load)],
-    [0.6, 0.3],
     'p99',
   ),
-  row(
-    'five-put',
-    'put, 5 servers, 256 in flight',
-    'etcd, grpc-js',
-    [registers('put', 256, five), etcd('put', 256, five)],
-    [12, 25],
-  ),
-  row(
-    'five-read',
-    'read from the replicas, 5 servers, 256 in flight',
-    'etcd, grpc-js',
-    [registers('read', 256, five), etcd('read', 256, five)],
-    [20, 40],
-  ),
-  row(
-    'embedded',
-    'put, 3 replicas in one process, 256 in flight',
-    'the same through sockets',
-    [{ ...registers('put', 256), bench: ['register', '--embedded', ...flagsOf.put] }, registers('put', 256)],
-    [1.5, 2.5],
-  ),
+  row('five-put', 'put, one writer, 5 servers, 256 in flight', 'etcd, grpc-js', [
+    registers('put', 256, five),
+    etcd('put', 256, five),
+  ]),
+  row('five-read', 'read from the replicas, 5 servers, 256 in flight', 'etcd, grpc-js', [
+    registers('read', 256, five),
+    etcd('read', 256, five),
+  ]),
+  row('embedded', 'put, one writer, 3 replicas in one process, 256 in flight', 'the same through sockets', [
+    { ...registers('put', 256), bench: ['register', '--embedded', ...flagsOf.put] },
+    registers('put', 256),
+  ]),
   row(
     'ledger-covered',
     "transfers covered locally (durable on the home's disk), 5 servers, 256 in flight",
     'etcd put, h2load',
     [ledger('covered', 256), etcd('put', 256, { ...five, ...viaH2load })],
-    [3, 8],
   ),
   row(
     'ledger-postgres',
     "transfers covered locally (durable on the home's disk), 5 servers, 256 in flight",
     'PostgreSQL, 1 synchronous standby, 64 connections',
     [ledger('covered', 256), { system: 'postgres', connections: 64 }],
-    [5, 20],
   ),
   row(
     'ledger-round',
@@ -184,37 +144,27 @@ export const rows = [
     [ledger('round', 256, { kind: 'consensus' }), etcd('put', 256, { ...five, ...viaH2load })],
   ),
   ...[256, 4096].map((inFlight) =>
-    row(
-      `ledger-shortage-${inFlight}`,
-      shortageWork(inFlight),
-      'etcd put, h2load',
-      [shortage(inFlight), etcd('put', inFlight, { ...five, ...viaH2load })],
-      [1, 3],
-    ),
+    row(`ledger-shortage-${inFlight}`, shortageWork(inFlight), 'etcd put, h2load', [
+      shortage(inFlight),
+      etcd('put', inFlight, { ...five, ...viaH2load }),
+    ]),
   ),
   row(
     'round',
     'p50 of a consensus round that moves money, 5 servers, 1 in flight',
     'etcd put, grpc-js',
     [ledger('round', 1, { kind: 'consensus' }), etcd('put', 1, five)],
-    [2.5, 1.5],
     'p50',
   ),
-  row(
-    'log',
-    'replicated log, entries, 256 in flight',
-    'etcd put, grpc-js',
-    [{ system: 'synod', bench: ['paxos', '--pin'], servers: 3, inFlight: 256 }, etcd('put', 256)],
-    [10, 25],
-  ),
-  row(
-    'check',
-    'linearizability check of 100,000 operations, reading included',
-    '1,000,000 operations/s',
-    [{ system: 'checker' }, { system: 'constant', perSecond: 1_000_000 }],
-    [0.3, 1],
-  ),
-  ...[1, 256].map((inFlight) => besideFloor('put', inFlight)),
+  row('log', 'replicated log, entries, 256 in flight', 'etcd put, grpc-js', [
+    { system: 'synod', bench: ['paxos', '--pin'], servers: 3, inFlight: 256 },
+    etcd('put', 256),
+  ]),
+  row('check', 'linearizability check of 100,000 operations, reading included', '1,000,000 operations/s', [
+    { system: 'checker' },
+    { system: 'constant', perSecond: 1_000_000 },
+  ]),
+  ...[1, 256].map((inFlight) => besideFloor('put', inFlight, 'put', ', one writer')),
   besideFloor('read', 256, 'read by a server', ' through a server'),
   besideUnaryFloor('put'),
   {

@@ -3,7 +3,6 @@
 import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withContender } from './contenders.mjs';
-import { isInDoubt, summarise } from './summary.mjs';
 
 /** Not measured of each turn, seconds: connections and queues fill, which takes longer with thousands under way. */
 const leadInOf = ({ inFlight }) => (inFlight > 1024 ? 1 : 0.25);
@@ -11,12 +10,15 @@ const leadInOf = ({ inFlight }) => (inFlight > 1024 ? 1 : 0.25);
 const stretchSeconds = 2;
 
 /**
- * `measure` starts two clusters and resolves with `pairs` pairs. Where the first two leave the aim in doubt, above it or below, it is done
- * `clusters` times in all, whatever the later ones show, and every pair counts. `known`: what was measured before.
+ * Collects `clusters * pairs` pairs of runs, whatever they show.
+ *
+ * @param {{ pairs: number, clusters: number }} counts
+ * @param {() => Promise<object[]>} measure Starts a new cluster for each side and resolves with `pairs` pairs.
+ * @param {object[]} known Pairs from the interrupted run that this one resumes.
+ * @returns {Promise<object[]>}
  */
-export async function onEnoughClusters(row, { pairs, clusters }, measure, known = []) {
-  const measured = known.length > 0 ? [...known] : await measure();
-  if (!isInDoubt(row, summarise(row, measured.slice(0, pairs)))) return measured;
+export async function onClusters({ pairs, clusters }, measure, known = []) {
+  const measured = [...known];
   while (measured.length < clusters * pairs) measured.push(...(await measure()));
   return measured;
 }
