@@ -10,7 +10,7 @@ import { temporaryRegisters, type TemporaryRegisters } from '../src/verify/recor
 
 const require = createRequire(import.meta.url);
 const patienceMs = 30_000;
-/** docs/operations.md */
+/** docs/operating/replacing.md */
 const dataDirectoryRefused = 3;
 
 /** Of r1 the writer is S1, of r3 S2; r2 may be written by all. */

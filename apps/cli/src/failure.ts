@@ -18,7 +18,7 @@ export async function tellFailure(failure: Failure, json: boolean): Promise<void
   if (json) await writeFailure(failure);
 }
 
-/** The failure as the JSON object that docs/formats.md describes, on stdout. */
+/** The failure as the JSON object that docs/reference/formats.md describes, on stdout. */
 export async function writeFailure(failure: Failure): Promise<void> {
   const { code, message } = failure;
   const definite = failure instanceof SynodError ? failure.definite : true;

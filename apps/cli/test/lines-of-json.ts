@@ -1,4 +1,4 @@
-/** What a command found, as it is printed with `--json` (docs/formats.md): as far as lines of text show it too. */
+/** What a command found, as it is printed with `--json` (docs/reference/formats.md): as far as lines of text show it too. */
 export type JsonFacts =
   | { readonly kind: 'said'; readonly text: string }
   | {

@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { isValue, valueForms, type Instant, type Operation, type Outcome, type Tag, type Value } from './operation.js';
 import type { Word, Words } from './words.js';
 
-/** One line of a history (docs/formats.md). */
+/** One line of a history (docs/reference/formats.md). */
 export interface Event {
   readonly process: number | bigint;
   readonly type: 'invoke' | Outcome;

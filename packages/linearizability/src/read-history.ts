@@ -6,7 +6,7 @@ import { SpelledWords } from './spelled-words.js';
 import { noWord } from './words.js';
 
 /**
- * Reads a history, JSON lines (docs/formats.md), given whole or line by line. Blank lines and a byte
+ * Reads a history, JSON lines (docs/reference/formats.md), given whole or line by line. Blank lines and a byte
  * order mark are let pass. Throws `SynodError` `invalid_argument` that names the first wrong line.
  */
 export function readHistory(text: string | Iterable<string>): History {

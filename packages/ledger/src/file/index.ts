@@ -13,7 +13,7 @@
  * breaks, `;` or `,`), and the flat form `1,s1,s3,45,s1,s2,s3`.
  *
  * Also read: `;`, tabs or `|` between cells, a `sep=` line, titles, comments, curly quotes, and a header whose names
- * decide the columns (docs/formats.md).
+ * decide the columns (docs/reference/formats.md).
  *
  * Choices of this reader:
  * - A server named twice in a live list counts once; the order in a live list means nothing.

@@ -1,7 +1,7 @@
 import type { RegisterValue, Tag } from '@synod/client';
 import { quoted, shownName, shownTag } from './one-line.js';
 
-/* What is found about registers: as it is printed with `--json` (docs/formats.md), and as lines for people. */
+/* What is found about registers: as it is printed with `--json` (docs/reference/formats.md), and as lines for people. */
 
 /** What a register holds. */
 export interface ValueAnswer {

@@ -1,6 +1,6 @@
 import type { Replaced } from '@synod/transport/client';
 
-/** Who took a server's place; as it is printed with `--json` (docs/formats.md). */
+/** Who took a server's place; as it is printed with `--json` (docs/reference/formats.md). */
 export interface ReplaceAnswer {
   readonly server: string;
   /** `host:port` of the new server. */

@@ -1,6 +1,6 @@
 import { shownName } from './one-line.js';
 
-/** What a server keeps to itself; as it is printed with `--json` (docs/formats.md). At most one of `token` and `key`. */
+/** What a server keeps to itself; as it is printed with `--json` (docs/reference/formats.md). At most one of `token` and `key`. */
 export interface SubjectAnswer {
   /** `host:port` */
   readonly server: string;

@@ -2,7 +2,7 @@ import type { Domain, Hashed, Tag, Token } from '@synod/client';
 import { table } from '../../shell/menu/table.js';
 import { shownName, shownTag, quoted } from './one-line.js';
 
-/* What is found about tokens: as it is printed with `--json` (docs/formats.md), and as lines for people. */
+/* What is found about tokens: as it is printed with `--json` (docs/reference/formats.md), and as lines for people. */
 
 /** A token that was written, or read: then with its final state. */
 export interface TokenAnswer {

@@ -6,7 +6,7 @@ import { inFile } from '../../commands/in-file.js';
 import { auditDump } from './audit-dump.js';
 import { readDump, type ReadDump } from './read-dump.js';
 
-/** What is found about one ledger dump; with `--json`, as it is printed (docs/formats.md). */
+/** What is found about one ledger dump; with `--json`, as it is printed (docs/reference/formats.md). */
 export interface DumpJudgement {
   /** The file. */
   readonly dump: string;

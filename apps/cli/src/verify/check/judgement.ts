@@ -1,6 +1,6 @@
 import type { Operation, Verdict } from '@synod/linearizability';
 
-/** What is found about one history; with `--json`, as it is printed (docs/formats.md). */
+/** What is found about one history; with `--json`, as it is printed (docs/reference/formats.md). */
 export interface Judgement {
   /** The file, or `-` for stdin. */
   readonly history: string;

@@ -7,7 +7,7 @@ import type { Operation, Outcome, Tag } from '@synod/linearizability';
 import { monotonicTime } from './monotonic-time.js';
 
 /**
- * Writes what clients of registers do, as it happens, as a history (docs/formats.md): an operation begins in it before
+ * Writes what clients of registers do, as it happens, as a history (docs/reference/formats.md): an operation begins in it before
  * it is asked for, and ends in it after its answer.
  */
 export class Recorder {

@@ -10,7 +10,7 @@ import type { Tellers } from './tellers.js';
 
 /** What a ledger holds that has come to rest, and what is wrong with it. */
 export interface LedgerEvidence {
-  /** A ledger dump (docs/formats.md). */
+  /** A ledger dump (docs/reference/formats.md). */
   readonly dump: string;
   readonly problems: readonly string[];
   /** Transfers that were acknowledged, and stood on a lost disk alone. */

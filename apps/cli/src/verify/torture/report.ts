@@ -25,7 +25,7 @@ export interface TortureOptions {
  */
 export type TortureVerdict = 'good' | 'violated' | 'incomplete' | 'unknown';
 
-/** What a torture found; with `--json`, as it is printed (docs/formats.md). */
+/** What a torture found; with `--json`, as it is printed (docs/reference/formats.md). */
 export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | 'longestGapMs' | 'faults'> {
   readonly system: 'register' | 'ledger';
   readonly seed: number;
