@@ -4,9 +4,31 @@ import { connectOptions, warnOfUnknownOptions } from './option-names.js';
 import type { ConnectOptions } from './options.js';
 import { SynodClient } from './synod-client.js';
 
-/** Makes a client. Nothing is connected before the first call. Throws `SynodError` `invalid_argument`. */
+/**
+ * Creates a client. It opens no connection until the first call.
+ *
+ * @param options - The servers to contact, and defaults for calls.
+ * @throws {@link SynodError} `invalid_argument` if an option is invalid.
+ *
+ * @example
+ * ```ts
+ * import { connect } from '@synod/client';
+ *
+ * const client = connect({ servers: ['127.0.0.1:7001', '127.0.0.1:7002'], timeoutMs: 5_000 });
+ * try {
+ *   console.log(await client.ledger.balance('S1'));
+ * } finally {
+ *   client.close();
+ * }
+ * ```
+ */
 export function connect(options: ConnectOptions): SynodClient;
-/** The same from servers alone: `'host:port'`, several with commas between them, or a list. */
+/**
+ * Creates a client with default options.
+ *
+ * @param servers - One `host:port`, several separated by commas, or a list.
+ * @throws {@link SynodError} `invalid_argument` if an address is invalid.
+ */
 export function connect(servers: ConnectOptions['servers'] | string): SynodClient;
 export function connect(options: ConnectOptions | ConnectOptions['servers'] | string): SynodClient {
   const given = (typeof options === 'string' || Array.isArray(options) ? { servers: options } : options) as

@@ -1,5 +1,5 @@
 /**
- * What applications import to talk to a Synod cluster.
+ * The client of a Synod cluster: ledger, registers and tokens. Begin with {@link connect}.
  *
  * @packageDocumentation
  */

@@ -1,42 +1,47 @@
 import type { NodeId } from '@synod/kernel';
 import type { AccountId, Durability, ShortPolicy } from '@synod/ledger';
 
-/** How to reach one server. Without an id the client asks the server for it. */
+/** The address of one server. */
 export interface ServerAddress {
+  /** The server's id. If it is omitted, the client asks the server for it. */
   readonly id?: NodeId;
   /** `host:port` */
   readonly address: string;
 }
 
-/** Who is asked for the value of a register. `server`: one, which asks the others. `replicas`: a majority, by the client itself. */
+/**
+ * How a register is read. `server`: one server queries the replicas. `replicas`: the client queries a majority itself.
+ */
 export const readSources = ['server', 'replicas'] as const;
+/** One of {@link readSources}. */
 export type ReadSource = (typeof readSources)[number];
 
+/** Options of {@link connect}. */
 export interface ConnectOptions {
-  /** Servers of the cluster: one is enough, more are better when some are down. They tell of the others. */
+  /** Servers to contact first. One is enough, because the client learns of the rest; more help when some are down. */
   readonly servers: readonly (string | ServerAddress)[];
-  /** Cluster id; servers of another cluster refuse. */
+  /** The expected cluster id. Servers of a different cluster refuse the client. */
   readonly cluster?: string;
-  /** Deadline of calls that name none, milliseconds. Default 10,000. */
+  /** The time limit of calls that do not set their own, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
   /**
-   * A read of a register or token that is not answered after this time is also sent to the next server that may,
-   * milliseconds. Default 200; 0: never.
+   * If a read of a register or token has no answer after this many milliseconds, it is also sent to the next eligible
+   * server. Default 200; 0 turns this off.
    */
   readonly hedgeMs?: number;
   /**
-   * The server of which registers and tokens are asked where it may: the nearest, say. Default: each client chooses one at
-   * random. Others are asked while it does not answer.
+   * The server to use for registers and tokens whenever it is eligible, such as the nearest one. Other servers are used
+   * while it does not answer. By default each client picks one at random.
    */
   readonly prefer?: NodeId;
   /**
-   * How registers are read. Default `server`. `replicas` takes half as long where nobody writes at that moment, and spares the
-   * servers; it takes connections to a majority of them. Either way no read is older than what any earlier one returned.
+   * How registers are read. Default `server`. `replicas` halves the latency when there is no concurrent write and puts
+   * less load on the servers, but needs connections to a majority. Reads are linearizable either way.
    */
   readonly readFrom?: ReadSource;
   /**
-   * A server that gives no sign of life for so long while a call or stream is open is taken to be gone: they end,
-   * milliseconds. Default 15,000. Short times take a server that is busy for one that is gone.
+   * If a server sends nothing for this many milliseconds while a call or stream is open, it is considered down and
+   * those calls and streams end. Default 15,000. A low value can mistake a busy server for a dead one.
    */
   readonly lifeSignMs?: number;
   /**
@@ -46,44 +51,53 @@ export interface ConnectOptions {
   readonly useProxy?: boolean;
 }
 
+/** Options of a single call. */
 export interface CallOptions {
-  /** Milliseconds. Default: the client's. */
+  /** The time limit in milliseconds, retries included. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
+  /** Aborts the call with the code `cancelled`. A change that was already sent may still take effect. */
   readonly signal?: AbortSignal;
 }
 
+/** Options of a call that changes a register or token. */
 export interface ChangeOptions extends CallOptions {
   /**
-   * Sends it again also after a try whose outcome is unknown. Default false. What was lost may have happened: a value
-   * may then be written twice, the second time over what somebody else wrote in between; `create` may be told `exists`
-   * because of its own first try, and `drop` `dropped`, or drop what somebody else created in between. An error then
-   * stays indefinite.
+   * Also retries after an attempt whose outcome is unknown. Default false.
+   *
+   * That attempt may have succeeded. A value can then be written twice, the second time over another client's write.
+   * `create` can fail with `exists` and `drop` with `dropped` because of their own first attempt, and `drop` can remove
+   * a token that another client created in between. An error after such a retry has `definite: false`.
    */
   readonly retryIndefinite?: boolean;
 }
 
-/** A transfer to make. */
+/** A transfer between two accounts. */
 export interface TransferRequest {
   /**
-   * 1 to 128 characters; the sending account executes it at most once under it. Default: one that nobody else has. Choose it yourself to
-   * be able to ask again after this process is gone.
+   * An idempotency key of 1 to 128 characters: the sending account executes at most one transfer per id. By default the
+   * client generates a unique one. Set it yourself to be able to retry from another process.
    */
   readonly id?: string;
+  /** The account to debit. */
   readonly from: AccountId;
+  /** The account to credit. */
   readonly to: AccountId;
-  /** 1 to 2^64-1. */
+  /** The amount, from 1 to 2^64-1. */
   readonly amount: bigint;
 }
 
+/** Options of a transfer. */
 export interface TransferOptions extends CallOptions {
-  /** What becomes of it when the balance stays short. Default `queue`. */
+  /** Whether to `queue` or `reject` the transfer if funds are insufficient. Default `queue`. */
   readonly short?: ShortPolicy;
   /**
-   * When it is answered: durable on its home (`local`, the default), or on a majority in a block (`committed`). If no
-   * majority can be reached, `committed` still resolves, with `committed: false`: the transfer is executed, but only its
-   * home has it. Check that field, and repeat the transfer under the same id to wait again.
+   * When the call resolves: once the transfer is durable on the sender's home server (`local`, the default), or once it
+   * is in a block on a majority (`committed`).
+   *
+   * If no majority is reachable, a `committed` transfer still resolves, with `committed: false`: it was executed, but
+   * only its home server has it. Check that field, and repeat the transfer with the same id to wait again.
    */
   readonly durability?: Durability;
-  /** Servers that a round must gather from. Default: a majority, and whoever else answers within 500 ms. */
+  /** Servers whose logs a round must collect. Default: a majority, plus any others that answer within 500 ms. */
   readonly gather?: readonly NodeId[];
 }

@@ -9,16 +9,31 @@ import { TokenHandle, TokensClient } from './token/token-client.js';
 import { watchServer } from './calls/watching.js';
 
 /**
- * A client of one cluster, whatever it serves. Every method rejects with `SynodError`. A server is named by its id or
- * by its address.
+ * A client of one cluster, created by {@link connect}. It routes each call to the right server, batches, reconnects,
+ * and retries where that is safe.
+ *
+ * Failed calls reject with {@link SynodError}. A `server` parameter takes a server's id or its `host:port`.
+ *
+ * @example
+ * ```ts
+ * import { connect } from '@synod/client';
+ *
+ * const client = connect('127.0.0.1:7001');
+ * await client.describe('127.0.0.1:7001');
+ * console.log(client.servers); // every server of the cluster
+ * client.close();
+ * ```
  */
 export class SynodClient {
+  /** Transfers, balances and blocks. */
   readonly ledger: LedgerClient;
+  /** Batch operations on registers, and inspection of single servers. */
   readonly registers: RegistersClient;
+  /** The list of configured tokens. */
   readonly tokens: TokensClient;
   readonly #core: ClientCore;
 
-  /** Throws `SynodError` `invalid_argument`. */
+  /** @throws {@link SynodError} `invalid_argument` if an option is invalid. */
   constructor(options: ConnectOptions) {
     this.#core = new ClientCore(options);
     this.ledger = new LedgerClient(this.#core);
@@ -26,22 +41,22 @@ export class SynodClient {
     this.tokens = new TokensClient(this.#core);
   }
 
-  /** The register of this key. Asks nobody whether there is one. */
+  /** Returns a handle for the register `key`. It sends nothing, so it does not check that the register exists. */
   register(key: string): RegisterHandle {
     return new RegisterHandle(this.#core, key);
   }
 
-  /** The token of this id. Asks nobody whether there is one. */
+  /** Returns a handle for the token `id`. It sends nothing, so it does not check that the token exists. */
   token(id: string): TokenHandle {
     return new TokenHandle(this.#core, id);
   }
 
-  /** The servers that are known: those that the caller named first, then those that others have told of. */
+  /** The known servers: first those passed to `connect`, then those learned from the cluster. */
   get servers(): readonly ServerAddress[] {
     return this.#core.servers.all.map(({ id, address }) => ({ id, address }));
   }
 
-  /** Who a server is, which others there are, and what it serves. The others are known from then on. */
+  /** Returns a server's identity, its peers and what it serves. The client remembers the peers. */
   async describe(server: string, options: CallOptions = {}): Promise<NodeDescription> {
     warnOfUnknownOptions('describe', options, callOptions);
     const { servers } = this.#core;
@@ -53,7 +68,7 @@ export class SynodClient {
     return description;
   }
 
-  /** What a server has measured; of its last requests `recent` (default 20) one by one. */
+  /** Returns a server's measurements, with details of its last `options.recent` requests (default 20). */
   async performance(
     server: string,
     options: CallOptions & { readonly recent?: number } = {},
@@ -65,22 +80,29 @@ export class SynodClient {
   }
 
   /**
-   * The last `last` events that the server still keeps, then each new one. Ends with the signal; throws when the server
-   * goes away.
+   * Streams a server's events.
+   *
+   * @param server - The server's id or address.
+   * @param signal - Ends the stream.
+   * @param last - How many past events to yield first, if the server still has them.
+   * @throws {@link SynodError} if the connection to the server is lost.
    */
   watchEvents(server: string, signal?: AbortSignal, last = 0): AsyncGenerator<WatchedEvent> {
     return watchServer(this.#core, server, signal, ({ node }, until) => node.watchEvents({ signal: until, last }));
   }
 
   /**
-   * The messages that a server sends to its peers and receives from them, from now on. Ends with the signal; throws
-   * when the server goes away.
+   * Streams the messages that a server exchanges with its peers from now on.
+   *
+   * @param server - The server's id or address.
+   * @param signal - Ends the stream.
+   * @throws {@link SynodError} if the connection to the server is lost.
    */
   watchMessages(server: string, signal?: AbortSignal): AsyncGenerator<WatchedMessage> {
     return watchServer(this.#core, server, signal, ({ node }, until) => node.watchMessages({ signal: until }));
   }
 
-  /** Ends every call under way with `cancelled` and closes the connections. */
+  /** Rejects all calls in flight with `cancelled` and closes the connections. */
   close(): void {
     this.#core.close();
   }

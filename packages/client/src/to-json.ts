@@ -1,5 +1,6 @@
 /**
- * JSON in which no number loses a digit: whole numbers up to 2^53-1 are numbers, larger ones decimal text.
+ * Like `JSON.stringify`, but accepts `bigint` without losing digits: values within ±(2^53-1) become numbers, and all
+ * others decimal strings.
  */
 export function toJson(value: unknown, space?: number): string {
   return JSON.stringify(value, (_key, item: unknown) => (typeof item === 'bigint' ? exact(item) : item), space);

@@ -1,46 +1,83 @@
 /**
- * Every failure a caller can meet, by code. Callers branch on the code, people read the message.
- * The wire carries the code and `definite` unchanged.
+ * The code of a {@link SynodError}. Branch on the code; the message is for people and may change. The code and
+ * `definite` reach a remote caller unchanged.
+ *
+ * - `invalid_argument`: the request can never succeed as written.
+ * - `unknown_server`, `unknown_account`, `unknown_key`, `unknown_token`: nothing of that name is configured.
+ * - `wrong_home`: another server owns this account; the message names it.
+ * - `unauthorised`: this node may not perform the operation; the message names those that may.
+ * - `exists`: the token to create was not dropped.
+ * - `dropped`: the token was dropped and has not been created again.
+ * - `never_written`: the token has no name and domain yet.
+ * - `id_conflict`: the id was already used with different content.
+ * - `not_ready`: the node is starting, or its peers do not know it yet.
+ * - `no_quorum`: no majority answered in time.
+ * - `disk_lost`: the disk is empty although peers remember this node.
+ * - `disk_cut`: the disk holds less than peers remember.
+ * - `replaced`: another disk or address has permanently replaced this server.
+ * - `corrupt`: stored data fails its checksums.
+ * - `storage_failed`: a write failed, and no later write is trusted.
+ * - `config`: the configuration is invalid; the message names the field.
+ * - `refused`: the peer belongs to another cluster or has an unexpected identity.
+ * - `resource_exhausted`: a documented limit was reached; nothing was done.
+ * - `unavailable`: the server cannot be reached.
+ * - `deadline`: the caller's time limit passed.
+ * - `cancelled`: the caller cancelled the operation.
+ * - `internal`: an unexpected failure.
  */
 export type ErrorCode =
-  | 'invalid_argument' // the request can never succeed as written
+  | 'invalid_argument'
   | 'unknown_server'
   | 'unknown_account'
-  | 'wrong_home' // another server executes this account; the message names it
-  | 'unknown_key' // no register of that key is configured
-  | 'unknown_token' // no token of that id is configured
-  | 'unauthorised' // this node may not do that; the message names those that may
-  | 'exists' // the token to create was not dropped
-  | 'dropped' // the token was dropped, and not created again
-  | 'never_written' // the token has no name and domain yet
-  | 'id_conflict' // the id was used before with other content
-  | 'not_ready' // the node does not take part yet (it is starting, or still unknown to its peers)
-  | 'no_quorum' // no majority answered in time
-  | 'disk_lost' // the disk is empty though peers remember this node
-  | 'disk_cut' // the disk holds less than peers remember
-  | 'replaced' // another disk or address has taken this server's place for good
-  | 'corrupt' // stored data contradicts its checksums
-  | 'storage_failed' // a write failed: nothing after it is trusted
-  | 'config' // a configuration is wrong; the message names the field
-  | 'refused' // the peer belongs to another cluster, or is not who it should be
-  | 'resource_exhausted' // a documented limit was reached; nothing was done
-  | 'unavailable' // the server cannot be reached
-  | 'deadline' // the caller's time ran out
-  | 'cancelled' // the caller gave up
+  | 'wrong_home'
+  | 'unknown_key'
+  | 'unknown_token'
+  | 'unauthorised'
+  | 'exists'
+  | 'dropped'
+  | 'never_written'
+  | 'id_conflict'
+  | 'not_ready'
+  | 'no_quorum'
+  | 'disk_lost'
+  | 'disk_cut'
+  | 'replaced'
+  | 'corrupt'
+  | 'storage_failed'
+  | 'config'
+  | 'refused'
+  | 'resource_exhausted'
+  | 'unavailable'
+  | 'deadline'
+  | 'cancelled'
   | 'internal';
 
+/** Options of the {@link SynodError} constructor. */
 export interface SynodErrorOptions extends ErrorOptions {
-  /**
-   * `true`: it certainly did not happen. `false`: it may have happened, or may still happen; never retry blindly.
-   * Default `true`.
-   */
+  /** See {@link SynodError.definite}. Default true. */
   readonly definite?: boolean;
 }
 
-/** The one error class of Synod's public interfaces. */
+/**
+ * The error that Synod's public interfaces throw.
+ *
+ * @example Retry only what certainly did not happen.
+ * ```ts
+ * import { SynodError } from '@synod/kernel';
+ *
+ * function isSafeToRetry(error: unknown): boolean {
+ *   return error instanceof SynodError && error.definite && ['unavailable', 'no_quorum'].includes(error.code);
+ * }
+ * ```
+ */
 export class SynodError extends Error {
   override readonly name = 'SynodError';
+  /** The kind of failure. */
   readonly code: ErrorCode;
+  /**
+   * True if the operation certainly did not happen. False if it may have happened or may still happen: retry it only if
+   * it is idempotent.
+   */
   readonly definite: boolean;
 
   constructor(code: ErrorCode, message: string, options: SynodErrorOptions = {}) {

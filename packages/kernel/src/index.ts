@@ -1,5 +1,6 @@
 /**
  * The kernel: a protocol is a pure machine, one loop runs any machine, ports connect the loop to the world.
+ * Begin with {@link Machine} and {@link NodeLoop}.
  *
  * @packageDocumentation
  */

@@ -15,7 +15,9 @@ const patienceMs = 500;
 /** A peer that no message goes to hears of a write after this time. */
 const announceMs = 100;
 
+/** The machine that a {@link NodeLoop} runs, and the ports that it runs on. */
 export interface NodeLoopOptions<P extends Protocol> {
+  /** The id of this node. */
   readonly self: NodeId;
   readonly definition: MachineDefinition<P>;
   readonly storage: Storage;
@@ -24,21 +26,55 @@ export interface NodeLoopOptions<P extends Protocol> {
   readonly observer?: Observer<P>;
   readonly failpoints?: Failpoints<P>;
   /**
-   * Called once if the node can not go on: its storage failed, its machine or a caller's `done` threw, or a peer
-   * remembers more of its disk than the disk holds (`SynodError` `disk_cut`). Nothing is written or released after it,
-   * and what was asked stays unanswered (`abandon`).
+   * Called once if the node cannot continue: its storage failed, its machine or a `done` callback threw, or a peer
+   * remembers more writes than the disk holds ({@link SynodError} `disk_cut`). Nothing is written or released
+   * afterwards, and open invocations stay unanswered until {@link NodeLoop.abandon}.
    */
   readonly onFatal: (error: Error) => void;
 }
 
 /**
- * Runs one machine. Each turn it takes in everything that has arrived, steps the machine for each input, and once more if
- * it has gathered something over them, writes what all those steps persist as *one* durable write, and then releases
- * their messages and answers in step order. While a write is under way the next turns' steps gather into the next group:
- * at most one write is in flight.
+ * Runs one {@link Machine} on storage, a transport and a clock, and makes its effects durable before they are visible.
  *
- * An output that persists nothing still waits for those before it: what it says may rest on what is not durable yet.
- * Invocations that tell nobody anything yet get no write of their own: they join the group of the next other step.
+ * In each turn the loop steps the machine for every input that has arrived, stores the records of those steps in one
+ * durable write, and then releases their messages and results in step order. At most one write is in flight; later
+ * steps join the next group.
+ *
+ * An output without records still waits for earlier ones, because it may depend on them. Invocations that have no
+ * message or result yet get no write of their own and join the group of the next other step.
+ *
+ * @example
+ * ```ts
+ * import { ByteReader, Effects, MemoryNetwork, MemoryStorage, NodeLoop, systemClock } from '@synod/kernel';
+ * import type { Input, MachineDefinition } from '@synod/kernel';
+ *
+ * type Counter = { command: number; result: number; message: never; record: number };
+ * const definition: MachineDefinition<Counter> = {
+ *   codec: { encode: (_, n, writer) => writer.number(n), decode: (_, bytes) => new ByteReader(bytes).number() },
+ *   live: { from: 'total', to: 'total~' },
+ *   recover() {
+ *     let total = 0;
+ *     const step = (input: Input<Counter>) => {
+ *       const effects = new Effects<Counter>();
+ *       if (input.kind !== 'invoke') return effects;
+ *       effects.put('total', (total += input.command));
+ *       effects.answer(input.id, total);
+ *       return effects;
+ *     };
+ *     return { add: (_, stored) => void (total = stored), build: () => ({ wakeAt: undefined, step }) };
+ *   },
+ * };
+ * const loop = await NodeLoop.open({
+ *   self: 'S1',
+ *   definition,
+ *   storage: new MemoryStorage(),
+ *   transport: new MemoryNetwork<never>().transport('S1'),
+ *   clock: systemClock,
+ *   onFatal: console.error,
+ * });
+ * loop.invoke(7, (total) => console.log(total)); // 7
+ * await loop.stop();
+ * ```
  */
 export class NodeLoop<P extends Protocol> {
   readonly #self: NodeId;
@@ -81,8 +117,10 @@ export class NodeLoop<P extends Protocol> {
   readonly #stopped: (() => void)[] = [];
 
   /**
-   * Recovers the machine from storage and starts it. Rejects with `SynodError`: `corrupt` if storage contradicts itself,
-   * `disk_cut` if a peer has refused it before.
+   * Recovers the machine from storage and starts it.
+   *
+   * @throws {@link SynodError} `corrupt` if the stored data is damaged, or `disk_cut` if a peer has refused this disk
+   *   before.
    */
   static async open<P extends Protocol>(options: NodeLoopOptions<P>): Promise<NodeLoop<P>> {
     const recovery = new Recovery(options);
@@ -91,8 +129,10 @@ export class NodeLoop<P extends Protocol> {
   }
 
   /**
-   * Starts the machine from what `recovery` has taken; without it from nothing, on a storage that is new. `open` reads storage itself.
-   * Throws `SynodError` `invalid_argument` if an earlier life would be forgotten.
+   * Starts the machine synchronously from the records in `recovery`, or without it on new storage. Most callers use
+   * {@link NodeLoop.open}.
+   *
+   * @throws {@link SynodError} `invalid_argument` if `recovery` is omitted although the storage was used before.
    */
   constructor(options: NodeLoopOptions<P>, recovery = fromNothing(options)) {
     this.#self = options.self;
@@ -138,12 +178,18 @@ export class NodeLoop<P extends Protocol> {
     this.#armWake();
   }
 
-  /** How many invocations wait for their result: what admission control looks at. */
+  /** The number of invocations that are waiting for a result, for admission control. */
   get inFlight(): number {
     return this.#waiting.size;
   }
 
-  /** Asks the machine; `done` gets the result once it is durable. Throws `SynodError` `unavailable` after the end. */
+  /**
+   * Submits a command to the machine.
+   *
+   * @param command - Passed to the machine as an `invoke` input.
+   * @param done - Receives the result once the step that produced it is durable.
+   * @throws {@link SynodError} `unavailable` if the loop is stopping or has stopped.
+   */
   invoke(command: P['command'], done: (result: P['result']) => void): void {
     if (this.#state !== 'running') throw new SynodError('unavailable', `${this.#self} is stopping`);
     const id = this.#nextOperation++;
@@ -152,9 +198,11 @@ export class NodeLoop<P extends Protocol> {
   }
 
   /**
-   * Takes in what has arrived, waits until it is durable and released, and stops. Nothing that arrives later is taken
-   * in, or a busy network would keep the node from ever stopping; what the machine tells itself still is. Invocations
-   * that wait for other nodes stay unanswered (`abandon`). Storage and transport stay open.
+   * Handles the inputs that have already arrived, waits until their effects are released, and stops. Later inputs are
+   * ignored, except the machine's messages to itself, so a busy network cannot delay the stop.
+   *
+   * Invocations that wait for other nodes stay unanswered until {@link NodeLoop.abandon}. Storage and transport stay
+   * open.
    */
   stop(): Promise<void> {
     if (this.#state === 'running') {
@@ -168,7 +216,7 @@ export class NodeLoop<P extends Protocol> {
     });
   }
 
-  /** Once it has ended: tells everybody who still waits that no answer will come, with a result that says so. */
+  /** Completes every open invocation with `result`, typically an error. Call it only after the loop has stopped. */
   abandon(result: P['result']): void {
     invariant(this.#state === 'stopped', 'a loop that runs answers by itself');
     const waiting = this.#waiting.values();

@@ -9,28 +9,29 @@
 /** A member's name, unique in its cluster: `S1`, or an access point such as `127.0.0.20:8000`. */
 export type NodeId = string;
 
-/** A disk's claim that peers have admitted it: they have recorded it as the disk that votes under its node's name. */
+/** A disk's claim that peers have admitted it, that is, recorded it as the disk that votes under its node's name. */
 export interface Admission {
-  /** What the protocol knows the disk by. */
+  /** The disk's identity in the protocol. */
   readonly identity: string;
+  /** The peers that admitted it. */
   readonly by: readonly NodeId[];
 }
 
-/** Milliseconds on the node's monotonic clock. Only differences mean anything. */
+/** Milliseconds on the node's monotonic clock. Only differences are meaningful. */
 export type Time = number;
 
-/** Names one invocation until its result is released. Unique within one life of a node. */
+/** Identifies an invocation until its result is released. Unique within one run of a node's process. */
 export type OperationId = number;
 
-/** The four vocabularies of a protocol. */
+/** The four types that define a protocol. */
 export interface Protocol {
-  /** What a local caller can ask. */
+  /** A request from a local caller. */
   command: unknown;
-  /** What a caller is answered. */
+  /** The answer to a command. */
   result: unknown;
-  /** What nodes tell one another. Plain data, never mutated once it is sent. */
+  /** What nodes send to each other. Plain data that must not be mutated once sent. */
   message: unknown;
-  /** What is stored under one key. Plain data, never mutated once it is persisted. */
+  /** What is stored under one key. Plain data that must not be mutated once persisted. */
   record: unknown;
 }
 
@@ -40,55 +41,89 @@ export interface Put<R> {
   readonly value: R | undefined;
 }
 
+/** A message and its recipient. */
 export interface Outgoing<M> {
   readonly to: NodeId;
   readonly message: M;
 }
 
+/** The result of the invocation `id`. */
 export interface Completion<R> {
   readonly id: OperationId;
   readonly result: R;
 }
 
-/** One thing that happens to a machine. */
+/**
+ * An event that a machine handles in one step.
+ *
+ * - `invoke`: a local caller submitted a command.
+ * - `deliver`: a message arrived. `disk` is set if the sender claims that this node admitted its disk under that
+ *   identity.
+ * - `link`: the connection to a peer came up or went down. This hints at liveness, never at what the peer knows.
+ * - `wake`: the time in {@link Machine.wakeAt} has come.
+ * - `turn`: the last input of a turn, for a machine that set {@link Machine.hasGathered}.
+ */
 export type Input<P extends Protocol> =
   | { readonly kind: 'invoke'; readonly id: OperationId; readonly command: P['command'] }
-  /** `disk`: the identity under which the sender claims that this node has admitted its disk, if it does. */
   | { readonly kind: 'deliver'; readonly from: NodeId; readonly message: P['message']; readonly disk?: string }
-  /** The connection to a peer came up or went down. A hint about liveness, never about what the peer knows. */
   | { readonly kind: 'link'; readonly peer: NodeId; readonly up: boolean }
-  /** `wakeAt` has come. */
   | { readonly kind: 'wake' }
-  /** The last of a turn, for a machine that has gathered something over the others. */
   | { readonly kind: 'turn' };
 
-/** The effects of one step, in order of obligation. */
+/** The effects of one step, in the order in which the loop must carry them out. */
 export interface Output<P extends Protocol> {
-  /** Durable, as one atomic unit, before anything else of this output or of a later one is released. */
+  /** Records to write atomically. They are durable before anything in this or a later output is released. */
   readonly persist: readonly Put<P['record']>[];
-  /** Handed to the transport once durable. Messages to oneself travel this way like any other. */
+  /** Messages to send once the records are durable. A node's messages to itself wait like any other. */
   readonly send: readonly Outgoing<P['message']>[];
-  /** Answered once durable. */
+  /** Results to return to callers once the records are durable. */
   readonly complete: readonly Completion<P['result']>[];
 }
 
-/** A protocol instance on one node. */
+/**
+ * One node's instance of a protocol: a deterministic state machine that turns inputs into effects. It reads no clock,
+ * performs no IO and awaits nothing, so servers and the simulator run the same code.
+ *
+ * @example A counter that answers only once its new value is durable.
+ * ```ts
+ * import { Effects, type Machine } from '@synod/kernel';
+ *
+ * type Counter = { command: number; result: number; message: never; record: number };
+ *
+ * function counterMachine(total: number): Machine<Counter> {
+ *   return {
+ *     wakeAt: undefined,
+ *     step(input) {
+ *       const effects = new Effects<Counter>();
+ *       if (input.kind === 'invoke') {
+ *         total += input.command;
+ *         effects.put('total', total);
+ *         effects.answer(input.id, total);
+ *       }
+ *       return effects;
+ *     },
+ *   };
+ * }
+ * ```
+ */
 export interface Machine<P extends Protocol> {
   /**
-   * Takes one input. Synchronous, deterministic in (state, input, now).
-   * A throw means the node must stop: a broken invariant, or a state in which serving would be unsafe.
+   * Handles one input. It must be synchronous and depend only on the machine's state, `input` and `now`.
+   *
+   * @returns The effects for the loop to carry out.
+   * @throws To stop the node, when an invariant is broken or serving would be unsafe.
    */
   step(input: Input<P>, now: Time): Output<P>;
-  /** When the machine next wants a `wake`; undefined if time alone changes nothing. Read after every step. */
+  /** When the machine next needs a `wake` input, or undefined if it has no timer. Read after every step. */
   readonly wakeAt: Time | undefined;
   /**
-   * True: over the inputs of this turn it has gathered what it tells at once, in the step of a `turn`. Read when the
-   * others are taken; that step is the last of its group, so what it says may rest on all of them.
+   * True if the machine has batched output during this turn and needs a `turn` input to emit it. Read after the turn's
+   * other inputs. The `turn` step is the last of its group, so its output may depend on all of them.
    */
   readonly hasGathered?: boolean;
   /**
-   * For a protocol in which a new disk can take over from a lost one: which peers have admitted this disk. The loop sends it
-   * with every hello, so that a disk which was superseded does not pass for a new one.
+   * The peers that have admitted this disk, for protocols in which a new disk can replace a lost one. The loop sends it
+   * in every handshake, so that a superseded disk cannot pass for a new one.
    */
   readonly admission?: Admission | undefined;
   /** Whether this node has admitted another disk of `peer` after the one with this identity. The loop then refuses the link. */
@@ -99,27 +134,39 @@ export interface Machine<P extends Protocol> {
 const none: readonly never[] = [];
 
 /**
- * Collects the effects of one step. Machines build their output with it; it is an `Output` itself. Most steps have one
- * kind of effect, and one of it: lists are made when there is something for them, and as long as that.
+ * Builds the {@link Output} of one step. Its lists are allocated on first use, because most steps have a single effect.
+ *
+ * @example
+ * ```ts
+ * import { Effects } from '@synod/kernel';
+ *
+ * const effects = new Effects<{ command: string; result: 'ok'; message: string; record: string }>();
+ * effects.put('colour', 'blue'); // written first
+ * effects.toAll(['S2', 'S3'], 'blue'); // sent once the write is durable
+ * console.log(effects.persist.length, effects.send.length); // 1 2
+ * ```
  */
 export class Effects<P extends Protocol> implements Output<P> {
   persist: readonly Put<P['record']>[] = none;
   send: readonly Outgoing<P['message']>[] = none;
   complete: readonly Completion<P['result']>[] = none;
 
+  /** Stores `value` under `key`, or deletes the key if `value` is undefined. */
   put(key: string, value: P['record'] | undefined): void {
     this.persist = withOneMore(this.persist, { key, value });
   }
 
+  /** Sends a message to one node. */
   to(to: NodeId, message: P['message']): void {
     this.send = withOneMore(this.send, { to, message });
   }
 
-  /** The same message object to all, one after the other: transports encode it once. */
+  /** Sends the same message object to each member, which lets the transport encode it once. */
   toAll(members: Iterable<NodeId>, message: P['message']): void {
     for (const to of members) this.to(to, message);
   }
 
+  /** Completes the invocation `id` with `result`. */
   answer(id: OperationId, result: P['result']): void {
     this.complete = withOneMore(this.complete, { id, result });
   }

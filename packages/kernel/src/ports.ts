@@ -12,100 +12,112 @@ export type StorageWrite = Put<Uint8Array>;
 
 /** A half-open range of keys, by code unit order. */
 export interface KeyRange {
+  /** Inclusive. */
   readonly from: string;
   /** Exclusive. */
   readonly to: string;
 }
 
-/** Ordered, durable key-value storage. Keys are ASCII text; values are bytes the storage must not change. */
+/** Ordered, durable key-value storage. Keys are ASCII; values are bytes that the storage must not modify. */
 export interface Storage {
-  /** Which disk this is, and how it was found. */
+  /** The disk's identity, and its state when this process opened it. */
   readonly opening: Opening;
-  /** The number of the last durable write over the disk's life. Rises with every write that changes something. */
+  /** The number of the disk's last durable write. It increases with every write that changes something. */
   readonly lastNumber: number;
   /**
-   * Makes the batch durable, atomically, in call order; then calls `done`. A crash keeps a prefix of the calls.
-   * The first failure poisons the storage: this and every later call gets the error, nothing later is durable.
-   * The batch belongs to the storage from here on.
+   * Writes a batch atomically and durably, in call order. After a crash, a prefix of the calls remains.
+   *
+   * @param batch - The changes. The storage takes ownership of them.
+   * @param done - Called once the batch is durable, or with an error. After the first failure every later call gets
+   *   that error, and nothing more becomes durable.
    */
   write(batch: readonly StorageWrite[], done: (error?: Error) => void): void;
-  /** Reads one value; sees what is being written. Throws `SynodError` `corrupt` if its checksum fails. */
+  /**
+   * Reads one value, including writes in flight.
+   *
+   * @throws {@link SynodError} `corrupt` if the checksum fails.
+   */
   get(key: string): Uint8Array | undefined;
-  /** Reads a range in key order; sees what was being written when it was called. */
+  /** Reads a range in key order, including the writes that were in flight at the time of the call. */
   scan(range: KeyRange): AsyncIterable<readonly [key: string, value: Uint8Array]>;
-  /** Waits for what is being written, then releases the store. */
+  /** Waits for writes in flight, then releases the store. */
   close(): Promise<void>;
 }
 
-/**
- * Turns a machine's records into stored bytes and back. `encode` writes one behind what `writer` has already: the records
- * of a group share their memory. `decode` throws `SynodError` `corrupt` on nonsense.
- */
+/** Converts a machine's records to stored bytes and back. */
 export interface RecordCodec<R> {
+  /** Appends the record to `writer`, whose buffer is shared by all records of one write. */
   encode(key: string, record: R, writer: ByteWriter): void;
+  /** Decodes a stored record. Throws {@link SynodError} `corrupt` if the bytes are invalid. */
   decode(key: string, bytes: Uint8Array): R;
 }
 
-/** What a transport tells the node, and asks it. */
+/** The callbacks through which a {@link Transport} notifies and queries its node. */
 export interface TransportEvents<M> {
-  /** What every peer is told of this node's disk before anything else. Read it for each connection: `admission` changes. */
+  /** The disk state to send in each handshake. Read it for every connection, because `admission` changes. */
   readonly standing: Standing;
   /**
-   * A peer asks for a link: why it is refused, in one sentence; undefined: it is welcome. Until a process of a peer is
-   * welcome nothing of it is delivered; what it said in an earlier life still may be.
+   * A peer requests a link. Until its process is accepted, none of its messages may be delivered, although messages
+   * from an earlier process of that peer still may.
+   *
+   * @returns The reason for refusing the peer, or undefined to accept it.
    */
   greet(peer: NodeId, standing: Standing): string | undefined;
+  /** A message arrived. */
   deliver(from: NodeId, message: M): void;
-  /** A peer's disk holds this many writes, by its own word in its present life. */
+  /** The peer's current process reported that its disk holds `number` writes. */
   heard(peer: NodeId, number: number): void;
+  /** The link to a peer came up or went down. */
   link(peer: NodeId, up: boolean): void;
-  /** A peer has refused this node with this sentence: its disk holds less than the peer remembers. */
+  /** A peer refused this node, because this node's disk holds less than the peer remembers. */
   refused(reason: string): void;
 }
 
 /**
- * Carries messages between nodes. It may lose, delay, duplicate and reorder them, never alter or invent one.
- * Messages from a node to itself never reach the transport: the loop hands them over.
+ * Carries messages between nodes. It may lose, delay, duplicate and reorder them, but never alters or invents one. The
+ * loop delivers a node's messages to itself without the transport.
  */
 export interface Transport<M> {
   /** Starts delivering. Called once. */
   start(events: TransportEvents<M>): void;
   /**
-   * Sends what one turn produced, in order. Never blocks, never throws; what cannot be sent is lost.
-   * The same message object may stand there for several peers: encode it once.
-   * `number`: how many writes the disk holds; whoever gets a message hears it.
+   * Sends the messages of one turn, in order. It never blocks or throws; what cannot be sent is dropped.
+   *
+   * @param messages - The same message object may appear for several peers, and should be encoded once.
+   * @param number - How many writes this node's disk holds. Every recipient learns it with the message.
    */
   send(messages: readonly Outgoing<M>[], number: number): void;
-  /** Tells the number to those linked peers that have heard of none as high over their present link. */
+  /** Sends the write count to each linked peer that has not yet received one as high over its current link. */
   announce(number: number): void;
   /**
-   * From now on what peers send waits where it is, or is lost; and no longer. For a node whose disk is slower than they are: what
-   * it has taken in stays in its memory until it is durable. A transport without this delivers on.
+   * Applies back pressure while the disk is slow, because accepted input stays in memory until it is durable. While
+   * `held` is true, incoming messages wait or are dropped. A transport without this method keeps delivering.
    */
   hold?(held: boolean): void;
 }
 
-/** Time and turns. The loop never touches timers itself, so that a simulator can own them. */
+/** Time and scheduling. The loop uses no timers directly, so that a simulator can control them. */
 export interface Clock {
+  /** The current monotonic time. */
   now(): Time;
   /** Runs `task` once at `time` or as soon after as possible. Returns a function that cancels it. */
   at(time: Time, task: () => void): () => void;
-  /** Runs `task` once when the inputs that are already waiting have been taken in: the end of this turn. */
+  /** Runs `task` once at the end of this turn, after the inputs that are already waiting. */
   soon(task: () => void): void;
 }
 
 /** Uniform numbers in [0, 1). Seeded in the simulator. */
 export type Random = () => number;
 
-/** Sees everything a loop does. It must not throw, and must not change what it sees. Every method is optional. */
+/** Watches what a loop does. Its methods are optional, and must not throw or modify their arguments. */
 export interface Observer<P extends Protocol = Protocol> {
-  /** A machine took an input. Its effects are not durable yet. */
+  /** The machine handled an input. The effects are not durable yet. */
   stepped?(input: Input<P>, output: Output<P>, now: Time): void;
-  /** A group of steps became durable: how many puts, and milliseconds from the call to its end. */
+  /** A group of steps became durable. The write had `puts` changes and took `ms` milliseconds. */
   written?(puts: number, ms: number): void;
-  /** What was durable was released, in order; with the input that led to it. */
+  /** The messages and results of a step were released. Called in step order. */
   released?(output: Output<P>, input: Input<P>): void;
-  /** A message arrived; called before the step that takes it. */
+  /** A message arrived. Called before the step that handles it. */
   received?(from: NodeId, message: P['message'], now: Time): void;
 }
 
@@ -114,37 +126,43 @@ export interface Observer<P extends Protocol = Protocol> {
  * A loop without this port has no failpoints.
  */
 export interface Failpoints<P extends Protocol = Protocol> {
-  /** Where the loop stands with one group of steps. */
+  /** A group of steps reached `point`. */
   reached(point: 'before-write' | 'after-write' | 'after-release', group: readonly Stepped<P>[]): void;
 }
 
-/** One step of a group: what came in, what goes out. */
+/** The input and output of one step. */
 export interface Stepped<P extends Protocol> {
   readonly input: Input<P>;
   readonly output: Output<P>;
 }
 
-/** Synchronous reads of a machine's own records; sees all earlier effects of that machine, durable or not. */
+/** Reads a machine's own records synchronously. It sees the writes of all earlier steps, durable or not. */
 export interface RecordReader<R> {
   get(key: string): R | undefined;
 }
 
 /**
- * Builds a machine from what a crash left, one record after the other: a million of them fit into memory as the machine
- * holds them, but not twice.
+ * Rebuilds a machine from its stored records. They are passed one at a time, so that a large state is not held in
+ * memory twice.
  */
 export interface MachineBuilder<P extends Protocol> {
-  /** One record of `MachineDefinition.live`. They come in key order. */
+  /** Receives one record in the range {@link MachineDefinition.live}. Records arrive in key order. */
   add(key: string, record: P['record']): void;
-  /** That was all. Called once. */
+  /** Returns the machine. Called once, after the last record. */
   build(): Machine<P>;
 }
 
-/** How to make a machine from what storage holds. */
+/** Describes how a machine's records are stored, and how the machine is rebuilt from them. */
 export interface MachineDefinition<P extends Protocol> {
+  /** Encodes and decodes the records. */
   readonly codec: RecordCodec<P['record']>;
   /** The keys that are read at start; the others stay in storage until the machine asks for one. */
   readonly live: KeyRange;
-  /** `reader`: for records outside `live`, such as a long history. */
+  /**
+   * Begins a recovery. Called at every start, also on an empty disk.
+   *
+   * @param reader - Reads records outside `live`, such as a long history. The machine may keep it.
+   * @param now - The time of the start.
+   */
   recover(reader: RecordReader<P['record']>, now: Time): MachineBuilder<P>;
 }

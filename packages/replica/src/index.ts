@@ -1,5 +1,6 @@
 /**
- * A replicated state machine: the same commands in the same order on every server, whoever crashes.
+ * A replicated state machine: every server applies the same commands in the same order, despite crashes.
+ * Begin with {@link startReplica}.
  *
  * @packageDocumentation
  */

@@ -1,47 +1,59 @@
 import type { NodeId } from '@synod/kernel';
 import type { RunOptions } from '@synod/server/embed';
 
-/** Where a command stands. */
+/** The position of a command in the replicated log. Commands are committed in blocks. */
 export interface Position {
-  /** Of its block: 1, 2, 3 … */
+  /** The height of the command's block, starting at 1. */
   readonly height: number;
-  /** No command of that block follows. A state saved then is one to go on from, with `after: height`. */
+  /** True for the last command of its block. State saved at this point can be resumed with `after: height`. */
   readonly last: boolean;
 }
 
+/**
+ * Options of {@link startReplica}.
+ *
+ * @typeParam Command - What `submit` accepts and `apply` receives. It must survive a round trip through JSON.
+ * @typeParam Result - What `apply` returns and `submit` resolves to.
+ */
 export interface ReplicaOptions<Command, Result> extends Pick<
   RunOptions,
   'dataDirectory' | 'listen' | 'allowFaults' | 'logLevel' | 'console' | 'diskIo'
 > {
-  /** Names the cluster: servers of another one are refused. */
+  /** The name of the cluster. Servers with a different cluster name are refused. */
   readonly cluster: string;
   /**
-   * All servers, the same on each of them; `address`: host:port for its peers, `admin`: for `GET /health` and `/metrics`.
-   * Addresses may change from one start to the next, names may not.
+   * All servers of the cluster; pass the same list to each. `address` is the `host:port` that peers connect to, and
+   * `admin` the `host:port` that serves `GET /health` and `/metrics`. Addresses may change between starts; ids may not.
    */
   readonly servers: readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];
-  /** Which of them this one is. */
+  /** The id of this server in `servers`. */
   readonly id: NodeId;
   /**
-   * Changes the state, and returns what `submit` resolves to on the server where the command was submitted. Gets every
-   * command that was ever committed, in the same order on every server: after a restart all of them again. So it must come
-   * to the same state from the same commands: no clock, no random number, nothing asynchronous (a promise is refused). What
-   * it throws is what came of the command, on every server: `submit` rejects with it, and the next one follows. A
-   * command that throws on replay although it first returned, or the reverse, fails the start.
+   * Applies a committed command to your state. It receives every command in the same order on every server, and
+   * receives them all again after a restart (see `after`).
+   *
+   * It must be deterministic and synchronous: no clock, no random numbers, no promise. On the server where the command
+   * was submitted, `submit` resolves to its return value or rejects with what it throws. After a throw, the next
+   * command is applied as usual.
+   *
+   * If a command that first returned throws on replay, or the reverse, the start fails (see `acceptChangedOutcomes`).
    */
   readonly apply: (command: Command, position: Position) => Result;
-  /** The state holds the commands of the blocks up to this height already: they are not applied again. Default 0. */
+  /** The height that your saved state already includes. Blocks up to it are not applied again. Default 0. */
   readonly after?: number;
   /**
-   * Lets commands end differently on replay (return or throw) than they first did, and records the new outcomes. For the
-   * one start after an intended change of `apply`. Default false.
+   * Allows commands to end differently on replay (return or throw) than they first did, and records the new outcomes.
+   * Set it for one start after an intended change to `apply`. Default false.
    */
   readonly acceptChangedOutcomes?: boolean;
-  /** Waits, with an empty data directory, to be accepted in the place of the server `id`. Default false. */
+  /**
+   * Starts with an empty data directory and waits until `synod cluster replace` accepts this process as the replacement
+   * of the server `id`. Default false.
+   */
   readonly replacement?: boolean;
   /**
-   * For how long `submit` and `sync` wait for a majority, the first one of a new cluster included. Default 60,000, at least
-   * 2,000.
+   * How long `submit` and `sync` wait for a majority, in milliseconds. This includes the wait for a new cluster to
+   * form. Default 60,000; minimum 2,000.
    */
   readonly patienceMs?: number;
 }

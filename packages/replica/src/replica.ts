@@ -11,7 +11,21 @@ export interface ReplicaParts<Command, Result> {
   readonly advice: () => string;
 }
 
-/** One server of a replicated state machine, in this process. */
+/**
+ * One server of a replicated state machine, running in this process. {@link startReplica} creates it.
+ *
+ * @example Write through the log, then read up-to-date state.
+ * ```ts
+ * import type { Replica } from '@synod/replica';
+ *
+ * // `counter` is the state that `apply` changes.
+ * async function addAndRead(replica: Replica<number, number>, counter: { value: number }): Promise<number> {
+ *   await replica.submit(5);
+ *   await replica.sync(); // includes what other servers have acknowledged meanwhile
+ *   return counter.value;
+ * }
+ * ```
+ */
 export class Replica<Command, Result> {
   readonly #parts: ReplicaParts<Command, Result>;
 
@@ -19,19 +33,26 @@ export class Replica<Command, Result> {
     this.#parts = parts;
   }
 
+  /** The id of this server. */
   get id(): NodeId {
     return this.#parts.server.id;
   }
 
-  /** Resolves when it serves no more: with what made it fail, or with undefined when it was stopped. */
+  /** Resolves when the replica stops serving: to the error that ended it, or to undefined after `stop`. */
   get ended(): Promise<Error | undefined> {
     return this.#parts.server.ended;
   }
 
   /**
-   * Has a command committed, and resolves to what `apply` returned for it here: it stands on the disks of a majority by then,
-   * and other servers apply it in the same place. Rejects with `SynodError`: `definite: true`, it was not committed and will not be;
-   * `false`, it may have been, or may be yet. `invalid_argument`: it has no form in JSON, or a longer one than 1 MiB.
+   * Commits a command and applies it. When this resolves, the command is durable on a majority, and every server
+   * applies it at the same position. Concurrent commands share a round of Paxos.
+   *
+   * @param command - Any value that JSON can represent, up to 1 MiB as JSON.
+   * @returns What `apply` returned for the command on this server.
+   * @throws {@link SynodError} with `definite: true` if the command was not committed and never will be, or `definite:
+   *   false` if it may have been or may still be. The code is `invalid_argument` if the command is not JSON or is too
+   *   large.
+   * @throws Whatever `apply` threw for the command, which is committed in that case.
    */
   async submit(command: Command): Promise<Result> {
     const value = toJson(command);
@@ -42,8 +63,10 @@ export class Replica<Command, Result> {
   }
 
   /**
-   * Resolves when the state here holds every command that had been answered before, on any server: what is read then is
-   * current. It is a round of Paxos, which all that ask at that time share. Rejects with `SynodError`.
+   * Waits until the local state includes every command that any server acknowledged before this call, so that a read
+   * that follows is linearizable. It costs one round of Paxos, which concurrent calls share.
+   *
+   * @throws {@link SynodError} if no majority answers in time, or if the replica has stopped.
    */
   async sync(): Promise<void> {
     const { door, follower } = this.#parts;
@@ -51,7 +74,7 @@ export class Replica<Command, Result> {
     follower.mustReach(height);
   }
 
-  /** Finishes what is under way within a few seconds, closes the links and the store. */
+  /** Gives requests in flight a few seconds to finish, then closes the connections and the store. */
   stop(): Promise<void> {
     return this.#parts.server.stop();
   }

@@ -36,10 +36,32 @@ const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
 };
 
 /**
- * Starts one server of a replicated state machine. Resolves when it serves and its state holds what was on its disk; the
- * others need not run yet. Rejects with `SynodError`: `config` if an option is wrong, an address cannot be had, or a
- * command ends differently on replay (returns or throws) than it first did;
- * `DataDirectoryError` if the data directory can not be this server's, `disk_cut` if it holds less than a peer remembers.
+ * Starts one server of a replicated state machine. Resolves once the server is listening and has replayed the commands
+ * on its disk through `apply`. The other servers need not be running yet.
+ *
+ * @param options - The cluster, this server's id and data directory, and the `apply` function.
+ * @returns The running replica.
+ * @throws {@link SynodError} `config` if an option is invalid, an address cannot be bound, or a command ends
+ *   differently on replay (returns or throws) than it first did; `disk_cut` if the disk holds less than a peer
+ *   remembers.
+ * @throws {@link DataDirectoryError} if this server cannot use the data directory.
+ *
+ * @example A replicated counter. In production each server is a process on its own machine.
+ * ```ts
+ * import { startReplica } from '@synod/replica';
+ *
+ * const servers = [1, 2, 3].map((n) => ({ id: `S${n}`, address: `127.0.0.1:${7000 + n}` }));
+ * const replicas = await Promise.all(
+ *   servers.map(({ id }) => {
+ *     let total = 0;
+ *     const apply = (amount: number) => (total += amount);
+ *     return startReplica({ cluster: 'counter', servers, id, dataDirectory: `data/${id}`, apply });
+ *   }),
+ * );
+ * console.log(await replicas[0]!.submit(2)); // 2 on the first run
+ * console.log(await replicas[1]!.submit(3)); // 5
+ * for (const replica of replicas) await replica.stop();
+ * ```
  */
 export async function startReplica<Command, Result>(
   options: ReplicaOptions<Command, Result>,

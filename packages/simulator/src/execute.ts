@@ -18,8 +18,10 @@ export interface Evidence {
 }
 
 /**
- * Runs a schedule to its end: a calm start, operations under faults, healing, rest. The same schedule gives the same run,
- * byte for byte. Throws `Violation`, which holds the schedule.
+ * Runs a schedule: starts the system, runs the operations under the faults, then lets it heal and settle. The same
+ * schedule gives the same run, byte for byte.
+ *
+ * @throws {@link Violation}, with the schedule attached.
  */
 export function execute<O>(system: System<O>, schedule: Schedule<O>, probe?: Probe): Evidence {
   const running = system.start(schedule, probe);

@@ -2,56 +2,69 @@ import type { NodeId, Time } from '@synod/kernel';
 import type { CrashPoint } from './crash-point.js';
 import type { Range } from './random.js';
 
-/** Something happens at a time, in virtual ms from the start of the schedule. */
+/** Adds a start time, in virtual ms from the start of the schedule. */
 export type Timed<T> = T & { readonly at: Time };
 
 /**
- * One fault, as data. It begins at its time, and ends by itself after `forMs`, in virtual ms: the node is restarted or
- * goes on, the links are mended, the disk is well. One that finds its node down does nothing.
+ * One fault, as data. It ends after `forMs` virtual ms: the node restarts or resumes, or the network or disk recovers.
+ * A fault on a node that is down has no effect.
+ *
+ * | kind | effect |
+ * | --- | --- |
+ * | `crash` | The process ends. |
+ * | `crash-point` | The process ends at `point`, after passing it `skip` times. |
+ * | `pause` | The process is suspended, and its input waits. |
+ * | `clock-jump` | The node's clock jumps ahead once, by `byMs`. |
+ * | `clock-rate` | The node's clock runs `rate` times as fast. |
+ * | `one-way` | Nothing that `from` sends reaches `to`. |
+ * | `partition` | Only nodes in the same group reach each other. |
+ * | `majority` | `nodes`, a majority, reach each other; all others are isolated. |
+ * | `ring` | Each node reaches only its neighbours. With three or fewer, the ends are not neighbours. |
+ * | `loss`, `duplication`, `reordering` | Each message is affected with `probability`. |
+ * | `delay` | Messages take `delayMs`. |
+ * | `slow-disk` | Writes take `times` as long. |
+ * | `full-disk` | The next write fails and ends the node, which restarts once there is space. |
+ * | `lost-disk` | Power fails, and the node restarts on an empty disk. |
+ * | `swapped-disk` | Power fails, and the node runs on each disk in `starts` before it gets its own back. |
+ * | `torn-tail` | Power fails during a write, after `skip` others. That write may or may not survive. |
+ * | `bit-flip` | Power fails and a stored bit flips. The node refuses to start until its disk is removed. |
+ * | `lying-fsync` | Writes are confirmed early. Power fails after `forMs`; the fraction `kept` survives. |
+ * | `lost-write` | Like `lying-fsync`, but the disk still counts the lost writes, so no peer can notice. |
+ *
+ * The starts of `swapped-disk` share `forMs` equally; one is skipped if its disk does not exist or the system gives no
+ * guarantee for it. `lying-fsync` loses writes only if the system guarantees to detect the loss.
+ *
+ * @example
+ * ```ts
+ * import type { Fault, Timed } from '@synod/simulator';
+ *
+ * const faults: Timed<Fault>[] = [
+ *   { at: 1_000, kind: 'crash', node: 'S1', forMs: 500 },
+ *   { at: 2_000, kind: 'partition', groups: [['S1'], ['S2', 'S3']], forMs: 3_000 },
+ * ];
+ * ```
  */
 export type Fault =
   | NodeFault<'crash'>
-  /** The process ends when it next reaches `point`, after passing it `skip` times. */
   | (NodeFault<'crash-point'> & { readonly point: CrashPoint; readonly skip: number })
-  /** The process stops without ending; what reaches it meanwhile waits. */
   | NodeFault<'pause'>
-  /** Its clock jumps ahead, once. */
   | { readonly kind: 'clock-jump'; readonly node: NodeId; readonly byMs: number }
-  /** Its clock runs `rate` times as fast as time. */
   | (NodeFault<'clock-rate'> & { readonly rate: number })
-  /** Nothing that `from` sends reaches `to`. */
   | (Lasting<'one-way'> & { readonly from: NodeId; readonly to: NodeId })
-  /** Only nodes of one group reach each other. */
   | (Lasting<'partition'> & { readonly groups: readonly (readonly NodeId[])[] })
-  /** These, a majority, reach each other; every other node is alone. */
   | (Lasting<'majority'> & { readonly nodes: readonly NodeId[] })
-  /** Every node reaches its two neighbours in this order only; of three or fewer, the ends are no neighbours. */
   | (Lasting<'ring'> & { readonly nodes: readonly NodeId[] })
   | (Lasting<'loss' | 'duplication' | 'reordering'> & { readonly probability: number })
-  /** Messages travel this long. */
   | (Lasting<'delay'> & { readonly delayMs: Range })
-  /** Writes take so many times as long. */
   | (NodeFault<'slow-disk'> & { readonly times: number })
-  /** Writes fail: the node ends at its next one, and starts again when there is space. */
   | NodeFault<'full-disk'>
-  /** The power fails, and another, empty disk is found at the start. */
   | NodeFault<'lost-disk'>
-  /**
-   * The power fails, and the node is started on other disks, one after the other and each for an equal part of `forMs`. Then it
-   * gets its own disk back. A start is left out if there is no such disk, or if the system promises nothing for it.
-   */
   | (NodeFault<'swapped-disk'> & { readonly starts: readonly DiskStart[] })
-  /** The power fails in the middle of the next write but `skip`: it is on the disk, or it is not. */
   | (NodeFault<'torn-tail'> & { readonly skip: number })
-  /** The power fails and a stored bit flips: the node refuses to start, until its disk is taken away after `forMs`. */
   | NodeFault<'bit-flip'>
-  /**
-   * Writes are confirmed before they are durable. After `forMs` the power fails: of them the part `kept`, 0 to 1, is left.
-   * `lying-fsync`: and the disk counts no more; only if the system promises that this is noticed, or else all is left.
-   * `lost-write`: though the disk counts all of them, so that nobody can notice.
-   */
   | (NodeFault<'lying-fsync' | 'lost-write'> & { readonly kept: number; readonly downMs: number });
 
+/** The name of a kind of {@link Fault}. */
 export type FaultKind = Fault['kind'];
 
 /** One start of a node on a disk that is not its own. */
@@ -75,7 +88,7 @@ interface NodeFault<K> extends Lasting<K> {
   readonly node: NodeId;
 }
 
-/** Faults that strike no node: no state of a node can prevent them. */
+/** Faults of the network, which take effect whatever state the nodes are in. */
 export const networkFaults = [
   'one-way',
   'partition',
@@ -87,7 +100,7 @@ export const networkFaults = [
   'reordering',
 ] as const satisfies readonly FaultKind[];
 
-/** All there are, in the order in which they are told. */
+/** All kinds of faults, in the order in which reports list them. */
 export const faultKinds = [
   'crash',
   'crash-point',
@@ -105,7 +118,7 @@ export const faultKinds = [
   'swapped-disk',
 ] as const satisfies readonly FaultKind[];
 
-/** Faults after which a disk holds less than it confirmed. What a system can survive of them, it must say itself. */
+/** Faults that make a disk lose confirmed writes. Each system must declare which of them it survives. */
 export const forgetfulFaults: readonly FaultKind[] = [
   'lost-disk',
   'bit-flip',

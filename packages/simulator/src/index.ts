@@ -1,5 +1,6 @@
 /**
  * The simulator: runs any machine of the kernel's contract on seeded clocks, disks and a seeded network.
+ * Begin with {@link Simulation} for one scenario, or {@link simulate} for many random ones.
  *
  * @packageDocumentation
  */

@@ -3,10 +3,7 @@ import type { DiskConditions } from './disk.js';
 import { faultKinds, type Fault, type Timed } from './fault.js';
 import type { NetworkConditions } from './network.js';
 
-/**
- * All that a run follows from, as plain data: JSON, and nothing that JSON would change. Times are virtual ms from the
- * moment at which the started system takes part.
- */
+/** Everything that determines a run, as plain JSON data. Times are virtual ms from the moment the system is ready. */
 export interface Schedule<O = unknown> {
   /** The name of the system that it is for. */
   readonly system: string;
@@ -14,9 +11,9 @@ export interface Schedule<O = unknown> {
   readonly nodes: readonly NodeId[];
   readonly network: Partial<NetworkConditions>;
   readonly disk: Partial<DiskConditions>;
-  /** What else the system is built with. */
+  /** Further parameters of the system. */
   readonly limits: Readonly<Record<string, number>>;
-  /** Then every fault ends, and all must come to rest. */
+  /** The time at which all faults end and the system must settle. */
   readonly forMs: number;
   /** In order of time. */
   readonly faults: readonly Timed<Fault>[];
@@ -24,7 +21,7 @@ export interface Schedule<O = unknown> {
   readonly operations: readonly Timed<O>[];
 }
 
-/** Reads a schedule from JSON. Throws `SynodError` `invalid_argument`: what is wrong, and where. */
+/** Parses a schedule from JSON. Throws `SynodError` `invalid_argument`, naming the invalid field. */
 export function readSchedule(text: string): Schedule {
   const schedule = parse(text);
   if (!isObject(schedule)) throw refused('a JSON object is needed');

@@ -3,8 +3,9 @@ import type { Schedule } from './schedule.js';
 import type { System } from './system.js';
 import type { Violation } from './violation.js';
 
+/** The result of {@link shrink}. */
 export interface Shrunk {
-  /** That of the shortest schedule; it holds it. */
+  /** The violation of the shortest schedule found, with that schedule attached. */
   readonly violation: Violation;
   /** How many runs were made. */
   readonly runs: number;

@@ -4,21 +4,40 @@ import { shrink } from './shrink.js';
 import type { PlanOptions, System } from './system.js';
 import { Violation } from './violation.js';
 
+/** Options of {@link simulate} and {@link simulateSeed}. */
 export interface SimulateOptions extends PlanOptions {
-  /** What a run must at least do to count. By default 30,000 virtual ms, 200 operations and 5 faults. */
+  /** The minimum that each run must do. Default: 30,000 virtual ms, 200 operations and 5 faults. */
   readonly least?: Partial<Least>;
 }
 
 interface SeedRange {
+  /** The first seed. */
   readonly from: number;
+  /** The last seed, inclusive. */
   readonly to: number;
-  /** Whether each fault, crash point, message and answer must have occurred in one of them. Default true; few seeds may not do. */
+  /**
+   * Requires every fault, crash point, message type and answer to occur in at least one run. Default true; turn it off
+   * for a small range.
+   */
   readonly complete?: boolean;
 }
 
 /**
- * Runs the schedules of seeds `from` to `to`. Throws the first `Violation`, with the shortest schedule found for it; and
- * an error if a run did too little to count, or if all of them together left a fault, crash point, message or answer out.
+ * Runs a system under the random faults and operations of each seed in a range.
+ *
+ * @param system - The system under test.
+ * @returns What occurred in all runs together.
+ * @throws {@link Violation} for the first run that fails, with the shortest schedule found for it.
+ * @throws Error if a run did less than `least`, or if a fault, crash point, message type or answer never occurred.
+ *
+ * @example
+ * ```ts
+ * import { ledgerSystem } from '@synod/ledger/simulation';
+ * import { simulate } from '@synod/simulator';
+ *
+ * const coverage = simulate(ledgerSystem, { from: 1, to: 3, complete: false });
+ * console.log(coverage);
+ * ```
  */
 export function simulate<O>(
   system: System<O>,
@@ -31,7 +50,11 @@ export function simulate<O>(
   return coverage;
 }
 
-/** Runs the schedule of one seed, and adds what happened. */
+/**
+ * Runs one seed and adds what occurred to `coverage`.
+ *
+ * @throws {@link Violation} with the shortest schedule found, or an Error if the run did less than `least`.
+ */
 export function simulateSeed<O>(
   system: System<O>,
   seed: number,

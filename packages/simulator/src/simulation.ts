@@ -21,32 +21,37 @@ import { Timeline } from './timeline.js';
 import type { Trace } from './trace.js';
 import { Violation } from './violation.js';
 
+/** Options of a {@link Simulation}. */
 export interface SimulationOptions<P extends Protocol> {
-  /** A whole number. Everything that happens follows from it and from the calls made. */
+  /** An integer. The seed and the calls made determine the whole run. */
   readonly seed: number;
+  /** The ids of the nodes. */
   readonly nodes: readonly NodeId[];
-  /** More nodes, which are not started with the others, and whose name each bears: who may come to replace them. */
+  /** Replacement nodes, each mapped to the name of the node that it may replace. They do not start with the others. */
   readonly spares?: ReadonlyMap<NodeId, NodeId>;
-  /** Called at each start of a node. `random` is the node's own and goes on over its restarts. */
+  /** Called at each start of a node. `random` is that node's own stream, which continues across restarts. */
   readonly definition: (node: NodeId, random: Random) => MachineDefinition<P>;
+  /** Overrides the default network conditions. */
   readonly network?: Partial<NetworkConditions>;
   /**
-   * How long a message takes up the way from one node to another, milliseconds: the next one waits until then. By default no
-   * time. A link of 100 Mbit/s: bytes / 12,500.
+   * How long a message occupies its link, in milliseconds; the next message waits for it. Default 0. For 100 Mbit/s,
+   * return bytes / 12,500.
    */
   readonly transitMs?: (message: P['message']) => Time;
+  /** Overrides the default disk conditions. */
   readonly disk?: Partial<DiskConditions>;
+  /** Returns the observer of a node's loop. */
   readonly observer?: (node: NodeId) => Observer<P>;
-  /** Called after every event. A throw is a violation. */
+  /** Checks invariants after every event. Throw to report a violation. */
   readonly check?: (simulation: Simulation<P>) => void;
-  /** Whether a node may end with this error, as when it refuses to serve. By default none may: it is a violation. */
+  /** Whether a node may end with this error, such as a refusal to serve. By default every error is a violation. */
   readonly expected?: (error: Error, node: NodeId) => boolean;
-  /** What `node` answers to one that bears its name no more, as far as it knows: what a refused connection tells. */
+  /** The message, if any, with which `node` refuses a connection from a node that it knows to be replaced. */
   readonly former?: (node: NodeId, from: NodeId) => P['message'] | undefined;
   readonly probe?: Probe | undefined;
 }
 
-/** How to look at a run; it changes nothing. */
+/** Observes a run without changing it. */
 export interface Probe {
   /** How many events the trace keeps. Default 10,000. */
   readonly traceLimit?: number;
@@ -54,12 +59,40 @@ export interface Probe {
   readonly afterEvent?: (simulation: SimulationControls) => void;
 }
 
-/** All of a simulation that does not depend on what its machines say. */
+/** The part of a {@link Simulation} that does not depend on the protocol's types. */
 export type SimulationControls = Omit<Simulation<Protocol>, 'invoke'>;
 
 /**
- * Runs one machine per node in the shipped loop, on simulated clocks, disks and network. Single-threaded and
- * synchronous: the same seed and the same calls give the same run, byte for byte. Times are virtual milliseconds.
+ * Runs one machine per node in the production loop, on simulated clocks, disks and network. It is single-threaded and
+ * synchronous: the same seed and calls give the same run, byte for byte. Times are virtual milliseconds.
+ *
+ * @example Check that an acknowledged write survives a crash.
+ * ```ts
+ * import { ByteReader, Effects, type Input, type MachineDefinition } from '@synod/kernel';
+ * import { Simulation } from '@synod/simulator';
+ *
+ * type Store = { command: number; result: 'ok'; message: never; record: number };
+ * const step = (input: Input<Store>) => {
+ *   const effects = new Effects<Store>();
+ *   if (input.kind !== 'invoke') return effects;
+ *   effects.put('value', input.command);
+ *   effects.answer(input.id, 'ok');
+ *   return effects;
+ * };
+ * const definition = (): MachineDefinition<Store> => ({
+ *   codec: { encode: (_, n, writer) => writer.number(n), decode: (_, bytes) => new ByteReader(bytes).number() },
+ *   live: { from: 'value', to: 'value~' },
+ *   recover: () => ({ add: () => {}, build: () => ({ wakeAt: undefined, step }) }),
+ * });
+ *
+ * const simulation = new Simulation({ seed: 42, nodes: ['S1'], definition });
+ * simulation.start();
+ * let acknowledged = false;
+ * simulation.invoke('S1', 7, () => (acknowledged = true));
+ * simulation.runUntil(() => acknowledged, { within: 1_000 });
+ * simulation.crash('S1');
+ * console.log(new ByteReader(simulation.durable('S1').get('value')!).number()); // 7
+ * ```
  */
 export class Simulation<P extends Protocol> {
   readonly seed: number;
@@ -118,33 +151,37 @@ export class Simulation<P extends Protocol> {
     this.#nodes = new Map(nodes.map((id) => [id, create(id)]));
   }
 
+  /** The current virtual time. */
   get now(): Time {
     return this.#timeline.now;
   }
 
-  /** How many events have happened: with the seed it names a moment of the run. */
+  /** The number of events so far. Together with the seed it identifies a moment of the run. */
   get events(): number {
     return this.#events;
   }
 
+  /** The ids of all nodes, including spares. */
   get nodes(): readonly NodeId[] {
     return [...this.#nodes.keys()];
   }
 
+  /** The most recent events. */
   get trace(): Trace {
     return this.#recorder.trace;
   }
 
+  /** Counts of what has occurred so far. */
   get counts(): Counts {
     return this.#recorder.counts;
   }
 
-  /** A random stream of its own, derived from the seed: for workloads and fault schedules. */
+  /** Returns an independent random stream derived from the seed and `stream`, for workloads and fault schedules. */
   random(stream: string): Random {
     return seededRandom(this.seed, stream);
   }
 
-  /** Starts these nodes, by default all but the spares. Of the others each is down until it is restarted. */
+  /** Starts the given nodes, by default all except the spares. The others stay down until `restart`. */
   start(nodes: readonly NodeId[] = this.nodes.filter((node) => this.#directory.nameOf(node) === node)): void {
     for (const node of nodes) {
       this.#recorder.event('start', node);
@@ -152,23 +189,32 @@ export class Simulation<P extends Protocol> {
     }
   }
 
-  /** Asks a node's machine. `done` is never called if the node crashes first. Throws `SynodError` `unavailable` if it is down. */
+  /**
+   * Submits a command to a node's machine. `done` receives the result, and is never called if the node crashes first.
+   *
+   * @throws `SynodError` `unavailable` if the node is down.
+   */
   invoke(node: NodeId, command: P['command'], done: (result: P['result']) => void = () => {}): void {
     this.#node(node).invoke(command, done);
   }
 
-  /** Runs `task` in `ms` from now: clients and schedules live in virtual time too. */
+  /** Runs `task` after `ms` of virtual time. */
   after(ms: number, task: () => void): void {
     this.#timeline.schedule(this.now + ms, task);
   }
 
-  /** Lets `for` ms pass. Throws `Violation`. */
+  /** Advances virtual time by `span.for` ms. Throws {@link Violation} if a check fails. */
   run(span: { readonly for: number }): void {
     const end = this.now + span.for;
     while (this.#step(end));
   }
 
-  /** Lets time pass until `predicate` holds, asked after every event. Throws `Violation`, also if it takes longer than `within` ms: `goal` says what. */
+  /**
+   * Advances virtual time until `predicate` holds. It is evaluated after every event.
+   *
+   * @throws {@link Violation} if a check fails, or if `limit.within` ms pass first. The message then names
+   *   `limit.goal`.
+   */
   runUntil(predicate: () => boolean, limit: { readonly within: number; readonly goal?: string }): void {
     const end = this.now + limit.within;
     while (!predicate()) {
@@ -177,15 +223,17 @@ export class Simulation<P extends Protocol> {
     }
   }
 
+  /** Whether a node's process is running. */
   isUp(node: NodeId): boolean {
     return this.#node(node).up;
   }
 
+  /** Whether a node's process is suspended. */
   isPaused(node: NodeId): boolean {
     return this.#node(node).paused;
   }
 
-  /** Messages on their way, in order of sending. */
+  /** The messages in flight, in the order in which they were sent. */
   get inFlight(): readonly Flight[] {
     return [...this.#network.inFlight];
   }
@@ -200,50 +248,50 @@ export class Simulation<P extends Protocol> {
     return this.#node(node).disk.durable;
   }
 
-  /** Ends a node's process at once: what is not durable is gone, what it has sent still travels. */
+  /** Kills a node's process. Writes that are not durable are lost; messages already sent stay in flight. */
   crash(node: NodeId): void {
     this.#node(node).crash();
   }
 
-  /** Crashes a node when its loop next reaches `point`, after passing it `skip` times. Forgotten if it crashes before. */
+  /** Crashes a node when its loop reaches `point`, after passing it `skip` times. An earlier crash cancels this. */
   crashAt(node: NodeId, point: CrashPoint, { skip = 0 }: { readonly skip?: number } = {}): void {
     this.#node(node).crashAt(point, skip);
   }
 
-  /** Starts a node that is down from what its disk holds. */
+  /** Starts a node that is down, from the contents of its disk. */
   restart(node: NodeId): void {
     this.#recorder.incident('restart', node);
     this.#node(node).start();
   }
 
-  /** From now on, and until it starts anew, `node` looks for `name` at the node `to`. */
+  /** Makes `node` resolve `name` to the node `to` until its next start. */
   direct(node: NodeId, name: NodeId, to: NodeId): void {
     this.#node(node).direct(name, to);
   }
 
-  /** Stops a node's process without ending it; what reaches it meanwhile waits. */
+  /** Suspends a node's process. Its input waits. */
   pause(node: NodeId): void {
     this.#node(node).pause();
   }
 
-  /** Goes on with a paused node, in the order in which things reached it. No effect on a node that is not paused. */
+  /** Resumes a paused node, which handles its input in order of arrival. No effect if the node is not paused. */
   resume(node: NodeId): void {
     this.#node(node).resume();
   }
 
-  /** Forgets the crash that waits for its point. */
+  /** Cancels a pending `crashAt`. */
   disarm(node: NodeId): void {
     this.#node(node).disarm();
   }
 
-  /** The clock of a node that is up, in its present life. */
+  /** Returns the clock of a node's current process, to change its rate or make it jump. The node must be up. */
   clock(node: NodeId): Pick<Process, 'runAt' | 'jump'> {
     const { clock } = this.#node(node);
     invariant(clock, `${node} is up, and so has a clock`);
     return clock;
   }
 
-  /** What can be done to a node's disk. */
+  /** Returns the controls for injecting faults into a node's disk. */
   disk(node: NodeId): DiskFaults {
     return this.#node(node).disk;
   }
@@ -254,8 +302,8 @@ export class Simulation<P extends Protocol> {
   }
 
   /**
-   * Whether all of these, by default all others, would from what their disks hold now refuse this node if its disk
-   * forgot all but the part `kept` of what it confirmed too early. False if it would forget nothing.
+   * Whether all peers in `by` would, from their current disks, refuse `node` if it kept only the fraction `kept` of the
+   * writes that its disk confirmed too early. False if it would lose nothing.
    */
   isWitnessed(node: NodeId, kept: number, by = this.nodes): boolean {
     const standing = this.#node(node).disk.standingWithout(kept);
@@ -266,8 +314,8 @@ export class Simulation<P extends Protocol> {
   }
 
   /**
-   * Whether all of these, by default all others, must refuse the disk that this node has now: each has heard of a write that it
-   * lacks, and has written since.
+   * Whether all peers in `by` must refuse the current disk of `node`: each has learned of a write that this disk lacks,
+   * and has written to its own disk since.
    */
   isKnownOutdated(node: NodeId, by = this.nodes): boolean {
     const standing = this.#node(node).disk.standing();
@@ -275,18 +323,19 @@ export class Simulation<P extends Protocol> {
     return others.length > 0 && others.every((peer) => this.#node(peer).disk.mustRefuse(standing));
   }
 
-  /** Gives a node that is down another disk: this image, or an empty one. */
+  /** Replaces the disk of a node that is down with `image`, or with an empty disk. */
   loseDisk(node: NodeId, image?: DiskImage): void {
     invariant(!this.isUp(node), `${node} is down when it loses its disk`);
     this.#recorder.incident('disk-lost', node);
     this.#node(node).disk.lose(image);
   }
 
-  /** Cuts one direction: what `from` sends does not reach `to`. Both are told that their connection broke. */
+  /** Drops all messages from `from` to `to`. Both nodes see their connection go down. */
   cut(from: NodeId, to: NodeId): void {
     this.#network.setCut(from, to, true);
   }
 
+  /** Reverses a `cut`. */
   mend(from: NodeId, to: NodeId): void {
     this.#network.setCut(from, to, false);
   }
@@ -297,23 +346,23 @@ export class Simulation<P extends Protocol> {
     this.#setCuts((from, to) => !together(from, to));
   }
 
-  /** Mends every cut. */
+  /** Removes all cuts and partitions. */
   heal(): void {
     this.#setCuts(() => false);
   }
 
-  /** From now on the network has these conditions, and otherwise those it started with. */
+  /** Sets the network conditions. Those that are omitted return to their initial values. */
   setWeather(conditions: Partial<NetworkConditions>): void {
     this.#network.conditions = { ...this.#weather, ...conditions };
     this.#recorder.incident('weather', 'all', undefined, conditions);
   }
 
-  /** Gives the network the conditions it started with. */
+  /** Restores the initial network conditions. */
   clearWeather(): void {
     this.setWeather({});
   }
 
-  /** Ends every fault: mends the network, resumes the paused, restarts the crashed, disarms crash points. */
+  /** Ends all faults: heals the network, resumes paused nodes, restarts crashed ones and disarms crash points. */
   calm(): void {
     this.heal();
     this.clearWeather();
@@ -324,7 +373,7 @@ export class Simulation<P extends Protocol> {
     }
   }
 
-  /** Ends the run with a violation. The first one is the one that counts: what follows from it explains nothing. */
+  /** Records a violation, which ends the run, and returns it. Only the first violation of a run is kept. */
   violation(what: string, cause?: unknown): Violation {
     this.#violation ??= new Violation(what, { seed: this.seed, time: this.now, trace: this.trace }, { cause });
     return this.#violation;

@@ -3,45 +3,61 @@ import type { Fault, FaultKind } from './fault.js';
 import type { Schedule } from './schedule.js';
 import type { Probe, SimulationControls } from './simulation.js';
 
-/** A kind of system to simulate: which schedules it has, and how it is started for one. */
+/**
+ * A system under test: how to generate a schedule from a seed, and how to run one. The package's README has a complete
+ * implementation.
+ *
+ * @typeParam O - An operation of the workload, as plain JSON data.
+ *
+ * @example Replay one seed of an existing system.
+ * ```ts
+ * import { ledgerSystem } from '@synod/ledger/simulation';
+ * import { execute } from '@synod/simulator';
+ *
+ * const schedule = ledgerSystem.plan(42, { nodes: 3, faults: ['crash', 'partition'] });
+ * console.log(execute(ledgerSystem, schedule).answers);
+ * ```
+ */
 export interface System<O = unknown> {
+  /** Identifies the system in schedules. */
   readonly name: string;
-  /** Under any mix of these it keeps all that it promises, as far as `RunningSystem.allows` lets them happen. */
+  /** The faults under which it keeps its guarantees, in any combination that {@link RunningSystem.allows} permits. */
   readonly survives: readonly FaultKind[];
-  /** All that can be asked of it, by `type`. */
+  /** The `type` of every operation. */
   readonly operations: readonly string[];
-  /** All that its nodes tell one another, by `type`. */
+  /** The `type` of every message between nodes. */
   readonly messages: readonly string[];
-  /** How its operations can end, by the names under which `RunningSystem.answers` counts them. */
+  /** Every way an operation can end, as counted in {@link RunningSystem.answers}. */
   readonly answers: readonly string[];
-  /** What one of its messages is about, in a few words. */
+  /** Summarises a message in a few words. */
   subjectOf(message: unknown): string;
-  /** Draws the schedule of a seed. */
+  /** Generates the schedule for a seed. */
   plan(seed: number, options?: PlanOptions): Schedule<O>;
-  /** Builds and starts it. Returns when all its nodes take part. */
+  /** Builds and starts the system. Returns once all nodes are ready. */
   start(schedule: Schedule<O>, probe?: Probe): RunningSystem<O>;
 }
 
+/** Options for generating a schedule. */
 export interface PlanOptions {
-  /** How many nodes. By default 3, 4 or 5, by the seed. */
+  /** The number of nodes. By default the seed selects 3, 4 or 5. */
   readonly nodes?: number;
-  /** Kinds of faults to draw from. By default all that the system survives. */
+  /** The kinds of faults to draw from. Default: all that the system survives. */
   readonly faults?: readonly FaultKind[];
-  /** How long operations and faults go on, virtual ms. Default 30,000. */
+  /** How long operations and faults continue, in virtual ms. Default 30,000. */
   readonly forMs?: number;
 }
 
-/** A system while it is simulated. It throws at the first moment at which it is wrong, whoever notices it. */
+/** A system during a run. It throws as soon as one of its guarantees is violated. */
 export interface RunningSystem<O = unknown> {
   readonly simulation: SimulationControls;
-  /** How often operations ended how. */
+  /** The number of finished operations, by how they ended. */
   readonly answers: Readonly<Record<string, number>>;
   /** Whether this fault may happen now. */
   allows(fault: Fault): boolean;
-  /** A client asks. Returns whether it could: not while its node is down. */
+  /** Starts a client operation. Returns false if it could not, because its node is down. */
   operate(operation: O): boolean;
-  /** All faults are over: lets time pass until all has come to rest, and looks at what is left. */
+  /** Called after the last fault has ended. Runs until the system is idle, then checks the final state. */
   settle(): void;
-  /** What a node's disk holds, in lines for people. */
+  /** Describes the contents of a node's disk in readable lines. */
   describe(node: NodeId): readonly string[];
 }

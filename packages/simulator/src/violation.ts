@@ -4,15 +4,15 @@ import type { Trace } from './trace.js';
 
 const LINES_SHOWN = 40;
 
-/** Something that must not happen did. The message holds all that is needed to see it again. */
+/** A guarantee was violated. The message contains the seed, time and trace needed to reproduce the failure. */
 export class Violation extends Error {
   override readonly name = 'Violation';
-  /** What is wrong. */
+  /** The description of the failure, without seed and trace. */
   readonly what: string;
   readonly seed: number;
   /** Virtual milliseconds from the start of the run. */
   readonly time: Time;
-  /** What led to it, if that is data. */
+  /** The schedule that led to it, if the run had one. */
   schedule: Schedule | undefined;
   readonly #text: string;
 
@@ -25,12 +25,12 @@ export class Violation extends Error {
     this.#text = text;
   }
 
-  /** Whether the first line of the other one says the same but for numbers: names of nodes, times and values differ from run to run. */
+  /** Whether both first lines match apart from numbers, because node names, times and values vary between runs. */
   isLike(other: Violation): boolean {
     return wording(this.what) === wording(other.what);
   }
 
-  /** The same violation, with what led to it. */
+  /** Attaches the schedule that led to this violation, and adds it to the message. */
   in(schedule: Schedule): this {
     this.schedule = schedule;
     this.message = `${this.#text}\nin this schedule:\n${writeSchedule(schedule)}`;

@@ -21,9 +21,21 @@ import { TransferCall } from './transfer-call.js';
 import { watchServer } from '../calls/watching.js';
 
 /**
- * The ledger of a cluster. It finds the home of an account by itself, sends what one turn of the event loop asks for
- * in one frame, reconnects, and repeats a transfer under its id until the deadline. Every method rejects with
- * `SynodError`. A server is named by its id or by its address.
+ * The ledger of a cluster, available as `client.ledger`. It finds each account's home server, batches the calls of one
+ * event loop turn, reconnects, and retries a transfer with the same id until its time limit.
+ *
+ * Failed calls reject with {@link SynodError}. A `server` parameter takes a server's id or its `host:port`.
+ *
+ * @example
+ * ```ts
+ * import { connect } from '@synod/client';
+ *
+ * const client = connect('127.0.0.1:7001');
+ * const transfer = { id: 'rent-may', from: 'S1', to: 'S2', amount: 45n };
+ * const outcome = await client.ledger.transfer(transfer, { durability: 'committed', short: 'reject' });
+ * console.log(outcome.status === 'rejected' ? outcome.reason : `committed: ${outcome.committed}`);
+ * client.close();
+ * ```
  */
 export class LedgerClient {
   readonly #core: ClientCore;
@@ -38,8 +50,12 @@ export class LedgerClient {
   }
 
   /**
-   * Makes a transfer. Rejects with `definite: false` when it was sent and nobody answered in time: it may have happened,
-   * and the same id asks again. With `unavailable` and `definite: true` it was never sent.
+   * Makes a transfer, at most once per id.
+   *
+   * @returns The outcome. Insufficient funds are not an error: the status is then `pending` or `rejected`.
+   * @throws {@link SynodError} with `definite: false` if the transfer was sent but not answered in time; repeat it with
+   *   the same id to learn the outcome. With `unavailable` and `definite: true` it was never sent. `id_conflict` means
+   *   that the id was used for a different transfer.
    */
   transfer(transfer: TransferRequest, options: TransferOptions = {}): Promise<TransferOutcome> {
     warnOfUnknownOptions('transfer', options, transferOptions);
@@ -51,7 +67,7 @@ export class LedgerClient {
     });
   }
 
-  /** One result for each, in order: an outcome or a `SynodError`. */
+  /** Makes several independent transfers. Returns an outcome or a {@link SynodError} for each, in order. */
   async transferBatch(transfers: readonly TransferRequest[], options: TransferOptions = {}): Promise<TransferResult[]> {
     warnOfUnknownOptions('transferBatch', options, transferOptions);
     const deadline = this.#core.deadline(options);
@@ -68,13 +84,13 @@ export class LedgerClient {
     });
   }
 
-  /** As its home knows it: what can be spent now. */
+  /** Returns an account's balance from its home server, including what can be spent now. */
   balance(account: AccountId, options: CallOptions = {}): Promise<AccountBalance> {
     warnOfUnknownOptions('balance', options, callOptions);
     return this.#atHome(account, options, (calls, rest) => calls.balance(account, rest));
   }
 
-  /** Every account as one server knows it; without a name, the first server that answers. */
+  /** Returns all balances as one server knows them. Without `server`, it uses the first server that answers. */
   async balanceMap(server?: string, options: CallOptions = {}): Promise<BalanceMap> {
     warnOfUnknownOptions('balanceMap', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -85,7 +101,7 @@ export class LedgerClient {
     return calls.ledger.balanceMap(deadline.rest());
   }
 
-  /** What one server holds that no block does; without the entries up to sequence `after` (default 0). */
+  /** Returns a server's uncommitted transfers with a sequence number above `options.after` (default 0). */
   async log(server: string, options: CallOptions & { readonly after?: number } = {}): Promise<LocalLog> {
     warnOfUnknownOptions('log', options, { ...callOptions, after: true });
     mustBeWhole('after', options.after, 0);
@@ -94,7 +110,7 @@ export class LedgerClient {
     return calls.ledger.log({ ...deadline.rest(), after: options.after });
   }
 
-  /** Committed blocks from a height on (default 1), at most `limit` (default: all). */
+  /** Streams a server's committed blocks from height `range.from` (default 1), up to `range.limit` (default: all). */
   async *blocks(
     server: string,
     range: { readonly from?: number; readonly limit?: number } = {},
@@ -109,7 +125,13 @@ export class LedgerClient {
     yield* calls.ledger.blocks({ from, limit }, options);
   }
 
-  /** Attempts what waits in an account's queue; answers which ids were executed, and the height then. */
+  /**
+   * Tries to execute an account's pending transfers.
+   *
+   * @param account - The sending account.
+   * @param gather - Servers whose logs the round must collect; see {@link TransferOptions.gather}.
+   * @returns The ids of the executed transfers, and the height of the chain afterwards.
+   */
   attemptQueue(
     account: AccountId,
     gather?: readonly NodeId[],
@@ -120,14 +142,18 @@ export class LedgerClient {
   }
 
   /**
-   * A pending transfer is never to be executed: answers `rejected`, and those behind it go on. One that is decided already is
-   * answered as it is.
+   * Cancels a pending transfer, so that those queued behind it can proceed.
+   *
+   * @param account - The sending account.
+   * @param id - The id of the transfer.
+   * @returns A `rejected` outcome, or the existing outcome if the transfer was already decided.
    */
   withdraw(account: AccountId, id: string, options: CallOptions = {}): Promise<TransferOutcome> {
     warnOfUnknownOptions('withdraw', options, callOptions);
     return this.#atHome(account, options, (calls, rest) => calls.withdraw(account, id, rest));
   }
 
+  /** Returns a server's status report. */
   async status(server: string, options: CallOptions = {}): Promise<ServerReport> {
     warnOfUnknownOptions('status', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -135,7 +161,11 @@ export class LedgerClient {
     return calls.ledger.status(deadline.rest());
   }
 
-  /** The current report, then one after each change. Ends with the signal; throws when the server goes away. */
+  /**
+   * Streams a server's status: the current report, then one after each change, until `signal` aborts.
+   *
+   * @throws {@link SynodError} if the connection to the server is lost.
+   */
   watchStatus(server: string, signal?: AbortSignal): AsyncGenerator<ServerReport> {
     return watchServer(this.#core, server, signal, ({ ledger }, until) => ledger.watchStatus({ signal: until }));
   }

@@ -17,21 +17,23 @@ import { watchRegister } from './register-watch.js';
 import { retry } from '../calls/retry.js';
 import { watchServer, whileListening } from '../calls/watching.js';
 
-/** A write or delete that a majority holds. */
+/** The result of a write or delete that is durable on a majority. */
 export interface RegisterWritten {
+  /** The version that the change was given. */
   readonly tag: Tag;
 }
 
-/** What to write where. Text is written as UTF-8. */
+/** One write of a batch. A string value is stored as UTF-8. */
 export interface RegisterWrite {
   readonly key: string;
   readonly value: Uint8Array | string;
 }
 
 /**
- * The registers of a cluster. Many operations at once are sent in few frames, each answered by itself: what would be
- * the rejection of a single one is its `SynodError` here. What one server, named by its id or address, holds and tells is
- * asked of it alone; that rejects with `SynodError`.
+ * The registers of a cluster, available as `client.registers`.
+ *
+ * Operations in a batch succeed or fail independently: a failed one has a {@link SynodError} in place of its result.
+ * Methods with a `server` parameter (an id or `host:port`) query only that server, and reject on failure.
  */
 export class RegistersClient {
   readonly #core: ClientCore;
@@ -40,20 +42,26 @@ export class RegistersClient {
     this.#core = core;
   }
 
-  /** One result for each key, in order. */
+  /** Reads several registers. Returns a value or an error for each key, in order. */
   readMany(keys: readonly string[], options: CallOptions = {}): Promise<(RegisterValue | SynodError)[]> {
     warnOfUnknownOptions('readMany', options, callOptions);
     const commands = keys.map((key) => ({ type: 'read', key }) as const);
     return askMany(this.#core, registerTraffic, commands, options, valueOf);
   }
 
-  /** One result for each write, in order. Two of the same key are both written, in no certain order. */
+  /**
+   * Writes several registers. Returns a result or an error for each write, in order. Two writes to the same key are
+   * both applied, in either order.
+   */
   writeMany(writes: readonly RegisterWrite[], options: ChangeOptions = {}): Promise<(RegisterWritten | SynodError)[]> {
     warnOfUnknownOptions('writeMany', options, changeOptions);
     return askMany(this.#core, registerTraffic, writes.map(toCommand), options, writtenOf);
   }
 
-  /** Which registers and tokens there are, and who may; without a name, as the first server that answers tells it. */
+  /**
+   * Returns the configured registers and tokens with their writers and replicas. Without `server`, it uses the first
+   * server that answers.
+   */
   async layout(server?: string, options: CallOptions = {}): Promise<RegisterLayout> {
     warnOfUnknownOptions('layout', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -64,7 +72,7 @@ export class RegistersClient {
     return calls.registers.layout(deadline.rest());
   }
 
-  /** The cell of one register that a server itself holds, which may be old; undefined: none. */
+  /** Returns one server's local copy of a register, which may be stale, or undefined if it has none. */
   async inspect(server: string, key: string, options: CallOptions = {}): Promise<Cell | undefined> {
     warnOfUnknownOptions('inspect', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -72,7 +80,7 @@ export class RegistersClient {
     return calls.registers.inspect(key, deadline.rest());
   }
 
-  /** All cells that a server itself holds, those of deleted registers and of tokens included. */
+  /** Streams all local copies that one server holds, including deleted registers and tokens. */
   async *cells(server: string, options: CallOptions = {}): AsyncGenerator<KeyedCell> {
     warnOfUnknownOptions('cells', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -80,6 +88,7 @@ export class RegistersClient {
     yield* calls.registers.cells(deadline.rest());
   }
 
+  /** Returns a server's status report. */
   async status(server: string, options: CallOptions = {}): Promise<RegisterReport> {
     warnOfUnknownOptions('status', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -87,13 +96,32 @@ export class RegistersClient {
     return calls.registers.status(deadline.rest());
   }
 
-  /** The current report, then one after each change. Ends with the signal; throws when the server goes away. */
+  /**
+   * Streams a server's status: the current report, then one after each change, until `signal` aborts.
+   *
+   * @throws {@link SynodError} if the connection to the server is lost.
+   */
   watchStatus(server: string, signal?: AbortSignal): AsyncGenerator<RegisterReport> {
     return watchServer(this.#core, server, signal, ({ registers }, until) => registers.watchStatus({ signal: until }));
   }
 }
 
-/** One register. Every method rejects with `SynodError`. */
+/**
+ * One atomic register, returned by `client.register(key)`. Failed calls reject with {@link SynodError}; the code is
+ * `unknown_key` if the register is not configured.
+ *
+ * @example
+ * ```ts
+ * import { connect } from '@synod/client';
+ *
+ * const client = connect('127.0.0.1:7001');
+ * const colour = client.register('config/colour');
+ * await colour.write('blue');
+ * const { value } = await colour.read();
+ * console.log(value && Buffer.from(value).toString()); // blue
+ * client.close();
+ * ```
+ */
 export class RegisterHandle {
   readonly key: string;
   readonly #core: ClientCore;
@@ -104,8 +132,11 @@ export class RegisterHandle {
   }
 
   /**
-   * Never older than what any earlier read or write of it, anywhere, has returned. Repeated at other replicas until the
-   * deadline; fails definite.
+   * Reads the register. The value is never older than that of any read or write that completed earlier, on any client.
+   * The call is retried on other replicas until its time limit.
+   *
+   * @returns The value and its tag. The value is undefined if the register was deleted or never written.
+   * @throws {@link SynodError}, always with `definite: true`.
    */
   read(options: CallOptions = {}): Promise<RegisterValue> {
     warnOfUnknownOptions('read', options, callOptions);
@@ -113,8 +144,11 @@ export class RegisterHandle {
   }
 
   /**
-   * Resolves when a majority holds it. Rejects with `definite: false` when nobody knows: it may have been written, or
-   * be written still. Text is written as UTF-8.
+   * Writes the register. Resolves once the value is durable on a majority.
+   *
+   * @param value - Bytes, or a string to store as UTF-8.
+   * @throws {@link SynodError} with `definite: false` if the outcome is unknown: the value may have been written, or
+   *   may still be.
    */
   write(value: Uint8Array | string, options: ChangeOptions = {}): Promise<RegisterWritten> {
     warnOfUnknownOptions('write', options, changeOptions);
@@ -123,15 +157,16 @@ export class RegisterHandle {
     return ask(this.#core, registerTraffic, command, options, writtenOf);
   }
 
-  /** Leaves a tombstone, written before or not; otherwise as `write`. */
+  /** Deletes the value by writing a tombstone, even if there was no value. It resolves and fails like `write`. */
   delete(options: ChangeOptions = {}): Promise<RegisterWritten> {
     warnOfUnknownOptions('delete', options, changeOptions);
     return ask(this.#core, registerTraffic, { type: 'delete', key: this.key }, options, writtenOf);
   }
 
   /**
-   * The current value, then newer ones as majorities hold them; not all of them. Tags rise. When its replica goes away
-   * or lags behind, it goes on at another one, for as long as it takes. Ends with the signal.
+   * Streams the current value, then newer values once a majority holds them. Tags increase, but values may be skipped.
+   * If the replica fails or lags, the stream moves to another one, without a time limit. It ends when `options.signal`
+   * aborts.
    */
   watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<RegisterValue> {
     warnOfUnknownOptions('watch', options, { signal: true });

@@ -15,7 +15,7 @@ import type { CallOptions, ChangeOptions } from '../options.js';
 import { retry } from '../calls/retry.js';
 import { tokenTraffic } from './token-traffic.js';
 
-/** The tokens of a cluster. */
+/** The tokens of a cluster, available as `client.tokens`. */
 export class TokensClient {
   readonly #core: ClientCore;
 
@@ -23,7 +23,7 @@ export class TokensClient {
     this.#core = core;
   }
 
-  /** Those that are configured now, and the nodes that may write and read each. Rejects with `SynodError`. */
+  /** Returns the configured tokens and the nodes that may write and read each. Rejects with {@link SynodError}. */
   async list(options: CallOptions = {}): Promise<readonly TokenLayout[]> {
     warnOfUnknownOptions('list', options, callOptions);
     const deadline = this.#core.deadline(options);
@@ -33,8 +33,19 @@ export class TokensClient {
 }
 
 /**
- * One token. Every method rejects with `SynodError`: also with `exists`, `dropped` and `never_written`, as its state
- * is. Searches that a call starts end with it.
+ * One token, returned by `client.token(id)`. Failed calls reject with {@link SynodError}; the codes `exists`, `dropped`
+ * and `never_written` report the token's state. A hash search that a call starts ends with that call.
+ *
+ * @example
+ * ```ts
+ * import { connect } from '@synod/client';
+ *
+ * const client = connect('127.0.0.1:7001');
+ * const token = client.token('101');
+ * await token.write({ name: 'abc', domain: { low: 0n, mid: 10n, high: 100n } });
+ * console.log((await token.read()).token);
+ * client.close();
+ * ```
  */
 export class TokenHandle {
   readonly id: string;
@@ -45,19 +56,22 @@ export class TokenHandle {
     this.#core = core;
   }
 
-  /** Creates it anew after it was dropped. Configured tokens exist from the start: `exists`. */
+  /**
+   * Creates the token again after a `drop`. Configured tokens exist from the start, so this otherwise fails with
+   * `exists`.
+   */
   create(options: ChangeOptions = {}): Promise<TokenChanged> {
     warnOfUnknownOptions('create', options, changeOptions);
     return this.#ask({ type: 'create', id: this.id }, options, changedAs('created'));
   }
 
-  /** It has neither name nor domain nor state any more, until it is created. */
+  /** Removes the token's name, domain and state. The token cannot be used until it is created again. */
   drop(options: ChangeOptions = {}): Promise<TokenChanged> {
     warnOfUnknownOptions('drop', options, changeOptions);
     return this.#ask({ type: 'drop', id: this.id }, options, changedAs('dropped'));
   }
 
-  /** Gives it name and domain. Answers its partial state: undefined when low = mid. */
+  /** Sets the token's name and domain. Returns its partial state, which is undefined if `low` equals `mid`. */
   write(
     { name, domain }: { readonly name: string; readonly domain: Domain },
     options: ChangeOptions = {},
@@ -68,7 +82,11 @@ export class TokenHandle {
     );
   }
 
-  /** The whole token with its final state. Repeated at other readers until the deadline; fails definite. */
+  /**
+   * Reads the token with its final state. The call is retried on other readers until its time limit.
+   *
+   * @throws {@link SynodError}, always with `definite: true`.
+   */
   read(options: CallOptions = {}): Promise<TokenRead> {
     warnOfUnknownOptions('read', options, callOptions);
     return this.#ask({ type: 'read', id: this.id }, options, (outcome) =>
