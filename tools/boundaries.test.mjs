@@ -164,6 +164,26 @@ const mistakes = [
     violations: ['simulations-import-only-what-is-below'],
   },
   {
+    mistake: 'the server, which is below the replica, imports the services of the applications',
+    name: 'server',
+    changes: {
+      'packages/server/package.json': manifest('server', { '@synod/transport': '0' }),
+      'packages/server/src/index.ts': "export * from '@synod/transport';\n",
+    },
+    violations: ['imports-only-what-is-below'],
+  },
+  {
+    mistake: 'the server imports an internal module of rpc',
+    name: 'server',
+    changes: {
+      'packages/rpc/package.json': { ...manifest('rpc'), exports: { './internal/*': './src/*.ts' } },
+      'packages/rpc/src/host.ts': 'export const host = 1;\n',
+      'packages/server/package.json': manifest('server', { '@synod/rpc': '0' }),
+      'packages/server/src/index.ts': "export * from '@synod/rpc/internal/host';\n",
+    },
+    violations: ['only-rpc-knows-its-libraries'],
+  },
+  {
     mistake: 'an import leads nowhere',
     name: 'kernel',
     changes: { 'packages/kernel/src/index.ts': "import './missing.js';\n" },
