@@ -10,14 +10,12 @@ export const field = {
   number4: 0x20,
   number5: 0x28,
   number6: 0x30,
-  number7: 0x38,
   /** A length, and so many bytes: text, bytes or a message. */
   sized1: 0x0a,
   sized2: 0x12,
   sized3: 0x1a,
   sized4: 0x22,
   sized5: 0x2a,
-  sized6: 0x32,
 } as const;
 
 /** Writes Protobuf by hand, the same bytes as generated code. */

@@ -1,4 +1,4 @@
-import { describe, expect, jest, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { transferCodec, type Transfer } from '@synod/ledger';
 import { hasItsHash, makeBlock, noBallot, type Ballot, type Block, type Entry, type PaxosMessage } from '@synod/paxos';
@@ -6,7 +6,6 @@ import fc from 'fast-check';
 import { Message } from '@synod/rpc/internal/gen/synod/paxos/v1/messages';
 import { packBlock, packLog, unpackBlock } from './packed-blocks.js';
 import { paxosMessageCodec } from './paxos-message-codec.js';
-import { roundMessages } from './round-messages.js';
 
 const name = fc.oneof(fc.constantFrom('S1', 'S2', 'S10'), fc.string({ minLength: 1, maxLength: 20, unit: 'grapheme' }));
 const counter = fc.oneof(fc.constantFrom(1, 2 ** 32, Number.MAX_SAFE_INTEGER), fc.integer({ min: 1, max: 1000 }));
@@ -245,26 +244,8 @@ test('a block that was changed on its way does not have its hash', () => {
   expect(hasItsHash(unpackBlock(bytes), transferCodec)).toBe(false);
 });
 
-describe('the messages of a round, by hand', () => {
-  const types = ['prepare', 'promise', 'accept', 'accepted', 'commit'];
-  const ofRound = message.filter((sent) => types.includes(sent.type) && !('accepted' in sent && sent.accepted));
-
-  test('are the bytes of generated code, and are read without it', () => {
-    const generated = jest.spyOn(Message, 'decode');
-    fc.assert(
-      fc.property(ofRound, (sent) => {
-        const bytes = paxosMessageCodec.encode(sent);
-        expect([...Message.encode(roundMessages.decode(bytes)).finish()]).toEqual([...bytes]);
-      }),
-      { seed: 35, numRuns: 300 },
-    );
-    expect(generated).not.toHaveBeenCalled();
-    generated.mockRestore();
-  });
-
-  test('are read all the same with a field that is unknown here', () => {
-    const prepare = [0x0a, 0x0b, 0x0a, 0x05, 0x08, 0x03, 0x12, 0x01, 0x41, 0x10, 0x07, 0x78, 0x01];
-    const expected = { type: 'prepare', ballot: { round: 3, server: 'A' }, height: 7 };
-    expect(paxosMessageCodec.decode(Buffer.from(prepare))).toEqual(expected);
-  });
+test('a message with an unknown field is still read', () => {
+  const prepare = [0x0a, 0x0b, 0x0a, 0x05, 0x08, 0x03, 0x12, 0x01, 0x41, 0x10, 0x07, 0x78, 0x01];
+  const expected = { type: 'prepare', ballot: { round: 3, server: 'A' }, height: 7 };
+  expect(paxosMessageCodec.decode(Buffer.from(prepare))).toEqual(expected);
 });

@@ -2,14 +2,13 @@ import type { NodeId } from '@synod/kernel';
 import type { Transfer } from '@synod/ledger';
 import type { Member, PaxosMessage, Survey } from '@synod/paxos';
 import type * as ledger from '@synod/rpc/internal/gen/synod/ledger/v1/types';
-import type * as wire from '@synod/rpc/internal/gen/synod/paxos/v1/messages';
+import * as wire from '@synod/rpc/internal/gen/synod/paxos/v1/messages';
 import { asBuffer } from '@synod/rpc/internal/encoding/as-buffer';
 import type { MessageCodec } from '@synod/rpc/internal/encoding/message-codec';
 import { parseMessage } from '@synod/rpc/internal/encoding/parse-message';
 import { hex, nonEmpty, positive, required, unhex } from '@synod/rpc/internal/encoding/wire-checks';
 import { hashLength, readBallot, readBallotOrNone, readBlock, writeBlock } from './ledger-types.js';
 import { packBlock, packLog, unpackBlock, unpackLog } from './packed-blocks.js';
-import { roundMessages } from './round-messages.js';
 
 type Content = NonNullable<wire.Message['content']>;
 
@@ -18,8 +17,8 @@ const ofProposals = new Set(['prepare', 'promise', 'nack', 'accept', 'accepted',
 
 /** The ledger's messages between servers, as synod/paxos/v1/messages.proto. */
 export const paxosMessageCodec: MessageCodec<PaxosMessage<Transfer>> = {
-  encode: (message) => roundMessages.encode(toContent(message)),
-  decode: (bytes) => fromContent(required(parseMessage(roundMessages, bytes).content, 'message')),
+  encode: (message) => wire.Message.encode({ content: toContent(message) }).finish(),
+  decode: (bytes) => fromContent(required(parseMessage(wire.Message, bytes).content, 'message')),
 };
 
 function toContent(message: PaxosMessage<Transfer>): Content {
