@@ -43,19 +43,14 @@ test('every decision stands in the list of decisions', () => {
 });
 
 describe('docs/concepts/guarantees.md', () => {
-  const promises = read('docs/concepts/guarantees.md')
-    .split('\n')
-    .filter((line) => line.startsWith('|'))
-    .filter((line, i, lines) => !/^[| -]+$/.test(line) && !/^[| -]+$/.test(lines[i + 1] ?? ''));
+  // Each list item is a promise. It links to test files, and the title of each link is the name of a test.
+  const promises = read('docs/concepts/guarantees.md').match(/^- .*(\n {2}.*)*/gm);
 
-  test.each(promises.map((line) => [line.split('|')[1].trim(), line]))(
-    '%s: a test of that name shows it',
-    (_, promise) => {
-      const shown = [...promise.matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/([^)]+\.test\.ts)\)/g)];
-      expect(shown.length).toBeGreaterThan(0);
-      expect(shown.filter(([, name, file]) => !read(file).includes(name)).map(([, name]) => name)).toEqual([]);
-    },
-  );
+  test.each(promises.map((item) => [item.split('\n')[0].slice(2), item]))('names existing tests for: %s', (_, item) => {
+    const tests = [...item.matchAll(/\]\(\.\.\/\.\.\/(\S+\.test\.ts)(?: "([^"]+)")?\)/g)];
+    expect(tests.length).toBeGreaterThan(0);
+    expect(tests.filter(([, file, name]) => !name || !read(file).includes(name)).map(([link]) => link)).toEqual([]);
+  });
 });
 
 test("the front page's example takes 15 lines, examples/words.mjs is it in JavaScript, and three of it print what it says", async () => {
@@ -90,7 +85,7 @@ const lifecycle = { start: true, test: true };
 /** Targets of links and pictures, without those that lead to other sites. */
 function links(text) {
   const prose = text.replace(/^```.*?^```/gms, '').replace(/`[^`\n]*`/g, '');
-  const targets = [...prose.matchAll(/\]\(([^()\s]+)\)/g)].map(([, target]) => target);
+  const targets = [...prose.matchAll(/\]\(([^()\s]+)(?: "[^"]*")?\)/g)].map(([, target]) => target);
   return targets.filter((target) => !/^[a-z]+:/.test(target));
 }
 

@@ -1,0 +1,73 @@
+// Follows docs/start/embedding.md as a reader would: saves its files, runs its console session, and compares the output.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { afterEach, expect, test } from '@jest/globals';
+import { onFreePorts } from './example-on-free-ports.mjs';
+
+const root = fileURLToPath(new URL('..', import.meta.url));
+const servers = new Map();
+let folder;
+
+afterEach(async () => {
+  await Promise.all([...servers.keys()].map(kill));
+  rmSync(folder, { recursive: true });
+});
+
+test("the tutorial's service prints what the page shows, before and after a server is killed", async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
+  const page = await onFreePorts(readFileSync(join(root, 'docs/start/embedding.md'), 'utf8'));
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'tickets' }));
+  linkSynod();
+  for (const code of blocks(page, 'js')) writeFileSync(join(folder, /^\/\/ (\S+)/.exec(code)[1]), code);
+
+  const session = blocks(page, 'console').join('');
+  expect(session).toMatch(/^\$ kill -9 .*\n\$ curl /m);
+  let transcript = '';
+  for (const [line, command] of session.matchAll(/^\$ (.*)\n/gm)) transcript += line + (await run(command));
+  expect(transcript).toBe(session);
+});
+
+function blocks(page, language) {
+  return [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)].filter(([, name]) => name === language).map(([, , code]) => code);
+}
+
+/** Makes `synod/replica` resolve to this workspace's build. The `pack` suite tests the real installation. */
+function linkSynod() {
+  const synod = join(folder, 'node_modules/synod');
+  mkdirSync(synod, { recursive: true });
+  symlinkSync(join(root, 'node_modules'), join(synod, 'node_modules'));
+  writeFileSync(join(synod, 'package.json'), JSON.stringify({ exports: { './replica': './replica.mjs' } }));
+  writeFileSync(join(synod, 'replica.mjs'), "export * from '@synod/replica';");
+}
+
+/** Carries out one command of the session and returns its output. */
+async function run(command) {
+  const start = /^node (\S+) (\w+) & (\w+)=\$!$/.exec(command);
+  if (start) {
+    const [, file, id, variable] = start;
+    const child = spawn(process.execPath, [file, id], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
+    servers.set(`$${variable}`, { child, closed: once(child, 'close') });
+    for await (const line of createInterface({ input: child.stdout })) return `${line}\n`;
+    throw new Error(`the server exited without output: ${command}`);
+  }
+  const curl = /^curl (?:-X (\w+) )?(127\.0\.0\.1:\S+)$/.exec(command);
+  if (curl) {
+    const response = await fetch(`http://${curl[2]}`, { method: curl[1] ?? 'GET', headers: { connection: 'close' } });
+    return response.text();
+  }
+  if (!command.startsWith('kill -9 ')) throw new Error(`this test cannot run: ${command}`);
+  await Promise.all(command.split(' ').slice(2).map(kill));
+  return '';
+}
+
+async function kill(variable) {
+  const { child, closed } = servers.get(variable);
+  child.kill('SIGKILL');
+  await closed;
+  servers.delete(variable);
+}
