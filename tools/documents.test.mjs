@@ -16,7 +16,9 @@ const documents = documentsIn('');
 const { scripts } = JSON.parse(read('package.json'));
 
 test('there are documents to check', () => {
-  expect(documents).toEqual(expect.arrayContaining(['README.md', 'docs/concepts/ledger.md', 'packages/kernel/README.md']));
+  expect(documents).toEqual(
+    expect.arrayContaining(['README.md', 'docs/concepts/ledger.md', 'packages/kernel/README.md']),
+  );
 });
 
 describe.each(documents)('%s', (document) => {

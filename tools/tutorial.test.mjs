@@ -33,7 +33,9 @@ test("the tutorial's service prints what the page shows, before and after a serv
 });
 
 function blocks(page, language) {
-  return [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)].filter(([, name]) => name === language).map(([, , code]) => code);
+  return [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)]
+    .filter(([, name]) => name === language)
+    .map(([, , code]) => code);
 }
 
 /** Makes `synod/replica` resolve to this workspace's build. The `pack` suite tests the real installation. */
