@@ -2,8 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 
 /**
  * Outcomes wait in memory for the next checkpoint, which V8 takes for a reason to mark all of a small heap every few seconds, and to
- * compile the path of a transfer anew whenever it changes its mind about how long they live
- * (docs/decisions/0035-fewer-keys-and-looks.md).
+ * compile the path of a transfer anew whenever it changes its mind about how long they live.
  */
 const collectorFlags = ['--heap-growing-percent=200', '--no-allocation-site-pretenuring'];
 
