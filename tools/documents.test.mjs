@@ -49,9 +49,9 @@ describe('docs/concepts/guarantees.md', () => {
   const promises = read('docs/concepts/guarantees.md').match(/^- .*(\n {2}.*)*/gm);
 
   test.each(promises.map((item) => [item.split('\n')[0].slice(2), item]))('names existing tests for: %s', (_, item) => {
-    const tests = [...item.matchAll(/\]\(\.\.\/\.\.\/(\S+\.test\.ts)(?: "([^"]+)")?\)/g)];
+    const tests = [...item.matchAll(/\]\(\.\.\/\.\.\/(\S+\.test\.ts)(?: (['"])(.+)\2)?\)/g)];
     expect(tests.length).toBeGreaterThan(0);
-    expect(tests.filter(([, file, name]) => !name || !read(file).includes(name)).map(([link]) => link)).toEqual([]);
+    expect(tests.filter(([, file, , name]) => !name || !read(file).includes(name)).map(([link]) => link)).toEqual([]);
   });
 });
 
@@ -87,7 +87,7 @@ const lifecycle = { start: true, test: true };
 /** Targets of links and pictures, without those that lead to other sites. */
 function links(text) {
   const prose = text.replace(/^```.*?^```/gms, '').replace(/`[^`\n]*`/g, '');
-  const targets = [...prose.matchAll(/\]\(([^()\s]+)(?: "[^"]*")?\)/g)].map(([, target]) => target);
+  const targets = [...prose.matchAll(/\]\(([^()\s]+)(?: (['"]).*?\2)?\)/g)].map(([, target]) => target);
   return targets.filter((target) => !/^[a-z]+:/.test(target));
 }
 
