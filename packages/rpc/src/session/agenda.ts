@@ -1,4 +1,4 @@
-import type { SessionDoor, SessionRequest } from './session-wire.js';
+import type { SessionAdmission, SessionRequest } from './session-wire.js';
 
 export type Item<Request> = SessionRequest<Request>['items'][number];
 
@@ -7,13 +7,13 @@ const itemBytes = 256;
 
 /** What of one session has arrived and is not begun, in order. */
 export class Agenda<Request> {
-  readonly #door: Pick<SessionDoor<Request, unknown>, 'askedBytes' | 'backlog'>;
+  readonly #admission: Pick<SessionAdmission<Request, unknown>, 'askedBytes' | 'backlog'>;
   #items: Item<Request>[] = [];
   /** How many of them are removed. */
   #removed = 0;
 
-  constructor(door: Pick<SessionDoor<Request, unknown>, 'askedBytes' | 'backlog'>) {
-    this.#door = door;
+  constructor(admission: Pick<SessionAdmission<Request, unknown>, 'askedBytes' | 'backlog'>) {
+    this.#admission = admission;
   }
 
   get isEmpty(): boolean {
@@ -27,14 +27,14 @@ export class Agenda<Request> {
   /** Returns whether there was room for it. */
   add(item: Item<Request>): boolean {
     const bytes = this.#bytesOf(item);
-    if (!this.#door.backlog.hasRoomFor(bytes)) return false;
-    this.#door.backlog.defer(bytes);
+    if (!this.#admission.backlog.hasRoomFor(bytes)) return false;
+    this.#admission.backlog.defer(bytes);
     this.#items.push(item);
     return true;
   }
 
   removeFirst(): void {
-    this.#door.backlog.defer(-this.#bytesOf(this.first!));
+    this.#admission.backlog.defer(-this.#bytesOf(this.first!));
     this.#removed++;
     if (!this.isEmpty) return;
     this.#items = [];
@@ -46,7 +46,7 @@ export class Agenda<Request> {
     if (this.isEmpty) return;
     this.#items = this.#items.slice(this.#removed).filter((item) => {
       if (!numbers.delete(item.number)) return true;
-      this.#door.backlog.defer(-this.#bytesOf(item));
+      this.#admission.backlog.defer(-this.#bytesOf(item));
       return false;
     });
     this.#removed = 0;
@@ -57,6 +57,6 @@ export class Agenda<Request> {
   }
 
   #bytesOf({ request }: Item<Request>): number {
-    return itemBytes + this.#door.askedBytes(request);
+    return itemBytes + this.#admission.askedBytes(request);
   }
 }

@@ -3,7 +3,7 @@ import { PassingMap, SynodError, thisMoment, type CallObserver } from '@synod/ke
 import { inPages } from '../encoding/pages.js';
 import { fail } from '../host/handlers.js';
 import { Agenda, type Item } from './agenda.js';
-import type { SessionDoor, SessionRequest, SessionResponse } from './session-wire.js';
+import type { SessionAdmission, SessionRequest, SessionResponse } from './session-wire.js';
 
 /** `withdrawn` is missing where the service does not listen to it. */
 type Asked<Request> = Pick<SessionRequest<Request>, 'items'> & Partial<SessionRequest<Request>>;
@@ -22,7 +22,7 @@ const maxHeld = 4 * 1024 * 1024;
  */
 export class SessionServer<Request, Answer> {
   readonly #call: SessionCall<Request, Answer>;
-  readonly #door: SessionDoor<Request, Answer>;
+  readonly #admission: SessionAdmission<Request, Answer>;
   readonly #calls: CallObserver | undefined;
   readonly #method: string;
   readonly #agenda: Agenda<Request>;
@@ -39,12 +39,12 @@ export class SessionServer<Request, Answer> {
   #closing = false;
   #gone = false;
 
-  constructor(call: SessionCall<Request, Answer>, door: SessionDoor<Request, Answer>, calls: CallObserver | undefined) {
+  constructor(call: SessionCall<Request, Answer>, admission: SessionAdmission<Request, Answer>, calls: CallObserver | undefined) {
     this.#call = call;
-    this.#door = door;
+    this.#admission = admission;
     this.#calls = calls;
     this.#method = call.getPath().slice(1);
-    this.#agenda = new Agenda(door);
+    this.#agenda = new Agenda(admission);
     readNothingAhead(call);
     // At once: a client that saw it knows that its frames reach a server.
     call.sendMetadata(new Metadata());
@@ -64,8 +64,8 @@ export class SessionServer<Request, Answer> {
   /** There may be room again. */
   proceed(): void {
     for (let item = this.#agenda.first; item; item = this.#agenda.first) {
-      const weight = this.#door.weigh(item.request);
-      if (!this.#admits(weight)) return this.#door.backlog.wait(this);
+      const weight = this.#admission.weigh(item.request);
+      if (!this.#admits(weight)) return this.#admission.backlog.wait(this);
       this.#agenda.removeFirst();
       this.#begin(item, weight);
     }
@@ -79,7 +79,7 @@ export class SessionServer<Request, Answer> {
       return fail(this.#call, new SynodError('invalid_argument', `items are more than ${maxItems}`));
     }
     for (const item of items) {
-      const weight = this.#door.weigh(item.request);
+      const weight = this.#admission.weigh(item.request);
       if (this.#agenda.isEmpty && this.#admits(weight)) this.#begin(item, weight);
       else if (!this.#agenda.add(item)) this.#refuse(item);
     }
@@ -90,7 +90,7 @@ export class SessionServer<Request, Answer> {
     }
     if (this.#agenda.isEmpty) return;
     this.#call.pause();
-    this.#door.backlog.wait(this);
+    this.#admission.backlog.wait(this);
   }
 
   #readOn(): void {
@@ -98,7 +98,7 @@ export class SessionServer<Request, Answer> {
   }
 
   #admits(weight: number): boolean {
-    return this.#held < maxHeld && this.#door.backlog.admits(this.#held + weight);
+    return this.#held < maxHeld && this.#admission.backlog.admits(this.#held + weight);
   }
 
   #begin({ number, request }: Item<Request>, weight: number): void {
@@ -106,8 +106,8 @@ export class SessionServer<Request, Answer> {
     let open = true;
     this.#unanswered++;
     this.#held += weight;
-    this.#door.backlog.begin(weight);
-    const stop = this.#door.enter(request, (answer, ok) => {
+    this.#admission.backlog.begin(weight);
+    const stop = this.#admission.enter(request, (answer, ok) => {
       open = false;
       this.#unanswered--;
       this.#stops.delete(number);
@@ -118,7 +118,7 @@ export class SessionServer<Request, Answer> {
   }
 
   #refuse({ number, request }: Item<Request>): void {
-    this.#door.refuse(request, (answer, ok) => {
+    this.#admission.refuse(request, (answer, ok) => {
       this.#calls?.called(this.#method, 0, ok);
       this.#answer(number, answer, 0);
     });
@@ -127,9 +127,9 @@ export class SessionServer<Request, Answer> {
   /** `held`: what the operation held until now. */
   #answer(number: number, result: Answer | undefined, held: number): void {
     const isTold = result !== undefined && !this.#gone;
-    const bytes = isTold ? this.#door.sizeOf(result) : 0;
+    const bytes = isTold ? this.#admission.sizeOf(result) : 0;
     this.#held += bytes - held;
-    this.#door.backlog.answered(held, bytes);
+    this.#admission.backlog.answered(held, bytes);
     if (!isTold) return this.#endWhenDone();
     this.#resultBytes += bytes;
     this.#results.push({ number, result });
@@ -144,9 +144,9 @@ export class SessionServer<Request, Answer> {
     const bytes = this.#resultBytes;
     this.#results = [];
     this.#resultBytes = 0;
-    if (this.#gone) return this.#door.backlog.read(bytes);
+    if (this.#gone) return this.#admission.backlog.read(bytes);
     this.#unread += bytes;
-    const pages = inPages(results, ({ result }) => this.#door.sizeOf(result));
+    const pages = inPages(results, ({ result }) => this.#admission.sizeOf(result));
     for (const page of pages) {
       const taken = page === pages.at(-1) ? () => this.#taken(bytes) : undefined;
       // A client that does not read its answers is not read either, or they would pile up here.
@@ -159,15 +159,15 @@ export class SessionServer<Request, Answer> {
     if (this.#gone) return;
     this.#unread -= bytes;
     this.#held -= bytes;
-    this.#door.backlog.read(bytes);
+    this.#admission.backlog.read(bytes);
   }
 
   /** The client is gone: nobody waits for what can be stopped, or is not begun. What is under way ends by itself. */
   #abandon(): void {
     this.#gone = true;
-    this.#door.backlog.leave(this);
+    this.#admission.backlog.leave(this);
     this.#agenda.clear();
-    this.#door.backlog.read(this.#unread);
+    this.#admission.backlog.read(this.#unread);
     for (const stop of [...this.#stops.values()]) stop();
   }
 

@@ -30,7 +30,7 @@ export interface SessionWire<Command, Result, Request, Answer> {
 }
 
 /** Through here the operations of all clients' sessions enter a server, and those of its unary methods. */
-export interface SessionDoor<Request, Answer> {
+export interface SessionAdmission<Request, Answer> {
   /**
    * `done` is called once, possibly at once: with the answer, or with undefined when there shall be none. Returns how to
    * stop the work when nobody waits for it any more, if it can be stopped; `done` is called all the same.

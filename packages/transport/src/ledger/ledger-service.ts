@@ -25,7 +25,7 @@ import { ledgerSession } from './ledger-session-frames.js';
 import type { LedgerBackend } from './ledger-backend.js';
 import { writeBlocks, writeLog } from './page-wire.js';
 import { writeBalanceMap, writeReport } from './report-wire.js';
-import { TransferDoor } from './transfer-door.js';
+import { TransferAdmission } from './transfer-admission.js';
 import { readGather, writeOutcome } from './transfer-wire.js';
 
 export interface LedgerServiceOptions {
@@ -51,18 +51,18 @@ const maxBatch = 10_000;
 /** `synod.ledger.v1.LedgerService` in front of a server. */
 export function ledgerService(backend: LedgerBackend, options: LedgerServiceOptions = {}): GrpcService {
   const { maxTransfersInFlight = 200_000, calls, silence = never, backlog = new Backlog() } = options;
-  const door = new TransferDoor(backend, { limit: maxTransfersInFlight, silence, backlog });
-  const sessions = new Sessions(door, calls);
+  const admission = new TransferAdmission(backend, { limit: maxTransfersInFlight, silence, backlog });
+  const sessions = new Sessions(admission, calls);
   const statuses = new StatusFeed(backend, (report: ServerReport) => ({ report: writeReport(report) }));
   const mutes = (): boolean => silence.mutes(wholeServer);
   const pages = { mutes, backlog, pageBytes };
   const large = new LargeAnswers(backlog);
   const batched = (request: TransferRequest): Promise<TransferResult> => {
-    return new Promise((resolve) => door.enter(request, (result) => result && resolve(result)));
+    return new Promise((resolve) => admission.enter(request, (result) => result && resolve(result)));
   };
 
   const implementation: LedgerServiceServer = {
-    transfer: unary(async (request, call) => ({ outcome: writeOutcome(await door.answer(request, call)) })),
+    transfer: unary(async (request, call) => ({ outcome: writeOutcome(await admission.answer(request, call)) })),
     transferBatch: unary(async ({ transfers }) => {
       if (transfers.length > maxBatch) throw new SynodError('invalid_argument', `transfers are more than ${maxBatch}`);
       return { results: await Promise.all(transfers.map(batched)) };

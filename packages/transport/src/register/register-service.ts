@@ -19,7 +19,7 @@ import { checkKey } from '@synod/rpc/internal/encoding/name-checks';
 import { registerSession } from './register-session-frames.js';
 import { writeCell, writeKeyedCell } from './register-types.js';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
-import { OperationDoor } from './operation-door.js';
+import { RegisterAdmission } from './register-admission.js';
 import type { RegisterBackend } from './register-backend.js';
 import type { RegisterReport } from './register-report.js';
 import { readOperation, writeRead, writeWritten } from './register-wire.js';
@@ -54,8 +54,8 @@ const pageCells = 1_000;
 export function registerService(backend: RegisterBackend, options: RegisterServiceOptions = {}): GrpcService {
   const { maxOperationsInFlight = 200_000, calls, silence = never, watchPollMs = 1_000 } = options;
   const { backlog = new Backlog() } = options;
-  const door = new OperationDoor(backend, { limit: maxOperationsInFlight, silence, backlog });
-  const sessions = new Sessions(door, calls);
+  const admission = new RegisterAdmission(backend, { limit: maxOperationsInFlight, silence, backlog });
+  const sessions = new Sessions(admission, calls);
   const values = new ValueFeed(backend, { silence, backlog, pollMs: watchPollMs });
   const statuses = new StatusFeed(backend, (report: RegisterReport) => ({ report: writeReport(report) }));
 
@@ -63,13 +63,13 @@ export function registerService(backend: RegisterBackend, options: RegisterServi
 
   const implementation: Implementation = {
     read: unary(async (value, call) =>
-      writeRead(expectOf(await door.answer(readOperation({ $case: 'read', value }), call), 'value')),
+      writeRead(expectOf(await admission.answer(readOperation({ $case: 'read', value }), call), 'value')),
     ),
     write: unary(async (value, call) =>
-      writeWritten(expectOf(await door.answer(readOperation({ $case: 'write', value }), call), 'written')),
+      writeWritten(expectOf(await admission.answer(readOperation({ $case: 'write', value }), call), 'written')),
     ),
     delete: unary(async (value, call) =>
-      writeWritten(expectOf(await door.answer(readOperation({ $case: 'delete', value }), call), 'written')),
+      writeWritten(expectOf(await admission.answer(readOperation({ $case: 'delete', value }), call), 'written')),
     ),
     session: (call) => sessions.add(call),
     watch: (call) => {

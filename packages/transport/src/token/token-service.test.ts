@@ -52,7 +52,7 @@ const doors: Record<string, (calls: TokenConnection) => (operation: TokenOperati
   },
 };
 
-describe.each(Object.entries(doors))('by %s', (_door, via) => {
+describe.each(Object.entries(doors))('by %s', (_admission, via) => {
   test('the life of a token', async () => {
     const [atWriter, atReader] = [via(writer), via(reader)];
     const write: TokenOperation = { type: 'write', id: '10', name: 'abc', domain };

@@ -14,7 +14,7 @@ import { never, wholeServer, type Muting } from '@synod/rpc/internal/silence/top
 import { writeTag } from '../register/register-types.js';
 import type { TokenOutcome } from './operation.js';
 import type { TokenBackend } from './token-backend.js';
-import { TokenDoor } from './token-door.js';
+import { TokenAdmission } from './token-admission.js';
 import { writeRead } from './token-wire.js';
 
 export interface TokenServiceOptions {
@@ -31,8 +31,8 @@ export interface TokenServiceOptions {
 /** `synod.token.v1.TokenService` in front of a server. */
 export function tokenService(backend: TokenBackend, options: TokenServiceOptions = {}): GrpcService {
   const { maxOperationsInFlight = 10_000, calls, silence = never, backlog } = options;
-  const door = new TokenDoor(backend, { limit: maxOperationsInFlight, silence, backlog });
-  const sessions = new Sessions(door, calls);
+  const admission = new TokenAdmission(backend, { limit: maxOperationsInFlight, silence, backlog });
+  const sessions = new Sessions(admission, calls);
 
   const implementation: TokenServiceServer = {
     create: unary(async (value, call) => changed(await answer({ $case: 'create', value }, 'created', call))),
@@ -56,7 +56,7 @@ export function tokenService(backend: TokenBackend, options: TokenServiceOptions
     type: T,
     call: OpenCall,
   ): Promise<Extract<TokenOutcome, { readonly type: T }>> {
-    const outcome = await door.answer({ operation }, call);
+    const outcome = await admission.answer({ operation }, call);
     invariant(outcome.type === type, `a token answers what it was asked, not '${outcome.type}'`);
     return outcome as Extract<TokenOutcome, { readonly type: T }>;
   }

@@ -5,16 +5,16 @@ import type {
   TransferResult as WireResult,
 } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { resultOr } from '@synod/rpc/internal/node/ask';
-import { Door, type DoorOptions } from '@synod/rpc/internal/session/door';
+import { AdmissionController, type AdmissionOptions } from '@synod/rpc/internal/session/admission-controller';
 import { wholeServer, type Topic } from '@synod/rpc/internal/silence/topic';
 import type { LedgerBackend } from './ledger-backend.js';
 import { readTransferRequest, writeResult } from './transfer-wire.js';
 
 /** Through here every transfer enters. */
-export class TransferDoor extends Door<TransferRequest, TransferOutcome, WireResult> {
+export class TransferAdmission extends AdmissionController<TransferRequest, TransferOutcome, WireResult> {
   readonly #backend: LedgerBackend;
 
-  constructor(backend: LedgerBackend, options: DoorOptions) {
+  constructor(backend: LedgerBackend, options: AdmissionOptions) {
     super(options);
     this.#backend = backend;
   }

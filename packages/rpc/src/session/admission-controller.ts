@@ -4,9 +4,9 @@ import { never, wholeServer, type Muting, type Topic } from '../silence/topic.js
 import { Backlog, tooMuchUnread } from './backlog.js';
 import { beginLater } from './begin-later.js';
 import type { OpenCall } from './open-call.js';
-import type { SessionDoor } from './session-wire.js';
+import type { SessionAdmission } from './session-wire.js';
 
-export interface DoorOptions {
+export interface AdmissionOptions {
   /** Operations under way above which new ones are refused with `resource_exhausted`. */
   readonly limit: number;
   /** What the server keeps to itself. Default: nothing. */
@@ -20,7 +20,7 @@ export interface DoorOptions {
  * than a bounded number are under way, and they hold a bounded number of bytes, so that a flood of clients costs bounded
  * memory.
  */
-export abstract class Door<Request, Result, Answer> implements SessionDoor<Request, Answer> {
+export abstract class AdmissionController<Request, Result, Answer> implements SessionAdmission<Request, Answer> {
   readonly backlog: Backlog;
   /** What callers are told is missing if they ask nothing. */
   protected readonly asked: string = 'request';
@@ -28,7 +28,7 @@ export abstract class Door<Request, Result, Answer> implements SessionDoor<Reque
   readonly #silence: Muting;
   #inFlight = 0;
 
-  constructor({ limit, silence = never, backlog = new Backlog() }: DoorOptions) {
+  constructor({ limit, silence = never, backlog = new Backlog() }: AdmissionOptions) {
     this.backlog = backlog;
     this.#limit = limit;
     this.#silence = silence;

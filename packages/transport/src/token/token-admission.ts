@@ -1,17 +1,17 @@
 import type { SynodError } from '@synod/kernel';
 import { asSynodError } from '@synod/rpc/internal/errors/wire-errors';
 import type { Operation, OperationResult } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
-import { Door, type DoorOptions } from '@synod/rpc/internal/session/door';
+import { AdmissionController, type AdmissionOptions } from '@synod/rpc/internal/session/admission-controller';
 import { wholeServer, type Topic } from '@synod/rpc/internal/silence/topic';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenBackend } from './token-backend.js';
 import { readOperation, writeResult } from './token-wire.js';
 
 /** Through here every operation of a token enters. */
-export class TokenDoor extends Door<Operation, TokenOutcome, OperationResult> {
+export class TokenAdmission extends AdmissionController<Operation, TokenOutcome, OperationResult> {
   readonly #backend: TokenBackend;
 
-  constructor(backend: TokenBackend, options: DoorOptions) {
+  constructor(backend: TokenBackend, options: AdmissionOptions) {
     super(options);
     this.#backend = backend;
   }

@@ -1,6 +1,6 @@
 import { invariant, SynodError } from '@synod/kernel';
 import { defaultLimits, type ConsultCommand, type RegisterResult } from '@synod/register';
-import { Door, type DoorOptions } from '@synod/rpc/internal/session/door';
+import { AdmissionController, type AdmissionOptions } from '@synod/rpc/internal/session/admission-controller';
 import type { Topic } from '@synod/rpc/internal/silence/topic';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
 import type { RegisterBackend } from './register-backend.js';
@@ -14,12 +14,12 @@ const keyBytes = 128;
 const mostReplied = defaultLimits.pageBytes + defaultLimits.valueBytes;
 
 /** Through here every operation of a register enters. */
-export class OperationDoor extends Door<RegisterOperation, OperationOutcome, OperationAnswer> {
+export class RegisterAdmission extends AdmissionController<RegisterOperation, OperationOutcome, OperationAnswer> {
   /** An item without a request and one whose request has no operation are the same here. */
   protected override readonly asked = 'operation';
   readonly #backend: RegisterBackend;
 
-  constructor(backend: RegisterBackend, options: DoorOptions) {
+  constructor(backend: RegisterBackend, options: AdmissionOptions) {
     super(options);
     this.#backend = backend;
   }
