@@ -4,7 +4,7 @@ import { defaultLimits, showBallot } from '@synod/paxos';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import { ledgerService, paxosMessageCodec } from '@synod/transport/server/ledger';
 import { failpointTypes } from './failpoint-types.js';
-import { LedgerDoor } from './ledger-door.js';
+import { LedgerHandler } from './ledger-handler.js';
 import { LedgerObserver } from './observation/ledger-observer.js';
 import type { PaxosServerOptions } from './options.js';
 import { storeConfiguration } from './store-configuration.js';
@@ -24,7 +24,7 @@ export function ledgerApplication(
   const { metrics, events, members, silence, backlog } = instruments;
   const names = cluster.servers.map((server) => server.id);
   const { accounts, genesis } = cluster.ledger;
-  const door = new LedgerDoor(instruments);
+  const door = new LedgerHandler(instruments);
   return {
     fingerprint: fingerprint(cluster),
     store: storeConfiguration(cluster),
@@ -56,7 +56,7 @@ export function ledgerApplication(
   };
 }
 
-async function recovered(door: LedgerDoor): Promise<Recovered> {
+async function recovered(door: LedgerHandler): Promise<Recovered> {
   const { height, logLength, pending, waits, server, disk } = await door.status();
   const waiting = waits ? `waits to be accepted as ${server} (disk ${disk}), ` : '';
   return {

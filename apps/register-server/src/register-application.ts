@@ -30,7 +30,7 @@ import { Adoptions } from './observation/adoptions.js';
 import { MembershipEvents } from './observation/membership-events.js';
 import { RegisterObserver } from './observation/register-observer.js';
 import { checkInitial, type RegisterServerOptions } from './options.js';
-import { RegisterDoor } from './register-door.js';
+import { RegisterHandler } from './register-handler.js';
 import { TokenDesk } from './token-desk.js';
 
 /** All that makes a server a node of registers and tokens. */
@@ -43,7 +43,7 @@ export function registerApplication(
   const adoptions = new Adoptions();
   const sizes = new CellSizes();
   const tokenKeys = new Map(config.tokens.map(({ id }) => [tokenKey(id), id]));
-  const door = new RegisterDoor(instruments, { config, tokens: tokenKeys, adoptions, sizes });
+  const door = new RegisterHandler(instruments, { config, tokens: tokenKeys, adoptions, sizes });
   const pool = new SearchPool({ maxRange });
   checkInitial(config, pool);
   const registers = new LoopRegisters(door.invokeForTokens);
@@ -97,7 +97,7 @@ export function registerApplication(
   };
 }
 
-async function recovered(door: RegisterDoor, { server, members: { disk } }: Instruments): Promise<Recovered> {
+async function recovered(door: RegisterHandler, { server, members: { disk } }: Instruments): Promise<Recovered> {
   const { cells } = await door.report();
   const waiting = disk?.waits ? `waits to be accepted as ${server} (disk ${disk.identity}), ` : '';
   return { text: `${waiting}${cells} registers`, fields: { registers: String(cells) } };

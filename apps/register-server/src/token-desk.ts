@@ -8,17 +8,17 @@ import type {
   TokenWrite,
   TokenWritten,
 } from '@synod/transport/server/registers';
-import type { RegisterDoor } from './register-door.js';
+import type { RegisterHandler } from './register-handler.js';
 
 /** What clients reach of the tokens: each operation is timed, waited for when the server stops, and told to the log. */
 export class TokenDesk implements TokenBackend {
   readonly #tokens: TokenManager;
-  readonly #door: RegisterDoor;
+  readonly #door: RegisterHandler;
   readonly #instruments: Instruments;
   /** The ids of all tokens of this node, as the log tells them: one text, however many events hold it. */
   #ids: string | undefined;
 
-  constructor(tokens: TokenManager, door: RegisterDoor, instruments: Instruments) {
+  constructor(tokens: TokenManager, door: RegisterHandler, instruments: Instruments) {
     this.#tokens = tokens;
     this.#door = door;
     this.#instruments = instruments;

@@ -1,6 +1,6 @@
 import { hash as digest } from 'node:crypto';
 import { messageCodec, replicatedLog, type ValueCodec } from '@synod/paxos';
-import { Door, systemRandom, type Application, type Instruments } from '@synod/server/embed';
+import { RequestGate, systemRandom, type Application, type Instruments } from '@synod/server/embed';
 import type { Follower } from './follower.js';
 import type { ReplicaOptions } from './options.js';
 import type { Log, OutcomeRecords } from './outcome-records.js';
@@ -24,7 +24,7 @@ export function logApplication(
 ): Application<Log> {
   const names = servers.map((server) => server.id);
   const configuration = names.join(' ');
-  const door = new Door<Log>({ members, ...instruments });
+  const door = new RequestGate<Log>({ members, ...instruments });
   const log = replicatedLog({
     self: id,
     members: names,

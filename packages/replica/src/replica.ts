@@ -1,11 +1,11 @@
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { Door, RunningServer } from '@synod/server/embed';
+import type { RequestGate, RunningServer } from '@synod/server/embed';
 import type { Follower } from './follower.js';
 import type { Log } from './outcome-records.js';
 
 export interface ReplicaParts<Command, Result> {
   readonly server: RunningServer;
-  readonly door: Door<Log>;
+  readonly door: RequestGate<Log>;
   readonly follower: Follower<Command, Result>;
   /** What to do while too few of the others know this server, and what is known of why. */
   readonly advice: () => string;

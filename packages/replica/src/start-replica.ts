@@ -1,6 +1,6 @@
 import { checkCluster } from '@synod/cluster/check';
 import { SynodError, unknownOptionCheck, type OptionNames, type ServerEvent } from '@synod/kernel';
-import { startServer, type Door, type Instruments, type RunOptions } from '@synod/server/embed';
+import { startServer, type RequestGate, type Instruments, type RunOptions } from '@synod/server/embed';
 import { Follower } from './follower.js';
 import { logApplication } from './log-application.js';
 import type { ReplicaOptions } from './options.js';
@@ -84,7 +84,7 @@ export async function startReplica<Command, Result>(
     );
   }
   const cluster = checkCluster({ cluster: name, servers: options.servers }, 'options of the replica');
-  let door!: Door<Log>;
+  let door!: RequestGate<Log>;
   let events!: Instruments['events'];
   const records = new OutcomeRecords();
   const follower = new Follower(options, records, new Thrown(() => events));
@@ -115,7 +115,7 @@ export async function startReplica<Command, Result>(
 
 /** Replays the blocks that were on disk at the start. Each read also writes the outcomes recorded since the one before. */
 async function readBack(
-  door: Door<Log>,
+  door: RequestGate<Log>,
   follower: Pick<Follower<never, never>, 'height' | 'isReplay' | 'replay' | 'caughtUp'>,
 ): Promise<void> {
   for (;;) {

@@ -1,7 +1,7 @@
 import type { MachineDefinition, Observer } from '@synod/kernel';
 import type { GrpcService, MessageCodec, Replaced, Replacement, SilenceSubject, Topic } from '@synod/rpc/server';
 import type { StoreConfiguration } from './data-directory.js';
-import type { Door } from './doors/door.js';
+import type { RequestGate } from './handlers/request-gate.js';
 import type { Instruments } from './observation/instruments.js';
 import type { ServedProtocol } from './served-protocol.js';
 
@@ -27,7 +27,7 @@ export interface Application<P extends ServedProtocol> {
   /** Types of messages and commands that failpoints are named after. */
   readonly failpointTypes: readonly (P['message'] | P['command'])['type'][];
   /** Where callers reach the machine. The start opens it, the stop closes it. */
-  readonly door: Door<P>;
+  readonly door: RequestGate<P>;
   /** What is served beside the links to peers and the admin service. */
   readonly services: readonly GrpcService[];
   /** Tells what the machine did from what it released. Times and writes are measured without it. */
@@ -36,9 +36,9 @@ export interface Application<P extends ServedProtocol> {
   replace?(replacement: Replacement): Promise<Replaced>;
   /** Whether the server takes part, for `GET /health`. May reject: then it does not. */
   ready(): Promise<boolean>;
-  /** What was found in the store, for the event `server-started`. Asked once the door is open. */
+  /** What was found in the store, for the event `server-started`. Asked once the gate is open. */
   recovered(): Promise<Recovered>;
-  /** Begins what runs beside the machine. Called once, when the door is open. */
+  /** Begins what runs beside the machine. Called once, when the gate is open. */
   started?(): void;
   /** Ends what runs beside the machine, such as worker threads. Called once, however the server or its start ends. */
   close?(): void | Promise<void>;

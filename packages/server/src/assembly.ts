@@ -2,8 +2,8 @@ import { systemClock, thisMoment } from '@synod/kernel';
 import { Metrics } from '@synod/metrics';
 import { Backlog, PeerLinks, Silences, wholeServer, type NodeDescription, type Topic } from '@synod/rpc/server';
 import type { Application, Build } from './application.js';
-import { AdminDoor } from './doors/admin-door.js';
-import { NodeDoor } from './doors/node-door.js';
+import { AdminHandler } from './handlers/admin-handler.js';
+import { NodeHandler } from './handlers/node-handler.js';
 import { Failpoints } from './failpoints.js';
 import { EventLog } from './observation/event-log.js';
 import type { Instruments } from './observation/instruments.js';
@@ -22,8 +22,8 @@ export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly links: PeerLinks<P['message']>;
   readonly failpoints: Failpoints<P>;
   readonly trace: MessageTrace<P>;
-  readonly node: NodeDoor;
-  readonly admin: AdminDoor<P>;
+  readonly node: NodeHandler;
+  readonly admin: AdminHandler<P>;
 }
 
 /** What may end a server, beside its machine and its storage. */
@@ -56,9 +56,9 @@ export function assemble<P extends ServedProtocol>(
   for (const text of options.failpoints ?? []) failpoints.arm(text);
   const links = linksOf(options, application, instruments, ends.replaced);
   members.linkedBy(links);
-  const admin = new AdminDoor({ links, failpoints, silence, application, members, stop: ends.stop });
+  const admin = new AdminHandler({ links, failpoints, silence, application, members, stop: ends.stop });
   const trace = new MessageTrace<P>(server, (message) => application.subjectOf(message));
-  const node = new NodeDoor(() => describe(options, application, members), trace.listeners, instruments);
+  const node = new NodeHandler(() => describe(options, application, members), trace.listeners, instruments);
   return { ...instruments, application, links, failpoints, trace, node, admin };
 }
 

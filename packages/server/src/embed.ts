@@ -5,7 +5,7 @@
  */
 export type { Application, Build, Recovered } from './application.js';
 export { DataDirectoryError, type StoreConfiguration } from './data-directory.js';
-export { Door } from './doors/door.js';
+export { RequestGate } from './handlers/request-gate.js';
 export { failpointNames } from './failpoints.js';
 export { EventLog } from './observation/event-log.js';
 export type { Instruments } from './observation/instruments.js';

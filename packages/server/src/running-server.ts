@@ -2,7 +2,7 @@ import { SynodError, type NodeId, type NodeLoop } from '@synod/kernel';
 import type { LevelStorage } from '@synod/storage';
 import type { GrpcHost } from '@synod/rpc/server';
 import type { Application } from './application.js';
-import type { Door } from './doors/door.js';
+import type { RequestGate } from './handlers/request-gate.js';
 import type { HealthPage } from './observation/health-page.js';
 import type { Instruments } from './observation/instruments.js';
 import type { ServedProtocol } from './served-protocol.js';
@@ -16,7 +16,7 @@ export interface ServerParts extends Instruments {
   readonly host: GrpcHost;
   readonly page: HealthPage | undefined;
   readonly application: Pick<Application<ServedProtocol>, 'close'> & {
-    readonly door: Pick<Door<ServedProtocol>, 'close' | 'drained' | 'abandon'>;
+    readonly door: Pick<RequestGate<ServedProtocol>, 'close' | 'drained' | 'abandon'>;
   };
   readonly loop: Pick<NodeLoop<ServedProtocol>, 'stop'>;
   readonly storage: LevelStorage;

@@ -8,7 +8,7 @@ export interface ServedProtocol extends Protocol {
   message: { readonly type: string };
 }
 
-/** What a caller is answered when nothing else can be: by the machine, or by a door that is closed. */
+/** What a caller is answered when nothing else can be: by the machine, or by a gate that is closed. */
 export interface Refusal {
   readonly type: 'error';
   readonly error: SynodError;

@@ -2,19 +2,19 @@ import type { Input, Observer, Output } from '@synod/kernel';
 import type { LedgerProtocol } from '@synod/ledger';
 import type { EventLog } from '@synod/server';
 import type { ReportChange } from '@synod/transport/server';
-import type { LedgerDoor } from '../ledger-door.js';
+import type { LedgerHandler } from '../ledger-handler.js';
 import { CatchUpEvents } from './catch-up-events.js';
 import { DecisionEvents } from './decision-events.js';
 import { RoundEvents } from './round-events.js';
 
 /** Watches the loop at work: the cores contain no logging, so that what they do is told from what they release. */
 export class LedgerObserver implements Pick<Observer<LedgerProtocol>, 'released'> {
-  readonly #ledger: LedgerDoor;
+  readonly #ledger: LedgerHandler;
   readonly #decisions: DecisionEvents;
   readonly #catchUp: CatchUpEvents;
   readonly #rounds: RoundEvents;
 
-  constructor(events: EventLog, ledger: LedgerDoor) {
+  constructor(events: EventLog, ledger: LedgerHandler) {
     this.#ledger = ledger;
     this.#decisions = new DecisionEvents(events);
     this.#catchUp = new CatchUpEvents(events);

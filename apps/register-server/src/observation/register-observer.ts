@@ -1,19 +1,19 @@
 import type { Input, Observer, Output } from '@synod/kernel';
 import type { RegisterProtocol } from '@synod/register';
 import type { CellSizes } from '@synod/transport/server/registers';
-import type { RegisterDoor } from '../register-door.js';
+import type { RegisterHandler } from '../register-handler.js';
 import type { Adoptions } from './adoptions.js';
 import type { MembershipEvents } from './membership-events.js';
 
 /** Watches the loop at work: the machine contains no logging, so that what it does is told from what it releases. */
 export class RegisterObserver implements Pick<Observer<RegisterProtocol>, 'released'> {
-  readonly #door: Pick<RegisterDoor, 'changes'>;
+  readonly #door: Pick<RegisterHandler, 'changes'>;
   readonly #adoptions: Adoptions;
   readonly #sizes: CellSizes;
   readonly #membership: MembershipEvents;
 
   constructor(
-    door: Pick<RegisterDoor, 'changes'>,
+    door: Pick<RegisterHandler, 'changes'>,
     { adoptions, sizes }: { readonly adoptions: Adoptions; readonly sizes: CellSizes },
     membership: MembershipEvents,
   ) {

@@ -10,7 +10,7 @@ import {
 } from '@synod/kernel';
 import type { Application, Recovered } from '../application.js';
 import type { StoreConfiguration } from '../data-directory.js';
-import { Door } from '../doors/door.js';
+import { RequestGate } from '../handlers/request-gate.js';
 import type { Instruments } from '../observation/instruments.js';
 
 /** Adding up, one total on each server; the others are told of it. */
@@ -64,7 +64,7 @@ export class Counter implements Application<CounterProtocol> {
   readonly codec = messages;
   readonly failpointTypes = ['add', 'counted'] as const;
   readonly subjectOf = ({ total }: CounterProtocol['message']): string => `total ${total}`;
-  readonly door: Door<CounterProtocol>;
+  readonly door: RequestGate<CounterProtocol>;
   readonly services = [];
   readonly instruments: Instruments;
   observer?: NonNullable<Application<CounterProtocol>['observer']>;
@@ -86,7 +86,7 @@ export class Counter implements Application<CounterProtocol> {
         return { add: (_, total) => (found = total), build: () => new CounterMachine(others, found) };
       },
     };
-    this.door = new Door(instruments);
+    this.door = new RequestGate(instruments);
   }
 
   /** Adds, and returns the total. */

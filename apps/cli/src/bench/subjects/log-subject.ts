@@ -1,7 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import { transferCodec, type Transfer } from '@synod/ledger';
 import { replicatedLog, type LogProtocol } from '@synod/paxos';
-import { Door, startServer, systemRandom, type RunningServer } from '@synod/server';
+import { RequestGate, startServer, systemRandom, type RunningServer } from '@synod/server';
 import type { ServerAddress } from '@synod/transport/client';
 import { paxosMessageCodec } from '@synod/transport/server/ledger';
 import { Findings } from '../findings.js';
@@ -28,18 +28,18 @@ export class LogSubject implements Subject {
   readonly #self: NodeId;
   readonly #valueBytes: number;
   readonly #server: RunningServer;
-  readonly #door: Door<Log>;
+  readonly #door: RequestGate<Log>;
   readonly #findings = new Findings();
   #next = 0;
   #acked = 0;
   #highest = 0;
 
   static async open({ self, servers, directory, valueBytes }: LogTask): Promise<LogSubject> {
-    let door: Door<Log> | undefined;
+    let door: RequestGate<Log> | undefined;
     const members = servers.map(({ id }) => id);
     const cluster = { id: 'bench', servers: servers.map(({ id, address }) => ({ id, address, admin: undefined })) };
     const server = await startServer<Log>({ cluster, id: self, dataDirectory: directory }, (instruments) => {
-      door = new Door<Log>(instruments);
+      door = new RequestGate<Log>(instruments);
       const definition = replicatedLog<Transfer>({
         self,
         members,
@@ -63,7 +63,7 @@ export class LogSubject implements Subject {
     return new LogSubject(self, valueBytes, server, door!);
   }
 
-  private constructor(self: NodeId, valueBytes: number, server: RunningServer, door: Door<Log>) {
+  private constructor(self: NodeId, valueBytes: number, server: RunningServer, door: RequestGate<Log>) {
     this.#self = self;
     this.#valueBytes = valueBytes;
     this.#server = server;

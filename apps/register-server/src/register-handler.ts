@@ -1,12 +1,12 @@
 import { SynodError, thisMoment } from '@synod/kernel';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '@synod/register';
-import { Door, type Instruments } from '@synod/server';
+import { RequestGate, type Instruments } from '@synod/server';
 import type { InvokeRegister, RegisterConfig } from '@synod/tokens';
 import type { CellSizes, RegisterBackend, RegisterLayout, RegisterReport } from '@synod/transport/server/registers';
 import type { Adoptions } from './observation/adoptions.js';
 
 /** What clients reach of the registers: the machine, with operations timed, and the node's report. */
-export class RegisterDoor extends Door<RegisterProtocol> implements RegisterBackend {
+export class RegisterHandler extends RequestGate<RegisterProtocol> implements RegisterBackend {
   readonly #config: Pick<RegisterConfig, 'registers' | 'tokens'>;
   readonly #adoptions: Adoptions;
   readonly #sizes: CellSizes;

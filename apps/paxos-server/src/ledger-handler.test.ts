@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/server/testing';
-import { LedgerDoor } from './ledger-door.js';
+import { LedgerHandler } from './ledger-handler.js';
 import { Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
@@ -17,13 +17,13 @@ afterEach(async () => {
 });
 
 test('whether the server takes part is asked without a look at any balance', async () => {
-  const asked = jest.spyOn(LedgerDoor.prototype, 'invoke');
+  const asked = jest.spyOn(LedgerHandler.prototype, 'invoke');
   await fetch(`http://${admin}/health`);
   expect(asked.mock.calls.map(([command]) => command)).toEqual([{ type: 'status' }]);
 });
 
 test('a report asks for the balances of its own accounts only', async () => {
-  const asked = jest.spyOn(LedgerDoor.prototype, 'invoke');
+  const asked = jest.spyOn(LedgerHandler.prototype, 'invoke');
   const { own } = await workspace.ledger('S1').status();
   expect(own).toMatchObject([{ account: 'S1' }]);
   expect(asked.mock.calls.map(([command]) => command)).toEqual([

@@ -5,7 +5,7 @@ import { Backlog, Silences } from '@synod/rpc/server';
 import { Members } from '../members.js';
 import { EventLog } from '../observation/event-log.js';
 import { Counter, type CounterProtocol } from '../testing/counter.js';
-import { Door } from './door.js';
+import { RequestGate } from './request-gate.js';
 
 const metrics = new Metrics({ server: 'S1', now: () => 0 });
 afterEach(() => metrics.close());
@@ -36,7 +36,7 @@ afterEach(() => loop.stop());
 const add = { type: 'add', amount: 2 } as const;
 
 test('callers reach the machine from the opening to the closing; others are turned away, never synchronously', async () => {
-  const door = new Door<CounterProtocol>(instruments);
+  const door = new RequestGate<CounterProtocol>(instruments);
   let early = true;
   const first = door.ask(add, 'total').finally(() => (early = false));
   expect(early).toBe(true);
@@ -51,7 +51,7 @@ test('callers reach the machine from the opening to the closing; others are turn
 });
 
 test('what entered before the closing is answered, and draining waits for it', async () => {
-  const door = new Door<CounterProtocol>(instruments);
+  const door = new RequestGate<CounterProtocol>(instruments);
   door.open(loop);
   let answered = false;
   door.invoke(add, () => (answered = true));
@@ -63,12 +63,12 @@ test('what entered before the closing is answered, and draining waits for it', a
 });
 
 test('what belongs to something that entered reaches the machine after the closing, until the loop has ended', async () => {
-  class WideDoor extends Door<CounterProtocol> {
+  class WideGate extends RequestGate<CounterProtocol> {
     within(): Promise<unknown> {
       return new Promise((resolve) => this.invokeWithin(add, resolve));
     }
   }
-  const door = new WideDoor(instruments);
+  const door = new WideGate(instruments);
   expect(door.refusal).toMatchObject({ code: 'not_ready' });
   door.open(loop);
   expect(door.refusal).toBeUndefined();
@@ -82,7 +82,7 @@ test('what belongs to something that entered reaches the machine after the closi
 test('who still waits when the loop has ended is told why, and that the outcome is unknown', async () => {
   const mute = { wakeAt: undefined, step: () => new Effects<CounterProtocol>() };
   const ending = await open({ ...counter.definition, recover: () => ({ add: () => {}, build: () => mute }) });
-  const door = new Door<CounterProtocol>(instruments);
+  const door = new RequestGate<CounterProtocol>(instruments);
   door.open(ending);
   const asked = door.ask(add, 'total');
   await ending.stop();
@@ -96,13 +96,13 @@ test('who still waits when the loop has ended is told why, and that the outcome 
 });
 
 test('draining waits for what an application does beside the machine, but not longer than it may', async () => {
-  class BusyDoor extends Door<CounterProtocol> {
+  class BusyGate extends RequestGate<CounterProtocol> {
     searches = 1;
     override get underWay(): number {
       return super.underWay + this.searches;
     }
   }
-  const door = new BusyDoor(instruments);
+  const door = new BusyGate(instruments);
   await door.drained(0);
   expect(door.underWay).toBe(1);
   const drained = door.drained(60_000);
@@ -111,7 +111,7 @@ test('draining waits for what an application does beside the machine, but not lo
 });
 
 test('who watches the report hears of changes until the end of the watch', () => {
-  const door = new Door<CounterProtocol>(instruments);
+  const door = new RequestGate<CounterProtocol>(instruments);
   const heard: string[] = [];
   const stop = door.onChange((change) => heard.push(change));
   door.changes.tell('state');

@@ -18,7 +18,7 @@ import type { Failpoints } from '../failpoints.js';
 import type { ServedProtocol } from '../served-protocol.js';
 
 /** What operators and tests can do to this server. */
-export class AdminDoor<P extends ServedProtocol> implements AdminBackend {
+export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
   readonly #links: PeerLinks<P['message']>;
   readonly #failpoints: Failpoints<P>;
   readonly #silence: Silences;

@@ -4,7 +4,7 @@ import type { Instruments } from '../observation/instruments.js';
 import type { Listeners } from '../observation/listeners.js';
 
 /** What a server tells, whatever it serves. */
-export class NodeDoor implements NodeBackend {
+export class NodeHandler implements NodeBackend {
   readonly #describe: () => NodeDescription;
   readonly #messages: Listeners<TracedMessage>;
   readonly #instruments: Instruments;

@@ -1,10 +1,10 @@
 import { thisMoment } from '@synod/kernel';
 import type { LedgerCommand, LedgerProtocol, LedgerResult, LedgerStatus, ServerReport } from '@synod/ledger';
-import { Door } from '@synod/server';
+import { RequestGate } from '@synod/server';
 import type { LedgerBackend } from '@synod/transport/server/ledger';
 
 /** What clients reach of the ledger: its machine, with transfers timed, and its report. */
-export class LedgerDoor extends Door<LedgerProtocol> implements LedgerBackend {
+export class LedgerHandler extends RequestGate<LedgerProtocol> implements LedgerBackend {
   override invoke(command: LedgerCommand, done: (result: LedgerResult) => void): void {
     if (command.type !== 'transfer') return super.invoke(command, done);
     const arrived = thisMoment();

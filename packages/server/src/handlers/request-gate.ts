@@ -17,7 +17,7 @@ type Answer<P extends ServedProtocol> = P['result'] | Refusal;
  * Through here callers reach the machine: from when it is there until the stop begins, others are turned away. It is
  * the part of a service's backend that every application has; an application extends it by its own.
  */
-export class Door<P extends ServedProtocol> {
+export class RequestGate<P extends ServedProtocol> {
   /** Who watches the report. */
   readonly changes = new Listeners<ReportChange>();
   protected readonly instruments: Instruments;
@@ -73,7 +73,7 @@ export class Door<P extends ServedProtocol> {
   }
 
   /**
-   * Asks the machine for something larger that entered while the door was open, also while the stop waits for that.
+   * Asks the machine for something larger that entered while the gate was open, also while the stop waits for that.
    * Throws `SynodError` `unavailable` once the loop has ended.
    */
   protected invokeWithin(command: P['command'], done: (result: Answer<P>) => void): void {
