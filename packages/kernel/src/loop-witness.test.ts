@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import type { Standing } from './disk/standing.js';
+import type { DiskState } from './disk/disk-state.js';
 import { ScriptedNode } from './testing/scripted-node.js';
 
-const S2: Standing = { disk: 'disk of S2', incarnation: 7n, recovered: 0, earlier: [] };
+const S2: DiskState = { disk: 'disk of S2', incarnation: 7n, recovered: 0, earlier: [] };
 /** S2 again, without its last write. */
-const S2cut: Standing = { ...S2, incarnation: 8n, recovered: 4, earlier: [{ incarnation: 7n, after: 0 }] };
+const S2cut: DiskState = { ...S2, incarnation: 8n, recovered: 4, earlier: [{ incarnation: 7n, after: 0 }] };
 
 function write(node: ScriptedNode, key: string): void {
   node.ask(key, (effects) => effects.put(key, '1'));

@@ -1,6 +1,6 @@
 import type { ByteWriter } from './encoding/bytes.js';
 import type { Machine, NodeId, Outgoing, Output, Input, Protocol, Put, Time } from './machine.js';
-import type { Opening, Standing } from './disk/standing.js';
+import type { Opening, DiskState } from './disk/disk-state.js';
 
 /**
  * The ports of a node: what the loop needs from the world. Every port has an in-memory implementation in this
@@ -55,14 +55,14 @@ export interface RecordCodec<R> {
 /** The callbacks through which a {@link Transport} notifies and queries its node. */
 export interface TransportEvents<M> {
   /** The disk state to send in each handshake. Read it for every connection, because `admission` changes. */
-  readonly standing: Standing;
+  readonly standing: DiskState;
   /**
    * A peer requests a link. Until its process is accepted, none of its messages may be delivered, although messages
    * from an earlier process of that peer still may.
    *
    * @returns The reason for refusing the peer, or undefined to accept it.
    */
-  greet(peer: NodeId, standing: Standing): string | undefined;
+  greet(peer: NodeId, standing: DiskState): string | undefined;
   /** A message arrived. */
   deliver(from: NodeId, message: M): void;
   /** The peer's current process reported that its disk holds `number` writes. */

@@ -1,4 +1,4 @@
-import type { Standing } from '@synod/kernel';
+import type { DiskState } from '@synod/kernel';
 
 /** The highest write number heard from a peer's disk, and the incarnation that reported it. */
 export interface HeardWrite {
@@ -25,7 +25,7 @@ export interface DiskImage {
 }
 
 /** Whether a process has started on a disk without a write that an earlier process on that disk reported. */
-export function lacksHeardWrite(heard: HeardWrites, { disk, incarnation, recovered }: Standing): boolean {
+export function lacksHeardWrite(heard: HeardWrites, { disk, incarnation, recovered }: DiskState): boolean {
   const write = heard.get(disk);
   return write !== undefined && write.incarnation < incarnation && write.number > recovered;
 }

@@ -164,7 +164,7 @@ describe('a fault of the disk', () => {
       ['a', 'b', 'c'],
       ['a', 'b', 'c'],
     ]);
-    const standing = disk.standingWithout(kept);
+    const standing = disk.stateWithout(kept);
     disk.forget(kept);
     expect([durable(), disk.cut]).toEqual([['a', ...left], kept < 1]);
     const { recovered } = disk.mount(new Process(timeline)).opening;

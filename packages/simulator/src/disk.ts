@@ -6,7 +6,7 @@ import {
   type KeyRange,
   type Opening,
   type Random,
-  type Standing,
+  type DiskState,
   type Storage,
   type StorageWrite,
 } from '@synod/kernel';
@@ -168,7 +168,7 @@ export class SimulatedDisk implements DiskFaults {
   }
 
   /** What the next process would say of this disk, had it forgotten; undefined if it would forget nothing. */
-  standingWithout(kept: number): Standing | undefined {
+  stateWithout(kept: number): DiskState | undefined {
     const { records, number } = this.#without(kept);
     const opening = { ...this.#nextOpening(), recovered: number };
     return number < this.#number ? new Witness(opening, records.get(witnessKey)).standing : undefined;
@@ -180,18 +180,18 @@ export class SimulatedDisk implements DiskFaults {
   }
 
   /** The node hears that a peer's disk holds so many writes. */
-  hear({ disk, incarnation }: Standing, number: number): void {
+  hear({ disk, incarnation }: DiskState, number: number): void {
     if (number <= (this.#heard.get(disk)?.number ?? 0)) return;
     this.#heard = new Map(this.#heard).set(disk, { incarnation, number });
   }
 
   /** Whether the node heard of a write that this peer's disk lacks, and has written since: then it must refuse the peer. */
-  mustRefuse(peer: Standing): boolean {
+  mustRefuse(peer: DiskState): boolean {
     return lacksHeardWrite(this.#heardDurably, peer);
   }
 
   /** What the next process would say of this disk. */
-  standing(): Standing {
+  standing(): DiskState {
     return this.witness().standing;
   }
 

@@ -1,4 +1,4 @@
-import { invariant, type NodeId, type Standing, type TransportEvents } from '@synod/kernel';
+import { invariant, type NodeId, type DiskState, type TransportEvents } from '@synod/kernel';
 import type { Directory } from './directory.js';
 import type { SimulatedDisk } from './disk.js';
 
@@ -11,7 +11,7 @@ export class NamedEvents<M> implements TransportEvents<M> {
   readonly #former: (from: NodeId) => void;
   readonly #linked = new Set<NodeId>();
   /** Of the last life of each node that asked for a link. */
-  readonly #standings = new Map<NodeId, Standing>();
+  readonly #standings = new Map<NodeId, DiskState>();
 
   /** `former`: told when a node is heard that bears its name no more, as far as this one knows. */
   constructor(
@@ -27,12 +27,12 @@ export class NamedEvents<M> implements TransportEvents<M> {
     this.#events = events;
   }
 
-  get standing(): Standing {
+  get standing(): DiskState {
     return this.#events.standing;
   }
 
   /** The disk of one name is remembered: that of the node which bears it, as far as this one knows. */
-  greet(peer: NodeId, standing: Standing): string | undefined {
+  greet(peer: NodeId, standing: DiskState): string | undefined {
     this.#standings.set(peer, standing);
     if (!this.#knows(peer)) return undefined;
     const refusal = this.#events.greet(this.#directory.nameOf(peer), standing);

@@ -3,7 +3,7 @@ import {
   type NodeId,
   type Outgoing,
   type Random,
-  type Standing,
+  type DiskState,
   type Time,
   type TransportEvents,
 } from '@synod/kernel';
@@ -43,7 +43,7 @@ export interface Flight<M = unknown> {
 
 /** What goes with all that one process sends. */
 interface Sender {
-  readonly standing: Standing;
+  readonly standing: DiskState;
   /** How many writes its disk held. */
   readonly number: number;
 }
@@ -207,7 +207,7 @@ export class SimulatedNetwork<M> {
   }
 
   /** The receiver judges a life of the sender; one that is refused is told so. */
-  #welcomes(node: NodeId, peer: NodeId, standing: Standing): boolean {
+  #welcomes(node: NodeId, peer: NodeId, standing: DiskState): boolean {
     const { events, welcomed } = this.#endpoint(node);
     const direction = this.#direction(peer, node);
     const { incarnation } = standing;

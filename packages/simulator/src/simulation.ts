@@ -306,7 +306,7 @@ export class Simulation<P extends Protocol> {
    * writes that its disk confirmed too early. False if it would lose nothing.
    */
   isWitnessed(node: NodeId, kept: number, by = this.nodes): boolean {
-    const standing = this.#node(node).disk.standingWithout(kept);
+    const standing = this.#node(node).disk.stateWithout(kept);
     const refuses = (peer: NodeId): boolean =>
       standing !== undefined && this.#node(peer).disk.witness().greet(node, standing) !== undefined;
     const others = by.filter((peer) => peer !== node);

@@ -1,7 +1,7 @@
 import { Alarm } from '../alarm.js';
 import type { Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, StorageWrite } from '../ports.js';
-import type { Standing } from './standing.js';
+import type { DiskState } from './disk-state.js';
 import { witnessKey, type Witness } from './witness.js';
 
 /** What was heard of a peer's disk gets a write of its own if no other write has included it after this time. */
@@ -31,7 +31,7 @@ export class PeerDisks {
   }
 
   /** Judges the disk of a peer that asks for a link. Returns why it is refused, in which case nothing has changed. */
-  greet(peer: NodeId, standing: Standing): string | undefined {
+  greet(peer: NodeId, standing: DiskState): string | undefined {
     const { self, witness, machine } = this.#options;
     const claim = standing.admission?.by.includes(self) ? standing.admission.identity : undefined;
     if (claim !== undefined && machine.isSuperseded?.(peer, claim)) {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import type { EarlierOpening, Standing } from './standing.js';
+import type { EarlierOpening, DiskState } from './disk-state.js';
 import { Witness } from './witness.js';
 
 const own = { disk: 'own', incarnation: 1n, recovered: 0 };
 
 /** The disk of S2, as it says itself. */
-function disk(incarnation: bigint, recovered: number, earlier: readonly EarlierOpening[] = [], name = 'a'): Standing {
+function disk(incarnation: bigint, recovered: number, earlier: readonly EarlierOpening[] = [], name = 'a'): DiskState {
   return { disk: name, incarnation, recovered, earlier };
 }
 

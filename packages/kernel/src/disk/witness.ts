@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import type { NodeId, Time } from '../machine.js';
-import type { EarlierOpening, Opening, Standing } from './standing.js';
+import type { EarlierOpening, Opening, DiskState } from './disk-state.js';
 
 /** Where the witness keeps its record, outside the keys of any machine. */
 export const witnessKey = 'node/witness';
@@ -29,7 +29,7 @@ interface Memory {
  * names its openings, and a write is known by its number and the opening that made it.
  */
 export class Witness {
-  readonly standing: Standing;
+  readonly standing: DiskState;
   /** The disks of each peer, the one that was welcomed last at the end. */
   readonly #peers = new Map<NodeId, Memory[]>();
   /** The opening of each peer that was last welcomed since this node's own start. */
@@ -54,7 +54,7 @@ export class Witness {
    * Judges the disk of a peer that asks for a link. Undefined: it is welcome. Otherwise it is refused; what is returned
    * completes `this node remembers …`. A refusal changes nothing, and another disk never erases the memory of this one.
    */
-  greet(peer: NodeId, standing: Standing): string | undefined {
+  greet(peer: NodeId, standing: DiskState): string | undefined {
     const { disk, incarnation, recovered, earlier } = standing;
     const disks = this.#peers.get(peer) ?? [];
     const writer = earlier.at(-1)?.incarnation ?? incarnation;
@@ -137,7 +137,7 @@ export class Witness {
 }
 
 /** The last write that is left of what an opening of a disk made and what was before it. */
-function endOf(incarnation: bigint, { incarnation: present, recovered, earlier }: Standing): number {
+function endOf(incarnation: bigint, { incarnation: present, recovered, earlier }: DiskState): number {
   if (incarnation === present) return Infinity;
   const at = earlier.findIndex((opening) => opening.incarnation === incarnation);
   // One that is not named is older than all that are, or was lost from its first write on.

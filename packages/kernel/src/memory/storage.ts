@@ -1,5 +1,5 @@
 import type { KeyRange, Storage, StorageWrite } from '../ports.js';
-import type { Opening } from '../disk/standing.js';
+import type { Opening } from '../disk/disk-state.js';
 
 /** Storage in memory: for embedding without a disk, and for tests. As durable as the process. */
 export class MemoryStorage implements Storage {

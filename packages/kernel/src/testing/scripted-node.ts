@@ -1,7 +1,7 @@
 import { SynodError } from '../errors.js';
 import type { Clock, Failpoints, Observer, Storage, StorageWrite, Transport, TransportEvents } from '../ports.js';
 import { NodeLoop, type NodeLoopOptions } from '../loop.js';
-import type { Opening } from '../disk/standing.js';
+import type { Opening } from '../disk/disk-state.js';
 import { witnessKey } from '../disk/witness.js';
 import { Effects, type Input, type Machine, type OperationId, type Output, type Time } from '../machine.js';
 

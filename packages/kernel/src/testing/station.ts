@@ -1,13 +1,13 @@
 import type { NodeId, Outgoing } from '../machine.js';
 import type { Transport } from '../ports.js';
-import type { Standing } from '../disk/standing.js';
+import type { DiskState } from '../disk/disk-state.js';
 
 /** Longest wait for something that must happen, milliseconds. */
 const patienceMs = 10_000;
 
 /** What a station says of its disk, and thinks of those of others. */
 export interface StationDisk {
-  readonly standing?: Standing;
+  readonly standing?: DiskState;
   /** Why a peer is refused. */
   readonly refuses?: (peer: NodeId) => string | undefined;
 }
@@ -15,7 +15,7 @@ export interface StationDisk {
 let openings = 0n;
 
 /** Of a disk that is named after its node, opened once more. */
-export function standingOf(node: NodeId): Standing {
+export function standingOf(node: NodeId): DiskState {
   return { disk: `disk of ${node}`, incarnation: ++openings, recovered: 0, earlier: [] };
 }
 
@@ -26,7 +26,7 @@ export class Station {
   /** `S2 up`, `S2 down`, in order. */
   readonly linkEvents: string[] = [];
   /** What peers said of their disks as they asked for a link. */
-  readonly greetings: { readonly peer: NodeId; readonly standing: Standing }[] = [];
+  readonly greetings: { readonly peer: NodeId; readonly standing: DiskState }[] = [];
   /** Why peers will not have this one. */
   readonly refusals: string[] = [];
   readonly #transport: Transport<string>;

@@ -1,4 +1,4 @@
-import type { NodeId, Standing } from '@synod/kernel';
+import type { NodeId, DiskState } from '@synod/kernel';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 
 /** Version of the protocol of synod/peer/v1/peer.proto, and of the messages that it carries. */
@@ -29,7 +29,7 @@ export const nameless: DiskIdentity = { identity: '', since: 0, waits: false };
 export function helloTo(
   peer: NodeId,
   own: LinkIdentity,
-  standing: Standing,
+  standing: DiskState,
   place: DiskIdentity = nameless,
   address = '',
 ): Hello {
@@ -46,7 +46,7 @@ export function helloTo(
 }
 
 /** What the peer says of its disk. */
-export function standingIn({ disk, incarnation, recovered, earlier, identity, admittedBy }: Hello): Standing {
+export function diskStateIn({ disk, incarnation, recovered, earlier, identity, admittedBy }: Hello): DiskState {
   const standing = { disk, incarnation, recovered, earlier };
   return admittedBy.length > 0 ? { ...standing, admission: { identity, by: admittedBy } } : standing;
 }

@@ -15,7 +15,7 @@ import type { MessageCodec } from '../encoding/message-codec.js';
 import type { Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import type { GrpcService } from '../host/grpc-service.js';
 import { Dialer } from './dialer.js';
-import { helloTo, nameless, standingIn, whyNot, type DiskIdentity, type LinkIdentity } from './handshake.js';
+import { helloTo, nameless, diskStateIn, whyNot, type DiskIdentity, type LinkIdentity } from './handshake.js';
 import { InboundStream, type Receiver } from './inbound-stream.js';
 import type { LinkEvent, MissingPeer } from './link-event.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
@@ -251,7 +251,7 @@ export class PeerLinks<M> implements Transport<M> {
       return void isDuplicate.then((is) => (is ? this.#refuseDuplicate(stream, link) : stream.greetAgain(hello)));
     }
     const events = this.#started();
-    const lacks = events.greet(link.peer, standingIn(hello));
+    const lacks = events.greet(link.peer, diskStateIn(hello));
     if (lacks !== undefined) return void stream.refuse(new SynodError('disk_cut', lacks));
     stream.welcome(events.standing.incarnation);
     // Only over a link does a node that is new here hear where its peers are: it must be able to answer one that moved.

@@ -18,7 +18,7 @@ export interface EarlierOpening {
 }
 
 /** What a node says of its disk to a peer before anything else. */
-export interface Standing extends Opening {
+export interface DiskState extends Opening {
   /** The openings before this one that wrote, oldest first; of many the last. */
   readonly earlier: readonly EarlierOpening[];
   /** Only where the protocol lets a new disk take over by itself: see `Machine.admission`. */
