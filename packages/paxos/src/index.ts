@@ -21,3 +21,4 @@ export {
   type LogState,
   type ReplicatedLogOptions,
 } from './replicated-log.js';
+export * from './deprecated.js';

@@ -26,7 +26,8 @@ export {
   registerKeys,
   registerRecordCodec,
   type RegisterRecord,
-  type NodeStanding,
+  type MemberState,
 } from './replica/records.js';
 export { subjectOf } from './subject.js';
 export { compareTimestamps, isLaterTag, tagOf, type Tag, type Timestamp } from './timestamp.js';
+export * from './deprecated.js';

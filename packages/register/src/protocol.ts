@@ -4,7 +4,7 @@ import type { Cell, KeyedCell } from './replica/cell.js';
 import type { Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
 import type { RegisterMessage } from './messages.js';
-import type { RegisterRecord, NodeStanding } from './replica/records.js';
+import type { RegisterRecord, MemberState } from './replica/records.js';
 import type { Tag, Timestamp } from './timestamp.js';
 
 /** The vocabularies of the register machine. */
@@ -106,7 +106,7 @@ export interface RegisterStatus {
   readonly incarnation: Incarnation;
   /** Of this disk. */
   readonly identity: Incarnation;
-  readonly standing: NodeStanding;
+  readonly standing: MemberState;
   /** It takes part in all its registers. */
   readonly ready: boolean;
   /** Those that are known here, in natural order of the nodes. */

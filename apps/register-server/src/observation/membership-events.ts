@@ -1,12 +1,12 @@
 import type { Output } from '@synod/kernel';
-import type { NodeStanding, RegisterProtocol } from '@synod/register';
+import type { MemberState, RegisterProtocol } from '@synod/register';
 import type { EventLog } from '@synod/server';
 
 /** Tells when this node takes part, and what becomes of a lost disk, from what the machine persists about itself. */
 export class MembershipEvents {
   readonly #events: EventLog;
   readonly #askReady: () => Promise<boolean>;
-  #standing: NodeStanding = 'member';
+  #standing: MemberState = 'member';
   #ready = false;
 
   /** `askReady`: whether the node takes part in all it should. May reject: nobody is to be told then. */
@@ -27,7 +27,7 @@ export class MembershipEvents {
     return noted;
   }
 
-  #noted(standing: NodeStanding): void {
+  #noted(standing: MemberState): void {
     const former = this.#standing;
     if (standing === former) return;
     this.#standing = standing;

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import { Effects, type Input } from '@synod/kernel';
-import { registerKeys, type RegisterProtocol, type RegisterRecord, type NodeStanding } from '@synod/register';
+import { registerKeys, type RegisterProtocol, type RegisterRecord, type MemberState } from '@synod/register';
 import { EventLog, Listeners } from '@synod/server';
 import { CellSizes } from '@synod/transport/server/registers';
 import { Adoptions } from './adoptions.js';
@@ -37,7 +37,7 @@ function released(
   observer.released(effects, input);
 }
 
-const node = (standing: NodeStanding) =>
+const node = (standing: MemberState) =>
   [registerKeys.node, { kind: 'node', identity: '1', incarnation: '2', standing }] as const;
 const known = (peer: string) => [registerKeys.known(peer), { kind: 'known' }] as const;
 const cell = (key: string) =>

@@ -17,7 +17,7 @@ import type { Member } from '../membership/member.js';
  * How a disk came by its part. `new`: not known to enough peers yet. `replacement`: waits for the block that names it.
  * `established`: takes part, until a block names another one.
  */
-export type DiskStanding = 'new' | 'established' | 'replacement';
+export type MemberState = 'new' | 'established' | 'replacement';
 
 /** What Paxos keeps on disk. */
 export type PaxosRecord<T> =
@@ -32,7 +32,7 @@ export type PaxosRecord<T> =
   | EntryRecord<T>
   | { readonly kind: 'block'; readonly block: Block<T> }
   /** The identity of this disk. */
-  | { readonly kind: 'identity'; readonly identity: string; readonly standing: DiskStanding }
+  | { readonly kind: 'identity'; readonly identity: string; readonly standing: MemberState }
   /** The identity of a peer's disk. */
   | { readonly kind: 'peer'; readonly identity: string }
   /** The heights whose blocks a snapshot let this server skip, not filled in yet; `hash`: that of block `to`. */
@@ -98,7 +98,7 @@ const kinds = [
   'member',
 ] as const;
 /** By the number that is written for it. */
-const standings: readonly DiskStanding[] = ['new', 'established', 'replacement'];
+const memberStates: readonly MemberState[] = ['new', 'established', 'replacement'];
 
 /** Writes a record as a kind number and its fields. */
 export function writePaxosRecord<T>(writer: ByteWriter, record: PaxosRecord<T>, codec: ValueCodec<T>): void {
@@ -128,7 +128,7 @@ export function writePaxosRecord<T>(writer: ByteWriter, record: PaxosRecord<T>, 
       writeBlock(writer, record.block, codec);
       break;
     case 'identity':
-      writer.text(record.identity).number(standings.indexOf(record.standing));
+      writer.text(record.identity).number(memberStates.indexOf(record.standing));
       break;
     case 'peer':
       writer.text(record.identity);
@@ -165,7 +165,7 @@ export function readPaxosRecord<T>(reader: ByteReader, codec: ValueCodec<T>): Pa
     case 'block':
       return { kind, block: readBlock(reader, codec) };
     case 'identity':
-      return { kind, identity: reader.text(), standing: standings[reader.number()] ?? damaged('unknown standing') };
+      return { kind, identity: reader.text(), standing: memberStates[reader.number()] ?? damaged('unknown standing') };
     case 'peer':
       return { kind, identity: reader.text() };
     case 'missing':

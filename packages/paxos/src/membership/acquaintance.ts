@@ -5,7 +5,7 @@ import type { Member } from './member.js';
 import type { Membership } from './membership.js';
 import type { Acquainted, Introduce, PaxosMessage, Snapshot } from '../messages.js';
 import type { OwnDisk, PaxosEffects } from '../options.js';
-import { paxosKeys, type DiskStanding } from '../encoding/records.js';
+import { paxosKeys, type MemberState } from '../encoding/records.js';
 
 /**
  * Notices a lost disk. Every disk gets a random identity when it is first used, and takes no part before a majority of
@@ -26,7 +26,7 @@ export class Acquaintance<T> {
   readonly #acquainted = new Set<NodeId>();
   readonly #needed: number;
   #identity: string;
-  #standing: DiskStanding | undefined;
+  #state: MemberState | undefined;
 
   constructor(options: {
     self: NodeId;
@@ -44,9 +44,9 @@ export class Acquaintance<T> {
     this.#identity = newIdentity(random);
   }
 
-  recoverIdentity(identity: string, standing: DiskStanding): void {
+  recoverIdentity(identity: string, standing: MemberState): void {
     this.#identity = identity;
-    this.#standing = standing;
+    this.#state = standing;
   }
 
   recoverPeer(peer: NodeId, identity: string): void {
@@ -65,12 +65,12 @@ export class Acquaintance<T> {
 
   /** May vote and execute. */
   get ready(): boolean {
-    return this.#standing === 'established' && !this.#successor;
+    return this.#state === 'established' && !this.#successor;
   }
 
   /** A replacement that no block has named yet: it follows the chain, in which its own entries are another disk's. */
   get waits(): boolean {
-    return this.#standing === 'replacement' || (this.#isReplacement && this.#standing !== 'established');
+    return this.#state === 'replacement' || (this.#isReplacement && this.#state !== 'established');
   }
 
   get own(): OwnDisk {
@@ -93,7 +93,7 @@ export class Acquaintance<T> {
 
   /** Whether a change gives this disk's place to another one. */
   isReplacedBy({ server, disk }: Change): boolean {
-    return server === this.#self && disk !== this.#identity && this.#standing === 'established';
+    return server === this.#self && disk !== this.#identity && this.#state === 'established';
   }
 
   /**
@@ -124,15 +124,15 @@ export class Acquaintance<T> {
 
   /** The first effect of a server's first step on an empty disk. One that never took part may become a replacement. */
   begin(effects: PaxosEffects<T>): void {
-    const isFirst = this.#standing === undefined;
-    if (!isFirst && !(this.#isReplacement && this.#standing === 'new')) return;
+    const isFirst = this.#state === undefined;
+    if (!isFirst && !(this.#isReplacement && this.#state === 'new')) return;
     this.#save(this.#isReplacement ? 'replacement' : this.#needed === 0 ? 'established' : 'new', effects);
   }
 
   /** A committed block gives this server a disk. */
   changed(effects: PaxosEffects<T>): void {
     const own = this.#membership.get(this.#self);
-    if (own?.disk === this.#identity && this.#standing !== 'established') this.#save('established', effects);
+    if (own?.disk === this.#identity && this.#state !== 'established') this.#save('established', effects);
   }
 
   /** Makes itself known to those of `peers` that have not confirmed it in this life. */
@@ -144,7 +144,7 @@ export class Acquaintance<T> {
       ballot: noBallot,
       height: this.since,
       identity: this.#identity,
-      established: this.#standing === 'established',
+      established: this.#state === 'established',
     });
   }
 
@@ -152,7 +152,7 @@ export class Acquaintance<T> {
     const member = this.#membership.get(from);
     let identity = member?.disk ?? this.#known.get(from);
     // This disk has never taken part, and what it met first may have been an empty one too: it must not stop the real one.
-    const isOverruled = !member && message.established && this.#standing === 'new' && identity !== message.identity;
+    const isOverruled = !member && message.established && this.#state === 'new' && identity !== message.identity;
     if (identity === undefined || isOverruled) {
       // A replacement does not know whom the disk before it knew: it can not vouch for one that has never taken part.
       if (this.since > 0 && !message.established) return;
@@ -167,7 +167,7 @@ export class Acquaintance<T> {
   acquainted(from: NodeId, { height, identity }: Acquainted, effects: PaxosEffects<T>): void {
     if (identity !== this.#identity) {
       if (height < this.since) return; // it has not heard yet
-      if (this.#standing === 'established' && height > 0) throw this.#replacedBy(`disk ${identity}`, height);
+      if (this.#state === 'established' && height > 0) throw this.#replacedBy(`disk ${identity}`, height);
       throw new SynodError(
         'disk_lost',
         `${this.#self} starts with a disk that ${from} does not know (${from} remembers another one): ` +
@@ -175,14 +175,14 @@ export class Acquaintance<T> {
       );
     }
     this.#acquainted.add(from);
-    if (this.#standing === 'new' && height > 0) return this.#save('replacement', effects);
-    if (this.#standing === 'new' && this.#acquainted.size >= this.#needed) this.#save('established', effects);
+    if (this.#state === 'new' && height > 0) return this.#save('replacement', effects);
+    if (this.#state === 'new' && this.#acquainted.size >= this.#needed) this.#save('established', effects);
   }
 
   /** Who took this disk's place. */
   get #successor(): Member | undefined {
     const own = this.#membership.get(this.#self);
-    return this.#standing === 'established' && own && own.disk !== this.#identity ? own : undefined;
+    return this.#state === 'established' && own && own.disk !== this.#identity ? own : undefined;
   }
 
   #replacedBy(successor: string, height: number): SynodError {
@@ -193,8 +193,8 @@ export class Acquaintance<T> {
     );
   }
 
-  #save(standing: DiskStanding, effects: PaxosEffects<T>): void {
-    this.#standing = standing;
+  #save(standing: MemberState, effects: PaxosEffects<T>): void {
+    this.#state = standing;
     effects.put(paxosKeys.identity, { kind: 'identity', identity: this.#identity, standing });
   }
 }

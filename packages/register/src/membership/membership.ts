@@ -6,7 +6,7 @@ import type { Incarnation } from './incarnation.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page, RequestId } from '../messages.js';
 import type { Limits, RegisterOptions, Timing } from '../options.js';
 import type { RegisterProtocol, RegisterStatus, ReplaceCommand } from '../protocol.js';
-import { registerKeys, type NodeStanding } from '../replica/records.js';
+import { registerKeys, type MemberState } from '../replica/records.js';
 import { Recovery } from './recovery.js';
 import type { Registers } from '../replica/registers.js';
 import { Replacements } from './replacements.js';
@@ -18,7 +18,7 @@ interface MembershipOptions extends Pick<
 > {
   readonly incarnation: Incarnation;
   readonly identity: Incarnation;
-  readonly standing: NodeStanding;
+  readonly standing: MemberState;
   readonly limits: Limits;
   readonly timing: Timing;
   readonly registers: Registers;
@@ -43,7 +43,7 @@ export class Membership {
   readonly #configuration = new Configuration();
   readonly #replacements: Replacements;
   readonly #recovery: Recovery;
-  #standing: NodeStanding;
+  #state: MemberState;
   #isHealed = false;
   #introducedAt: Time = Number.NEGATIVE_INFINITY;
 
@@ -53,7 +53,7 @@ export class Membership {
     this.#others = members.filter((member) => member !== self);
     this.#incarnation = options.incarnation;
     this.#identity = identity;
-    this.#standing = options.standing;
+    this.#state = options.standing;
     this.#limits = options.limits;
     this.#resendMs = timing.resendMs;
     this.#registers = options.registers;
@@ -101,12 +101,12 @@ export class Membership {
 
   /** Whether this node may answer questions about registers of this set, and ask its own. */
   mayServe(set: ReplicaSet): boolean {
-    return this.#standing === 'member' && this.#isKnownTo(set.others);
+    return this.#state === 'member' && this.#isKnownTo(set.others);
   }
 
   /** What this disk claims in its hello. A replacement claims nothing, because the mark says which disk counts. */
   get admission(): Admission | undefined {
-    if (this.#standing !== 'member' || this.isReplacement) return undefined;
+    if (this.#state !== 'member' || this.isReplacement) return undefined;
     return { identity: this.#identity, by: this.acquaintance.knownTo };
   }
 
@@ -133,7 +133,7 @@ export class Membership {
   objectionTo(set: ReplicaSet): SynodError | undefined {
     if (this.mayServe(set)) return undefined;
     const why =
-      this.#standing === 'waiting'
+      this.#state === 'waiting'
         ? `its disk ${this.#identity} waits until the operator replaces ${this.#self} by it`
         : `it must be known to ${set.others.join(', ')}, and recovered`;
     return new SynodError('not_ready', `${this.#self} takes no part yet: ${why}; nothing was done`);
@@ -150,7 +150,7 @@ export class Membership {
   }
 
   get isIdle(): boolean {
-    if (this.#standing !== 'member') return false;
+    if (this.#state !== 'member') return false;
     return !this.acquaintance.isIncomplete && this.#replacements.isIdle;
   }
 
@@ -158,7 +158,7 @@ export class Membership {
     this.acquaintance.link(peer, up);
     if (!this.acquaintance.linked.has(peer)) return;
     this.#recovery.linked(peer);
-    if (this.#standing !== 'waiting') this.acquaintance.introduceTo(peer, effects);
+    if (this.#state !== 'waiting') this.acquaintance.introduceTo(peer, effects);
     if (this.mark !== noMark) this.#replacements.tell(peer, effects);
   }
 
@@ -166,7 +166,7 @@ export class Membership {
     const { linked } = this.acquaintance;
     if (now - this.#introducedAt >= this.#resendMs) {
       this.#introducedAt = now;
-      if (this.#standing === 'waiting') for (const peer of linked) this.#replacements.tell(peer, effects);
+      if (this.#state === 'waiting') for (const peer of linked) this.#replacements.tell(peer, effects);
       else this.acquaintance.introduce(effects);
     }
     if (this.#isCopying) this.#recovery.ask(linked, effects, now);
@@ -182,19 +182,19 @@ export class Membership {
    * itself to nobody: such an answer was for the disk before.
    */
   acquainted(from: NodeId, message: Acquainted, effects: Effects<RegisterProtocol>): void {
-    if (this.#standing === 'waiting') return;
+    if (this.#state === 'waiting') return;
     if (message.identity !== this.#identity && this.isReplacement) return this.#replacements.tell(from, effects);
     const wasKnown = this.acquaintance.isKnownTo([from]);
     const isLost = this.acquaintance.acquainted(from, message, effects);
     if (!wasKnown && !isLost) this.#recovery.linked(from); // its pages count from now on
-    if (isLost && this.#standing === 'member') this.#stand('lost', effects);
+    if (isLost && this.#state === 'member') this.#enter('lost', effects);
     this.#endIfComplete(effects);
   }
 
   /** Answers unless something of this node's own may be lost, known already or still to be found out. */
   copy(from: NodeId, { request, mark, from: position, members }: Copy, effects: Effects<RegisterProtocol>): void {
     const common = this.#others.filter((node) => node !== from && members.includes(node));
-    if (!this.agrees(from, mark, effects) || this.#standing !== 'member' || !this.#isKnownTo(common)) return;
+    if (!this.agrees(from, mark, effects) || this.#state !== 'member' || !this.#isKnownTo(common)) return;
     const page = this.#registers.page(position, this.#limits, from);
     const [incarnation, identity, { peers }] = [this.#incarnation, this.#identity, this.acquaintance];
     effects.to(from, { type: 'page', request, incarnation, identity, peers, ...page });
@@ -202,7 +202,7 @@ export class Membership {
 
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
     if (!this.#isCopying || !this.#recovery.answered(from, page)) return;
-    if (this.#standing === 'lost' && !this.#isAdmittedBy(from, page, effects)) return;
+    if (this.#state === 'lost' && !this.#isAdmittedBy(from, page, effects)) return;
     this.#recovery.paged(from, page, effects, now);
     this.acquaintance.learn(from, page.identity, effects);
     this.acquaintance.learnFrom(page.peers, effects);
@@ -222,7 +222,7 @@ export class Membership {
 
   /** Returns whether quorums are of other disks now. */
   replace(id: OperationId, command: ReplaceCommand, effects: Effects<RegisterProtocol>, now: Time): boolean {
-    if (this.#standing !== 'member') {
+    if (this.#state !== 'member') {
       const error = new SynodError('not_ready', `${this.#self} takes no part yet: ask another node`);
       effects.answer(id, { type: 'error', error });
       return false;
@@ -236,8 +236,8 @@ export class Membership {
       node: this.#self,
       incarnation: this.#incarnation,
       identity: this.#identity,
-      standing: this.#standing,
-      ready: this.#standing === 'member' && this.#otherReplicas.every((others) => this.#isKnownTo(others)),
+      standing: this.#state,
+      ready: this.#state === 'member' && this.#otherReplicas.every((others) => this.#isKnownTo(others)),
       replacements: this.#configuration.replacements,
       peers: this.acquaintance.status,
     };
@@ -254,7 +254,7 @@ export class Membership {
   }
 
   get #isCopying(): boolean {
-    return this.#standing === 'lost' || this.#standing === 'copying';
+    return this.#state === 'lost' || this.#state === 'copying';
   }
 
   /** A disk that a configuration names is known to all who have that one, and nobody else counts what it says. */
@@ -270,9 +270,9 @@ export class Membership {
     if (this.mark === mark) return false;
     this.acquaintance.renew(changed, this.#otherReplicas, effects);
     const own = this.#configuration.of(this.#self);
-    if (own && own.disk !== this.#identity && this.#standing !== 'waiting') throw replaced(own, this.#identity);
+    if (own && own.disk !== this.#identity && this.#state !== 'waiting') throw replaced(own, this.#identity);
     // Also one that was the node's before, and does not know what the others did without it.
-    if (own?.disk === this.#identity && own.version !== former?.version) this.#stand('copying', effects);
+    if (own?.disk === this.#identity && own.version !== former?.version) this.#enter('copying', effects);
     else this.#recovery.begin();
     return true;
   }
@@ -288,9 +288,9 @@ export class Membership {
     return known === this.#identity;
   }
 
-  #stand(standing: NodeStanding, effects: Effects<RegisterProtocol>): void {
+  #enter(standing: MemberState, effects: Effects<RegisterProtocol>): void {
     this.acquaintance.takeOver(false, effects);
-    this.#standing = standing;
+    this.#state = standing;
     this.#tellDisk();
     this.#recovery.begin();
     this.#save(effects);
@@ -299,25 +299,25 @@ export class Membership {
   #tellDisk(): void {
     const own = this.#configuration.of(this.#self);
     const since = own?.disk === this.#identity ? own.version : 0;
-    this.#onDisk?.({ identity: this.#identity, since, waits: this.#standing === 'waiting' });
+    this.#onDisk?.({ identity: this.#identity, since, waits: this.#state === 'waiting' });
   }
 
   #save(effects: Effects<RegisterProtocol>): void {
-    const [identity, incarnation, standing] = [this.#identity, this.#incarnation, this.#standing];
+    const [identity, incarnation, standing] = [this.#identity, this.#incarnation, this.#state];
     effects.put(registerKeys.node, { kind: 'node', identity, incarnation, standing });
   }
 
   #endIfComplete(effects: Effects<RegisterProtocol>): void {
     if (this.#recovery.isDisputed) return this.#recovery.begin();
-    if (this.#standing === 'lost') {
+    if (this.#state === 'lost') {
       // A peer that still knows the former disk would find it lost again.
       if (this.#hasCopied(this.#others, this.#others.length) && this.acquaintance.isKnownTo(this.#others)) {
         this.#isHealed = true;
         effects.put(registerKeys.healed, { kind: 'healed' });
-        this.#stand('member', effects);
+        this.#enter('member', effects);
       }
-    } else if (this.#standing === 'copying' && this.#hasCopiedEnough) {
-      this.#stand('member', effects);
+    } else if (this.#state === 'copying' && this.#hasCopiedEnough) {
+      this.#enter('member', effects);
       this.#take([{ ...this.#configuration.of(this.#self)!, done: true }], effects);
     }
   }

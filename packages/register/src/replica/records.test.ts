@@ -8,11 +8,11 @@ import {
   registerRecordCodec,
   rememberedCellKey,
   type RegisterRecord,
-  type NodeStanding,
+  type MemberState,
 } from './records.js';
 
 const name = fc.string({ minLength: 1, unit: 'binary' });
-const standing = fc.constantFrom<NodeStanding>('member', 'lost', 'waiting', 'copying');
+const standing = fc.constantFrom<MemberState>('member', 'lost', 'waiting', 'copying');
 const anyRecord: fc.Arbitrary<RegisterRecord> = fc.oneof(
   fc.record({ kind: fc.constant('node' as const), identity: name, incarnation: name, standing }),
   fc.record({ kind: fc.constant('peer' as const), identity: name }),

@@ -24,9 +24,9 @@ export type RegisterRecord =
  * of its registers are copied yet. `waiting`: a new disk that no configuration names yet. `copying`: one that a
  * configuration names, and that does not hold yet what it must.
  */
-export type NodeStanding = (typeof standings)[number];
+export type MemberState = (typeof memberStates)[number];
 
-const standings = ['member', 'lost', 'waiting', 'copying'] as const;
+const memberStates = ['member', 'lost', 'waiting', 'copying'] as const;
 
 export interface NodeRecord {
   readonly kind: 'node';
@@ -34,7 +34,7 @@ export interface NodeRecord {
   readonly identity: Incarnation;
   /** Of this life: written again at every start, before anything is sent. */
   readonly incarnation: Incarnation;
-  readonly standing: NodeStanding;
+  readonly standing: MemberState;
 }
 
 /** A register's cell. */
@@ -86,7 +86,7 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
     writer.number(kinds.indexOf(record.kind));
     switch (record.kind) {
       case 'node':
-        writer.text(record.identity).text(record.incarnation).number(standings.indexOf(record.standing));
+        writer.text(record.identity).text(record.incarnation).number(memberStates.indexOf(record.standing));
         break;
       case 'peer':
         writer.text(record.identity);
@@ -129,7 +129,7 @@ function readRecord(reader: ByteReader): RegisterRecord {
   const kind = kinds[reader.number()];
   switch (kind) {
     case 'node':
-      return { kind, identity: reader.text(), incarnation: reader.text(), standing: readStanding(reader) };
+      return { kind, identity: reader.text(), incarnation: reader.text(), standing: readMemberState(reader) };
     case 'peer':
       return { kind, identity: reader.text() };
     case 'known':
@@ -159,8 +159,8 @@ function readRecord(reader: ByteReader): RegisterRecord {
   }
 }
 
-function readStanding(reader: ByteReader): NodeStanding {
-  const standing = standings[reader.number()];
+function readMemberState(reader: ByteReader): MemberState {
+  const standing = memberStates[reader.number()];
   if (!standing) throw new SynodError('corrupt', 'stored record is damaged: unknown standing');
   return standing;
 }

@@ -1,0 +1,5 @@
+// Former names, which programs written against a released version still use.
+export {
+  /** @deprecated Use `MemberState`. */
+  type MemberState as DiskStanding,
+} from './encoding/records.js';
