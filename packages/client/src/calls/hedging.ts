@@ -1,4 +1,4 @@
-import type { Standing } from '../routing/standing.js';
+import type { ServerHealth } from '../routing/server-health.js';
 
 /** A read that one server has not answered after this time goes to another one, hedged or not. */
 const tryMs = 3_000;
@@ -6,7 +6,7 @@ const tryMs = 3_000;
 const maxUnderWay = 100;
 
 /** Whether a server that was asked then is taken for silent: who waits for it goes to another one, hedged or not. */
-export function isSilent(server: Standing, askedAt: number, now: number): boolean {
+export function isSilent(server: ServerHealth, askedAt: number, now: number): boolean {
   return now - askedAt >= tryMs && server.neglects(askedAt, now, tryMs);
 }
 
@@ -31,7 +31,7 @@ export class Hedging {
    * Whether a read that has waited long enough at one server, since `askedAt`, may now be sent to another: any number from one
    * that answers nothing to one that does; none from one that is busy with what came before, for it would be done twice.
    */
-  allows(from: Standing, askedAt: number, to: Standing, now: number): boolean {
+  allows(from: ServerHealth, askedAt: number, to: ServerHealth, now: number): boolean {
     if (!from.neglects(askedAt, now, this.delayMs)) return false;
     return (from.quietMs(now) >= this.delayMs && to.isGood) || this.underWay < maxUnderWay;
   }

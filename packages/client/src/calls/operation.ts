@@ -6,7 +6,7 @@ import { isOfServer } from '../routing/lasting-session.js';
 import { isMisdirected, mayTryAgain } from './retry.js';
 import type { Routes } from '../routing/routes.js';
 import type { ServerLink } from '../routing/server-link.js';
-import { isRefusal } from '../routing/standing.js';
+import { isRefusal } from '../routing/server-health.js';
 import type { Timed } from './timer-wheel.js';
 import { tooLate } from './too-late.js';
 import type { Circumstances } from './traffic.js';
@@ -110,9 +110,9 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     const nodes = this.#isRead ? access.readers : access.writers;
     const place = choose(nodes, this.#place ?? core.placeIn(nodes), core.servers, this, now);
     const link = core.servers.at(nodes[place] ?? '');
-    if (link && late && !core.hedging.allows(late.link.standing, late.sentAt, link.standing, now)) return;
+    if (link && late && !core.hedging.allows(late.link.health, late.sentAt, link.health, now)) return;
     if (link) {
-      late?.link.standing.failed(now);
+      late?.link.health.failed(now);
       this.#place = place + 1;
       this.#send(link, nodes.length, now, this.#mustCheck(link, now));
     } else if (this.#tries.length === 0) {
@@ -124,8 +124,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
    * Whether a read goes ahead of this change: at a server that has no majority, a change that is still unanswered at the
    * deadline has an unknown outcome, and a read has not. A read that may search for long is only worth it near the deadline.
    */
-  #mustCheck({ standing }: ServerLink, now: number): boolean {
-    const refusal = this.#isRead ? undefined : standing.refusal(this.replicas);
+  #mustCheck({ health }: ServerLink, now: number): boolean {
+    const refusal = this.#isRead ? undefined : health.refusal(this.replicas);
     if (!refusal) return false;
     const { traffic, deadline } = this.#call;
     if (!traffic.isBrief && (deadline.end - now > refusalMs || now - refusal.at > refusalMs)) return false;
@@ -153,8 +153,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     const { link } = sent;
     const now = thisMoment();
     this.#tries = end(this.#tries, sent, core.hedging);
-    if (isOfServer(result)) link.standing.answered(now, sent.sentAt);
-    link.standing.served(this.replicas, result, now);
+    if (isOfServer(result)) link.health.answered(now, sent.sentAt);
+    link.health.served(this.replicas, result, now);
     if (sent.isCheck) this.#checked(link, result, candidates, now);
     else if (!(result instanceof SynodError)) return this.#settle(result);
     else if (isMisdirected(result)) this.#redirect(result, maxRedirects, link);
@@ -218,10 +218,10 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     const oldest = this.#tries[0];
     const newest = this.#tries.at(-1);
     if (!oldest || !newest) return;
-    const { standing } = oldest.link;
-    if (traffic.isBrief && isSilent(standing, oldest.sentAt, now)) {
+    const { health } = oldest.link;
+    if (traffic.isBrief && isSilent(health, oldest.sentAt, now)) {
       this.#withdraw(oldest);
-      standing.failed(now);
+      health.failed(now);
       this.#attempt(now);
     } else {
       this.#attempt(now, newest);
@@ -234,13 +234,13 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     const waiting = this.#tries[0];
     if (!waiting || this.#call.traffic.session(waiting.link).isOpen) return;
     const definite = !this.#withdraw(waiting);
-    waiting.link.standing.failed(now);
+    waiting.link.health.failed(now);
     const message = `${waiting.link.address} did not take the connection in time`;
     this.#failed(new SynodError('unavailable', message, { definite }), 2, now);
   }
 
   #timeUp(now: number): void {
-    for (const { link } of this.#tries) link.standing.failed(now);
+    for (const { link } of this.#tries) link.health.failed(now);
     const sent = this.#withdrawAll();
     if (sent) this.#mayHaveHappened = true;
     const { traffic, deadline } = this.#call;

@@ -7,7 +7,7 @@ import type { Deadline } from '../calls/deadline.js';
 import type { Homes } from './homes.js';
 import { isPassing } from '../calls/retry.js';
 import type { ServerLink } from '../routing/server-link.js';
-import { isRefusal } from '../routing/standing.js';
+import { isRefusal } from '../routing/server-health.js';
 import type { Timed } from '../calls/timer-wheel.js';
 
 /** How often one transfer is sent on to another home. Two servers that name each other would send it for ever. */

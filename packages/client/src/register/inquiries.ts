@@ -50,7 +50,7 @@ export class Inquiries {
     for (let i = 0; i < nodes.length && quorum.length < size; i++) {
       const node = nodes[(first + i) % nodes.length]!;
       const link = this.#servers.at(node);
-      if (link?.standing.isGood) {
+      if (link?.health.isGood) {
         quorum.push({ node, link, timestampOnly: quorum.length > 0, submission: undefined, answered: false });
       } else {
         link?.registers.probe({ type: 'read', key }, now);

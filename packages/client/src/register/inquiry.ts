@@ -94,12 +94,12 @@ export class Inquiry implements Timed {
     const now = performance.now();
     const late = this.#asked.find(({ answered }) => !answered)!;
     const prompt = this.#asked.find(({ answered }) => answered) ?? late;
-    const { standing } = late.link;
+    const { health } = late.link;
     const hedged =
-      isSilent(standing, this.#sentAt, now) || this.#hedging.allows(standing, this.#sentAt, prompt.link.standing, now);
+      isSilent(health, this.#sentAt, now) || this.#hedging.allows(health, this.#sentAt, prompt.link.health, now);
     const waiting = this.#inquirers.filter(({ waits }) => waits);
     const leaving = hedged ? waiting : waiting.filter(({ end }) => now >= end);
-    if (leaving.length > 0) for (const { answered, link } of this.#asked) if (!answered) link.standing.failed(now);
+    if (leaving.length > 0) for (const { answered, link } of this.#asked) if (!answered) link.health.failed(now);
     for (const inquirer of leaving) inquirer.late(now);
     const ends = waiting.filter(({ waits }) => waits).map(({ end }) => end);
     if (ends.length > 0) this.#arm(Math.min(...ends), now);
@@ -113,7 +113,7 @@ export class Inquiry implements Timed {
     const now = performance.now();
     from.answered = true;
     this.#missing--;
-    if (isOfServer(result)) from.link.standing.answered(now, this.#sentAt);
+    if (isOfServer(result)) from.link.health.answered(now, this.#sentAt);
     const replies = result instanceof SynodError || result.type !== 'consulted' ? [] : result.replies;
     let place = 0;
     for (const inquirer of this.#inquirers) {

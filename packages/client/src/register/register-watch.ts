@@ -71,7 +71,7 @@ async function* watchAt(
       doubt.told(value);
       yield value;
     }
-    if (!signal?.aborted) link.standing.failed(performance.now());
+    if (!signal?.aborted) link.health.failed(performance.now());
   } finally {
     doubt.giveUp();
   }
@@ -123,7 +123,7 @@ class Replicas implements Chooser {
 
   /** Whether the watch goes on after this error. */
   mayGoOn(error: SynodError): boolean {
-    this.#link?.standing.served(this.replicas, error, performance.now());
+    this.#link?.health.served(this.replicas, error, performance.now());
     if (passing.has(error.code)) return true;
     this.#outdated = true;
     return isMisdirected(error) && this.#redirects++ < maxRedirects;

@@ -29,7 +29,7 @@ export function choose(
     const place = (first + i) % nodes.length;
     const link = servers.at(nodes[place]!);
     if (!link || (chooser.busy.length > 0 && chooser.busy.some((one) => one.link === link))) continue;
-    if (link.standing.isGood && !link.standing.refusal(chooser.replicas)) {
+    if (link.health.isGood && !link.health.refusal(chooser.replicas)) {
       if (failed) chooser.passOver(failed, now);
       return place;
     }

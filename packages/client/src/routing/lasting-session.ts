@@ -1,21 +1,21 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { Session, SessionOptions, Submission } from '@synod/transport/client';
 import { Backoff } from '../calls/backoff.js';
-import type { Standing } from './standing.js';
+import type { ServerHealth } from './server-health.js';
 
 /** A session to one server that is opened on first use, and anew, with backoff, after it ended. */
 export class LastingSession<Command, Result> {
   readonly #open: (options: SessionOptions) => Session<Command, Result>;
-  readonly #standing: Standing;
+  readonly #health: ServerHealth;
   readonly #backoff = new Backoff();
   #session: Session<Command, Result> | undefined;
   #isOpen = false;
   #notBefore = 0;
   #probe: Submission | undefined;
 
-  constructor(open: (options: SessionOptions) => Session<Command, Result>, standing: Standing) {
+  constructor(open: (options: SessionOptions) => Session<Command, Result>, health: ServerHealth) {
     this.#open = open;
-    this.#standing = standing;
+    this.#health = health;
   }
 
   /** The server took it. What is submitted while it did not is not sent yet. */
@@ -38,18 +38,18 @@ export class LastingSession<Command, Result> {
    * at nobody's expense. `replicas`: those of which the command needs a majority.
    */
   probe(command: Command, now: number, replicas?: readonly NodeId[]): void {
-    if (!this.#standing.takeProbe(now, replicas)) return;
+    if (!this.#health.takeProbe(now, replicas)) return;
     this.#probe?.withdraw();
     this.#probe = this.submit(command, (result) => {
-      if (isOfServer(result)) this.#standing.answered(performance.now());
-      if (replicas) this.#standing.served(replicas, result, performance.now());
+      if (isOfServer(result)) this.#health.answered(performance.now());
+      if (replicas) this.#health.served(replicas, result, performance.now());
     });
   }
 
   #opened(): void {
     this.#isOpen = true;
     this.#backoff.reset();
-    this.#standing.answered(performance.now());
+    this.#health.answered(performance.now());
   }
 
   #ended(): void {
@@ -57,7 +57,7 @@ export class LastingSession<Command, Result> {
     this.#session = undefined;
     this.#isOpen = false;
     this.#notBefore = now + this.#backoff.next();
-    this.#standing.failed(now);
+    this.#health.failed(now);
   }
 }
 

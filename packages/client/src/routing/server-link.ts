@@ -10,13 +10,13 @@ import {
 } from '@synod/transport/client';
 import { LastingSession } from './lasting-session.js';
 import type { ServerAddress } from '../options.js';
-import { Standing } from './standing.js';
+import { ServerHealth } from './server-health.js';
 
 /** One server: its calls, its sessions, and how it has answered so far. */
 export class ServerLink {
   readonly address: string;
   readonly calls: ServerConnection;
-  readonly standing = new Standing();
+  readonly health = new ServerHealth();
   readonly transfers: LastingSession<TransferCommand, TransferOutcome>;
   readonly registers: LastingSession<RegisterOperation, OperationOutcome>;
   readonly tokens: LastingSession<TokenOperation, TokenOutcome>;
@@ -27,9 +27,9 @@ export class ServerLink {
     const calls = new ServerConnection(address, options);
     this.calls = calls;
     if (id !== undefined) this.isCalled(id);
-    this.transfers = new LastingSession((options) => calls.ledger.session(options), this.standing);
-    this.registers = new LastingSession((options) => calls.registers.session(options), this.standing);
-    this.tokens = new LastingSession((options) => calls.tokens.session(options), this.standing);
+    this.transfers = new LastingSession((options) => calls.ledger.session(options), this.health);
+    this.registers = new LastingSession((options) => calls.registers.session(options), this.health);
+    this.tokens = new LastingSession((options) => calls.tokens.session(options), this.health);
   }
 
   /** Unknown until the server was asked, if nobody has told. */

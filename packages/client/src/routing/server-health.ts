@@ -19,7 +19,7 @@ export function isRefusal(result: unknown): result is SynodError & { readonly co
 const readFromMajority: ReadonlySet<string> = new Set(['exists', 'dropped', 'never_written']);
 
 /** What one client has seen of how a server answers. Times are those of `performance.now()`. */
-export class Standing {
+export class ServerHealth {
   #answeredAt = -Infinity;
   /** When the latest question was asked that it has answered. */
   #reached = -Infinity;
