@@ -3,8 +3,8 @@
 
 const loop = 'src/loop.test.ts';
 const loopEnd = 'src/loop-end.test.ts';
-const loopWitness = 'src/loop-witness.test.ts';
-const witness = 'src/disk/witness.test.ts';
+const loopRollback = 'src/loop-rollback.test.ts';
+const detector = 'src/disk/rollback-detector.test.ts';
 const naturalOrder = 'src/natural-order.test.ts';
 const quorum = 'src/quorum.test.ts';
 
@@ -60,18 +60,18 @@ export const mutants = [
   {
     name: 'a disk that is forgotten when another one says hello',
     rule: 'another disk never erases the memory of this one',
-    file: 'src/disk/witness.ts',
+    file: 'src/disk/rollback-detector.ts',
     find: 'this.#peers.set(peer, [...others, known]);',
     replace: 'this.#peers.set(peer, [known]);',
-    killedBy: { file: witness, test: 'from a backup is refused after any number of starts on empty disks' },
+    killedBy: { file: detector, test: 'from a backup is refused after any number of starts on empty disks' },
   },
   {
     name: 'a stop that forgets what was heard of peers',
     rule: 'what was heard of a disk is durable after a stop in order',
     file: 'src/loop.ts',
-    find: "    if (this.#state === 'stopping' && this.#witness.hasNews && this.#writeMemory()) return;\n",
+    find: "    if (this.#state === 'stopping' && this.#detector.hasNews && this.#writeMemory()) return;\n",
     replace: '',
-    killedBy: { file: loopWitness, test: 'a node that stops in order writes what it heard first' },
+    killedBy: { file: loopRollback, test: 'a node that stops in order writes what it heard first' },
   },
   {
     name: 'a quorum of half the members',

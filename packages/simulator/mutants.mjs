@@ -23,7 +23,7 @@ export const mutants = [
   {
     name: 'a disk judged by what it holds now',
     rule: 'a write is known by its number and the opening that made it',
-    file: '../kernel/src/disk/witness.ts',
+    file: '../kernel/src/disk/rollback-detector.ts',
     find: 'return earlier[at + 1]?.after ?? recovered;',
     replace: 'return recovered;',
     killedBy: { file: lostWrites, test: 'however much the node has written since' },
@@ -39,7 +39,7 @@ export const mutants = [
   {
     name: 'another disk judged by what is known of the former',
     rule: 'each disk has a memory of its own',
-    file: '../kernel/src/disk/witness.ts',
+    file: '../kernel/src/disk/rollback-detector.ts',
     find: 'disks.find((one) => one.disk === disk)',
     replace: 'disks.at(-1)',
     killedBy: { file: lostWrites, test: 'another disk is welcome' },
@@ -48,7 +48,7 @@ export const mutants = [
     name: 'a refusal that is forgotten',
     rule: 'a disk that was refused is not used again, whoever is there',
     file: '../kernel/src/loop.ts',
-    find: 'this.#witness.condemn(reason);',
+    find: 'this.#detector.condemn(reason);',
     replace: '',
     killedBy: { file: lostWrites, test: 'the node knows it from then on' },
   },

@@ -3,3 +3,9 @@ export {
   /** @deprecated Use `DiskState`. */
   type DiskState as Standing,
 } from './disk/disk-state.js';
+export {
+  /** @deprecated Use `RollbackDetector`. */
+  RollbackDetector as Witness,
+  /** @deprecated Use `rollbackDetectorKey`. */
+  rollbackDetectorKey as witnessKey,
+} from './disk/rollback-detector.js';

@@ -29,5 +29,5 @@ export * from './system-clock.js';
 export { texts } from './encoding/texts.js';
 export * from './input/unknown-options.js';
 export * from './encoding/varint.js';
-export * from './disk/witness.js';
+export * from './disk/rollback-detector.js';
 export * from './deprecated.js';

@@ -8,7 +8,7 @@ import { NumberedMap } from './collections/numbered-map.js';
 import type { PassingMap } from './collections/passing-map.js';
 import { PeerDisks } from './disk/peer-disks.js';
 import { fromNothing, Recovery } from './recovery.js';
-import { Witness, witnessKey } from './disk/witness.js';
+import { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';
 
 /** While a write takes longer than this, peers wait, milliseconds. */
 const patienceMs = 500;
@@ -86,7 +86,7 @@ export class NodeLoop<P extends Protocol> {
   readonly #observer: Observer<P> | undefined;
   readonly #failpoints: Failpoints<P> | undefined;
   readonly #onFatal: (error: Error) => void;
-  readonly #witness: Witness;
+  readonly #detector: RollbackDetector;
   readonly #unwritten: PassingMap<string, P['record'] | undefined>;
   readonly #waiting = new NumberedMap<(result: P['result']) => void>();
   readonly #wake: Alarm;
@@ -149,16 +149,16 @@ export class NodeLoop<P extends Protocol> {
     });
     this.#announcement = new Alarm(this.#clock, () => this.#transport.announce(this.#number));
     this.#number = this.#storage.lastNumber;
-    this.#witness = new Witness(this.#storage.opening, this.#storage.get(witnessKey));
-    if (this.#witness.cut !== undefined) throw new SynodError('disk_cut', this.#witness.cut);
+    this.#detector = new RollbackDetector(this.#storage.opening, this.#storage.get(rollbackDetectorKey));
+    if (this.#detector.cut !== undefined) throw new SynodError('disk_cut', this.#detector.cut);
     this.#unwritten = recovery.unwritten;
     this.#machine = recovery.machine();
-    const [witness, machine] = [this.#witness, this.#machine];
-    this.#peerDisks = new PeerDisks({ ...options, witness, machine, write: () => this.#writeMemory() });
+    const [detector, machine] = [this.#detector, this.#machine];
+    this.#peerDisks = new PeerDisks({ ...options, detector, machine, write: () => this.#writeMemory() });
     this.#transport.start({
       get standing() {
         const { admission } = machine;
-        return admission ? { ...witness.standing, admission } : witness.standing;
+        return admission ? { ...detector.standing, admission } : detector.standing;
       },
       greet: (peer, standing) => this.#peerDisks.greet(peer, standing),
       heard: (peer, number) => this.#peerDisks.heard(peer, number),
@@ -349,8 +349,8 @@ export class NodeLoop<P extends Protocol> {
   /** What the disk lost was confirmed once: nothing that stands on it may be said. The next start shall know at once. */
   #refused(reason: string): void {
     if (this.#state === 'stopped') return;
-    this.#witness.condemn(reason);
-    this.#storage.write([{ key: witnessKey, value: this.#witness.record() }], () => {});
+    this.#detector.condemn(reason);
+    this.#storage.write([{ key: rollbackDetectorKey, value: this.#detector.record() }], () => {});
     this.#fail(new SynodError('disk_cut', reason));
   }
 
@@ -363,7 +363,7 @@ export class NodeLoop<P extends Protocol> {
   #endIfIdle(): void {
     if (this.#state === 'running') return;
     if (this.#state === 'stopping' && (this.#turnScheduled || this.#underWay)) return;
-    if (this.#state === 'stopping' && this.#witness.hasNews && this.#writeMemory()) return;
+    if (this.#state === 'stopping' && this.#detector.hasNews && this.#writeMemory()) return;
     this.#state = 'stopped';
     for (const resolve of this.#stopped.splice(0)) resolve();
   }

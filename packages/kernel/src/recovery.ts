@@ -2,7 +2,7 @@ import { SynodError } from './errors.js';
 import { PassingMap } from './collections/passing-map.js';
 import type { Machine, Protocol } from './machine.js';
 import type { Clock, MachineBuilder, MachineDefinition, RecordCodec, RecordReader, Storage } from './ports.js';
-import { witnessKey } from './disk/witness.js';
+import { rollbackDetectorKey } from './disk/rollback-detector.js';
 
 /** What a machine is recovered with. */
 export interface RecoveryOptions<P extends Protocol> {
@@ -30,7 +30,7 @@ export class Recovery<P extends Protocol> implements RecordReader<P['record']> {
 
   /** Takes what storage holds in the range `definition.live`, in key order. Throws `SynodError` `corrupt`. */
   take(key: string, bytes: Uint8Array): void {
-    if (key !== witnessKey) this.#builder.add(key, this.#codec.decode(key, bytes));
+    if (key !== rollbackDetectorKey) this.#builder.add(key, this.#codec.decode(key, bytes));
   }
 
   /** Everything was taken. Called once. */

@@ -1,8 +1,8 @@
 import {
   invariant,
   SynodError,
-  Witness,
-  witnessKey,
+  RollbackDetector,
+  rollbackDetectorKey,
   type KeyRange,
   type Opening,
   type Random,
@@ -162,21 +162,21 @@ export class SimulatedDisk implements DiskFaults {
   }
 
   loseWrites(kept: number): void {
-    const memory = this.#durable.get(witnessKey);
+    const memory = this.#durable.get(rollbackDetectorKey);
     this.#replace(this.#without(kept).records);
-    if (memory) this.#durable.set(witnessKey, memory);
+    if (memory) this.#durable.set(rollbackDetectorKey, memory);
   }
 
   /** What the next process would say of this disk, had it forgotten; undefined if it would forget nothing. */
   stateWithout(kept: number): DiskState | undefined {
     const { records, number } = this.#without(kept);
     const opening = { ...this.#nextOpening(), recovered: number };
-    return number < this.#number ? new Witness(opening, records.get(witnessKey)).standing : undefined;
+    return number < this.#number ? new RollbackDetector(opening, records.get(rollbackDetectorKey)).standing : undefined;
   }
 
   /** What the next process on this disk would remember of its peers. */
-  witness(): Witness {
-    return new Witness(this.#nextOpening(), this.#durable.get(witnessKey));
+  detector(): RollbackDetector {
+    return new RollbackDetector(this.#nextOpening(), this.#durable.get(rollbackDetectorKey));
   }
 
   /** The node hears that a peer's disk holds so many writes. */
@@ -192,7 +192,7 @@ export class SimulatedDisk implements DiskFaults {
 
   /** What the next process would say of this disk. */
   standing(): DiskState {
-    return this.witness().standing;
+    return this.detector().standing;
   }
 
   image(): DiskImage {

@@ -37,7 +37,7 @@ describe('is noticed', () => {
   test('by every peer that was linked for 100 ms since: the node serves no more', () => {
     note('S1', 'gone');
     simulation.run({ for: 110 });
-    expect(simulation.isWitnessed('S1', 0)).toBe(false); // from what they remember in memory alone
+    expect(simulation.isRollbackDetected('S1', 0)).toBe(false); // from what they remember in memory alone
     forget();
     expect([simulation.isUp('S1'), simulation.isCrashed('S1'), simulation.disk('S1').cut]).toEqual([
       false,
@@ -63,7 +63,7 @@ describe('is noticed', () => {
     simulation.run({ for: 110 });
     note('S2', 'own');
     note('S3', 'own');
-    expect([simulation.isWitnessed('S1', 0), simulation.isWitnessed('S1', 1)]).toEqual([true, false]);
+    expect([simulation.isRollbackDetected('S1', 0), simulation.isRollbackDetected('S1', 1)]).toEqual([true, false]);
     forget({ whileDown: () => ['S2', 'S3'].forEach((node) => (simulation.crash(node), simulation.restart(node))) });
     expect(refused).toHaveLength(1);
   });

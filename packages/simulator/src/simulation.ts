@@ -305,10 +305,10 @@ export class Simulation<P extends Protocol> {
    * Whether all peers in `by` would, from their current disks, refuse `node` if it kept only the fraction `kept` of the
    * writes that its disk confirmed too early. False if it would lose nothing.
    */
-  isWitnessed(node: NodeId, kept: number, by = this.nodes): boolean {
+  isRollbackDetected(node: NodeId, kept: number, by = this.nodes): boolean {
     const standing = this.#node(node).disk.stateWithout(kept);
     const refuses = (peer: NodeId): boolean =>
-      standing !== undefined && this.#node(peer).disk.witness().greet(node, standing) !== undefined;
+      standing !== undefined && this.#node(peer).disk.detector().greet(node, standing) !== undefined;
     const others = by.filter((peer) => peer !== node);
     return others.length > 0 && others.every(refuses);
   }

@@ -1,4 +1,4 @@
-import { Effects, witnessKey, type Input, type MachineDefinition, type NodeId, type Time } from '@synod/kernel';
+import { Effects, rollbackDetectorKey, type Input, type MachineDefinition, type NodeId, type Time } from '@synod/kernel';
 import { Simulation, type SimulationOptions } from '../src/simulation.js';
 
 /** A machine that does what it is told: it posts letters, keeps notes, sets an alarm or breaks. */
@@ -62,6 +62,6 @@ export function links(simulation: Simulation<Post>, node: NodeId): string[] {
 
 /** The notes on a node's disk. */
 export function notes(simulation: Simulation<Post>, node: NodeId): Record<string, string> {
-  const records = [...simulation.durable(node)].filter(([key]) => key !== witnessKey);
+  const records = [...simulation.durable(node)].filter(([key]) => key !== rollbackDetectorKey);
   return Object.fromEntries(records.map(([key, bytes]) => [key, Buffer.from(bytes).toString()]));
 }

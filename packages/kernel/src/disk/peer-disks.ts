@@ -2,14 +2,14 @@ import { Alarm } from '../alarm.js';
 import type { Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, StorageWrite } from '../ports.js';
 import type { DiskState } from './disk-state.js';
-import { witnessKey, type Witness } from './witness.js';
+import { rollbackDetectorKey, type RollbackDetector } from './rollback-detector.js';
 
 /** What was heard of a peer's disk gets a write of its own if no other write has included it after this time. */
 const rememberMs = 100;
 
 interface PeerDisksOptions {
   readonly self: NodeId;
-  readonly witness: Witness;
+  readonly detector: RollbackDetector;
   readonly machine: Pick<Machine<Protocol>, 'isSuperseded'>;
   readonly clock: Clock;
   /** Starts a write for what was heard. Returns false if it cannot, because another one is in flight. */
@@ -32,12 +32,12 @@ export class PeerDisks {
 
   /** Judges the disk of a peer that asks for a link. Returns why it is refused, in which case nothing has changed. */
   greet(peer: NodeId, standing: DiskState): string | undefined {
-    const { self, witness, machine } = this.#options;
+    const { self, detector, machine } = this.#options;
     const claim = standing.admission?.by.includes(self) ? standing.admission.identity : undefined;
     if (claim !== undefined && machine.isSuperseded?.(peer, claim)) {
       return `${self} remembers that another disk of ${peer} has superseded this one (${claim})`;
     }
-    const remembered = witness.greet(peer, standing);
+    const remembered = detector.greet(peer, standing);
     if (remembered !== undefined) return `${self} remembers ${remembered}`;
     this.#claims.set(peer, claim);
     this.#rememberSoon();
@@ -50,14 +50,14 @@ export class PeerDisks {
   }
 
   heard(peer: NodeId, number: number): void {
-    this.#options.witness.heard(peer, number);
+    this.#options.detector.heard(peer, number);
     this.#rememberSoon();
   }
 
   /** Every write includes what was heard, so that this is durable before anything that rests on it. */
   addTo(batch: StorageWrite[]): StorageWrite[] {
-    const value = this.#options.witness.recordWith();
-    if (value !== undefined) batch.push({ key: witnessKey, value });
+    const value = this.#options.detector.recordWith();
+    if (value !== undefined) batch.push({ key: rollbackDetectorKey, value });
     this.#heardAt = undefined;
     return batch;
   }
@@ -69,8 +69,8 @@ export class PeerDisks {
   }
 
   #rememberSoon(): void {
-    const { witness, clock } = this.#options;
-    if (this.#heardAt !== undefined || !witness.hasNews || this.#stopped) return;
+    const { detector, clock } = this.#options;
+    if (this.#heardAt !== undefined || !detector.hasNews || this.#stopped) return;
     this.#heardAt = clock.now();
     if (!this.#reminder.isSet) this.#reminder.set(this.#heardAt + rememberMs);
   }

@@ -2,7 +2,7 @@ import { SynodError } from '../errors.js';
 import type { Clock, Failpoints, Observer, Storage, StorageWrite, Transport, TransportEvents } from '../ports.js';
 import { NodeLoop, type NodeLoopOptions } from '../loop.js';
 import type { Opening } from '../disk/disk-state.js';
-import { witnessKey } from '../disk/witness.js';
+import { rollbackDetectorKey } from '../disk/rollback-detector.js';
 import { Effects, type Input, type Machine, type OperationId, type Output, type Time } from '../machine.js';
 
 /** A protocol without rules: a command says itself what it does. */
@@ -54,7 +54,7 @@ class ManualClock implements Clock {
 class ManualStorage implements Storage {
   opening: Opening = { disk: 'disk of S1', incarnation: 1n, recovered: 0 };
   lastNumber = 0;
-  /** What the witness remembers is apart: it goes with the writes of others. */
+  /** What the rollback detector remembers is apart: it goes with the writes of others. */
   memory: Uint8Array | undefined;
   readonly durable = new Map<string, string>();
   readonly writes: { readonly batch: readonly StorageWrite[]; readonly done: (error?: Error) => void }[] = [];
@@ -65,13 +65,13 @@ class ManualStorage implements Storage {
   }
 
   write(batch: readonly StorageWrite[], done: (error?: Error) => void): void {
-    const own = batch.filter(({ key }) => key !== witnessKey);
+    const own = batch.filter(({ key }) => key !== rollbackDetectorKey);
     this.#log.push(`write ${own.map(({ key, value }) => `${key}=${textOf(value) ?? '-'}`).join(' ')}`);
     this.writes.push({ batch, done });
   }
 
   get(key: string): Uint8Array | undefined {
-    if (key === witnessKey) return this.memory;
+    if (key === rollbackDetectorKey) return this.memory;
     const put = this.writes.flatMap(({ batch }) => batch).findLast((candidate) => candidate.key === key);
     const value = put ? textOf(put.value) : this.durable.get(key);
     return value === undefined ? undefined : Buffer.from(value);
@@ -88,7 +88,7 @@ class ManualStorage implements Storage {
     const { batch, done } = this.writes.shift()!;
     if (!error) this.lastNumber++;
     for (const { key, value } of error ? [] : batch) {
-      if (key === witnessKey) this.memory = value;
+      if (key === rollbackDetectorKey) this.memory = value;
       else if (value === undefined) this.durable.delete(key);
       else this.durable.set(key, textOf(value)!);
     }

@@ -144,7 +144,7 @@ function isPromised(fault: Fault, bank: SimulatedBank): boolean {
     );
   }
   if (firm.length <= quorumSize(servers.length)) return false;
-  return fault.kind !== 'lying-fsync' || simulation.isWitnessed(fault.node, fault.kept, firm);
+  return fault.kind !== 'lying-fsync' || simulation.isRollbackDetected(fault.node, fault.kept, firm);
 }
 
 function operate(clients: Clients, operation: Exclude<LedgerOperation, { type: 'replace' }>): boolean {

@@ -134,7 +134,7 @@ function isPromised(fault: Fault, cluster: RegisterCluster): boolean {
     return !others.some((place) => cluster.isRecovering(nodeAt(place))) && simulation.isKnownOutdated(fault.node, by);
   }
   if (cluster.nodes.some((node) => cluster.isRecovering(node))) return false;
-  return fault.kind !== 'lying-fsync' || cluster.simulation.isWitnessed(fault.node, fault.kept, by);
+  return fault.kind !== 'lying-fsync' || cluster.simulation.isRollbackDetected(fault.node, fault.kept, by);
 }
 
 function drawOperations({ random, nodes, scaled, moment }: OperationDraw): Timed<RegisterOperation>[] {

@@ -2,8 +2,8 @@ import { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import type { NodeId, Time } from '../machine.js';
 import type { EarlierOpening, Opening, DiskState } from './disk-state.js';
 
-/** Where the witness keeps its record, outside the keys of any machine. */
-export const witnessKey = 'node/witness';
+/** Where the rollback detector keeps its record, outside the keys of any machine. */
+export const rollbackDetectorKey = 'node/witness';
 
 /**
  * How many disks of one peer are remembered. Beyond that the one with the fewest writes is forgotten, so that a peer which
@@ -28,7 +28,7 @@ interface Memory {
  * A number alone would not do: a disk that lost its last write and made another one holds as many as before. So a disk
  * names its openings, and a write is known by its number and the opening that made it.
  */
-export class Witness {
+export class RollbackDetector {
   readonly standing: DiskState;
   /** The disks of each peer, the one that was welcomed last at the end. */
   readonly #peers = new Map<NodeId, Memory[]>();
@@ -39,7 +39,7 @@ export class Witness {
   /** Whether a record names this opening yet. */
   #namesOpening = false;
 
-  /** `record`: what the disk holds under `witnessKey`. Throws `SynodError` `corrupt` if it makes no sense. */
+  /** `record`: what the disk holds under `rollbackDetectorKey`. Throws `SynodError` `corrupt` if it makes no sense. */
   constructor(opening: Opening, record: Uint8Array | undefined) {
     const earlier = record === undefined ? [] : this.#recover(new ByteReader(record));
     this.standing = { ...opening, earlier: earlier.filter(({ incarnation }) => incarnation !== opening.incarnation) };
