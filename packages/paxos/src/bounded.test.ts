@@ -72,7 +72,7 @@ describe('without a majority every append ends in bounded time', () => {
   test('any servers behind any one-way cuts; while somebody reaches a majority both ways, the chain grows (25 seeds)', () => {
     for (let seed = 1; seed <= 25; seed++) {
       const cluster = new Cluster({ seed, servers: 5 });
-      const { simulation, servers, witness } = cluster;
+      const { simulation, servers, checker } = cluster;
       const random = simulation.random('cuts');
       const cut = new Set<string>();
       for (const from of servers) {
@@ -87,7 +87,7 @@ describe('without a majority every append ends in bounded time', () => {
       const strong = servers.filter((server) => reaches(server).length >= 3);
       const hanging = servers.filter((server) => !strong.includes(server) && longest(endsOf(server)) > boundMs);
       expect({ seed, hanging }).toEqual({ seed, hanging: [] });
-      expect({ seed, grows: witness.chosen.size >= 8 }).toEqual({ seed, grows: strong.length > 0 });
+      expect({ seed, grows: checker.chosen.size >= 8 }).toEqual({ seed, grows: strong.length > 0 });
     }
   });
 });

@@ -136,7 +136,7 @@ describe('section 2.2, choosing a value', () => {
     expect(cluster.ask('S1', { type: 'append', value: 'three' }).type).toBe('appended');
     cluster.simulation.crash('S3');
     expect(cluster.ask('S1', { type: 'append', value: 'two' }).type).toBe('error');
-    expect(cluster.witness.chosen.size).toBe(1);
+    expect(cluster.checker.chosen.size).toBe(1);
   });
 });
 
@@ -150,7 +150,7 @@ describe('section 2.2, any two majorities have an acceptor in common', () => {
     for (const server of cluster.servers) {
       expect(cluster.ask(server, { type: 'append', value: `of ${server}` }).type).toBe('error');
     }
-    expect(cluster.witness.chosen.size).toBe(0);
+    expect(cluster.checker.chosen.size).toBe(0);
   });
 });
 
@@ -167,7 +167,7 @@ describe('section 2.3, learning a chosen value', () => {
     const cluster = new Cluster({ seed: 5, servers: 3 });
     const { simulation } = cluster;
     cluster.append('S1');
-    simulation.runUntil(() => simulation.isUp('S1') && cluster.witness.chosen.size === 1, { within: 1000 });
+    simulation.runUntil(() => simulation.isUp('S1') && cluster.checker.chosen.size === 1, { within: 1000 });
     simulation.crash('S1');
     cluster.ask('S2', { type: 'append', value: 'next' });
     expect(cluster.chain('S2')[0]!.entries).toEqual([{ owner: 'S1', sequence: 1, value: 'S1#1' }]);
@@ -193,7 +193,7 @@ describe('section 2.5, the implementation', () => {
     cluster.append('S1', () => appended.push('S1'));
     cluster.simulation.run({ for: 100 });
     cluster.simulation.crash('S2');
-    expect([appended, cluster.witness.chosen.size]).toEqual([[], 0]);
+    expect([appended, cluster.checker.chosen.size]).toEqual([[], 0]);
   });
 
   test('what must survive a failure is durable before the answer that rests on it: no crash shows otherwise', () => {

@@ -60,7 +60,7 @@ describe('an append', () => {
     const cluster = new Cluster({ seed: 1, servers: 3 });
     for (let i = 0; i < 50; i++) cluster.append('S1');
     cluster.simulation.runUntil(() => cluster.acknowledged.length === 50, { within: 500 });
-    expect(cluster.witness.chosen.size).toBeLessThanOrEqual(3);
+    expect(cluster.checker.chosen.size).toBeLessThanOrEqual(3);
   });
 
   test('without a majority ends with an unknown outcome; it may be committed later, once', () => {
@@ -142,7 +142,7 @@ test('logs and chains longer than a message are gathered and fetched in pages', 
   cluster.simulation.partition([['S1', 'S2']]);
   for (let i = 0; i < 60; i++) cluster.append('S1');
   cluster.simulation.runUntil(() => cluster.acknowledged.length === 60, { within: 5000 });
-  expect(cluster.witness.chosen.size).toBeGreaterThanOrEqual(12);
+  expect(cluster.checker.chosen.size).toBeGreaterThanOrEqual(12);
   cluster.simulation.heal();
   cluster.settle(5000);
 });
@@ -151,7 +151,7 @@ test('values that together are longer than a message take several rounds; one th
   const cluster = new Cluster({ seed: 8, servers: 3, limits: { messageBytes: 40 } });
   for (let i = 0; i < 60; i++) cluster.append('S1');
   cluster.simulation.runUntil(() => cluster.acknowledged.length === 60, { within: 5000 });
-  expect(cluster.witness.chosen.size).toBeGreaterThan(5);
+  expect(cluster.checker.chosen.size).toBeGreaterThan(5);
   const answer = cluster.ask('S1', { type: 'append', value: 'x'.repeat(40) });
   expect(answer.type === 'error' && answer.error.message).toBe('a value of 41 bytes: at most 40 (messageBytes)');
 });

@@ -4,7 +4,7 @@ import type { Block } from '../src/block.js';
 import type { Limits, Timing } from '../src/options.js';
 import { replicatedLog, type LogProtocol } from '../src/replicated-log.js';
 import { genesis, textCodec } from './text-codec.js';
-import { Witness } from './witness.js';
+import { InvariantChecker } from './invariant-checker.js';
 
 type Result = LogProtocol<string>['result'];
 
@@ -22,11 +22,11 @@ export interface ClusterOptions extends Pick<
   readonly sent?: (message: LogProtocol<string>['message']) => void;
 }
 
-/** A simulated cluster of replicated logs under the eyes of a witness. */
+/** A simulated cluster of replicated logs under the eyes of an invariant checker. */
 export class Cluster {
   readonly servers: readonly NodeId[];
   readonly simulation: Simulation<LogProtocol<string>>;
-  readonly witness: Witness;
+  readonly checker: InvariantChecker;
   /** Values that were acknowledged, in that order. */
   readonly acknowledged: string[] = [];
   /** How many syncs were answered. */
@@ -37,10 +37,10 @@ export class Cluster {
 
   constructor({ seed, servers, timing, limits, reach, sent, ...conditions }: ClusterOptions) {
     this.servers = Array.from({ length: servers }, (_, i) => `S${i + 1}`);
-    this.witness = new Witness(this.servers);
+    this.checker = new InvariantChecker(this.servers);
     // What follows the log on each server: it keeps the hash of the last block.
     const heads = new Map<NodeId, string>();
-    const observers = new Map(this.servers.map((server) => [server, this.witness.observer(server, sent)]));
+    const observers = new Map(this.servers.map((server) => [server, this.checker.observer(server, sent)]));
     this.simulation = new Simulation({
       expected: (error, server) =>
         this.simulation.disk(server).swapped && /^disk_(lost|cut)$/.test((error as SynodError).code),
@@ -57,14 +57,14 @@ export class Cluster {
           timing,
           limits,
           onBlock: (block) => {
-            this.witness.applied(self, block);
+            this.checker.applied(self, block);
             heads.set(self, block.hash);
           },
           state: {
             snapshot: () => Buffer.from(heads.get(self) ?? genesis),
             restore: (state, height) => {
               heads.set(self, Buffer.from(state).toString());
-              this.witness.skipped(self, height, heads.get(self)!);
+              this.checker.skipped(self, height, heads.get(self)!);
             },
           },
         }),
@@ -92,7 +92,7 @@ export class Cluster {
     const value = `${server}#${++this.#appends}`;
     this.simulation.invoke(server, { type: 'append', value }, (result) => {
       if (result.type === 'appended') {
-        this.witness.acknowledged(server, value, result);
+        this.checker.acknowledged(server, value, result);
         this.acknowledged.push(value);
         this.#acknowledgedHeight = Math.max(this.#acknowledgedHeight, result.height);
       }
@@ -146,13 +146,13 @@ export class Cluster {
       return () => ended !== undefined;
     });
     this.simulation.runUntil(() => everybodyAppends.every((ended) => ended()), { within });
-    const height = this.witness.chosen.size;
+    const height = this.checker.chosen.size;
     const heads = (): number[] => this.servers.map((server) => this.height(server));
     this.simulation.runUntil(() => heads().every((head) => head >= height), { within });
     const chains = this.servers.map((server) => this.chain(server));
     for (const chain of chains) {
       invariant(chain.length === chains[0]!.length, 'all chains are equally long');
-      for (const block of chain) this.witness.applied('a reader', block);
+      for (const block of chain) this.checker.applied('a reader', block);
     }
     const committed = new Set(chains[0]!.flatMap((block) => block.entries.map(({ value }) => value)));
     for (const value of this.acknowledged) invariant(committed.has(value), `${value} was acknowledged and is gone`);

@@ -9,7 +9,7 @@ import { readFromReplicas } from './consulting-client.js';
 import { Moves } from './moves.js';
 import { Neighbourhood, nodeAt, sparePlace, type Place } from './place.js';
 import { RegisterHistory, type Recorded } from './register-history.js';
-import { Witness } from './witness.js';
+import { InvariantChecker } from './invariant-checker.js';
 
 export interface RegisterClusterOptions extends Pick<
   SimulationOptions<RegisterProtocol>,
@@ -45,7 +45,7 @@ export class RegisterCluster {
   readonly history = new RegisterHistory();
   readonly answers: Partial<Record<(typeof registerAnswers)[number], number>> = {};
   readonly #replication: ReadonlyMap<string, Replication>;
-  readonly #witness = new Witness();
+  readonly #checker = new InvariantChecker();
   readonly #moves: Moves;
   /** Records of peers' disks that nodes act on and that are not durable yet, by place and key. */
   readonly #writing = new Map<string, RegisterRecord>();
@@ -143,7 +143,7 @@ export class RegisterCluster {
       return isLater && this.isToBeGivenUp(peer) && !this.simulation.disk(peer).cut;
     };
     return {
-      ...this.#witness.observer(place, { isRefused: () => this.isToBeGivenUp(place), cannotRefuse }),
+      ...this.#checker.observer(place, { isRefused: () => this.isToBeGivenUp(place), cannotRefuse }),
       stepped: (_input, { persist }) => {
         for (const { key, value } of persist) if (value?.kind === 'peer') this.#writing.set(`${place} ${key}`, value);
       },
@@ -210,7 +210,7 @@ export class RegisterCluster {
   replace(node: NodeId, former: 'gone' | 'back', by = this.nodes): boolean {
     if (this.#moves.underWay || this.nodes.some((other) => this.isRecovering(other))) return false;
     if (!this.#moves.begin(node, former, by, () => this.#count({ type: 'replaced' }))) return false;
-    if (former === 'gone') this.#witness.forget(this.#moves.placeOf(node));
+    if (former === 'gone') this.#checker.forget(this.#moves.placeOf(node));
     return true;
   }
 

@@ -15,7 +15,7 @@ interface Exceptions {
  * Sees all that nodes release, and throws when anybody takes in that a replica shows less than it acknowledged to others
  * before, whatever became of its disk in between: an acknowledgement may be counted at any time.
  */
-export class Witness {
+export class InvariantChecker {
   readonly #vouched = new Map<string, Timestamp>();
   /** Replies that show less, and what is wrong with them. */
   readonly #behind = new Map<RegisterMessage, string>();

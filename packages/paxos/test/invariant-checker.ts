@@ -8,7 +8,7 @@ import type { LogProtocol } from '../src/replicated-log.js';
  * Sees everything that a cluster releases and commits, and throws at the first moment at which it is wrong. It trusts
  * no server: what is chosen it counts itself, from the votes. (P1 to P2c of *Paxos Made Simple*, section 2.2.)
  */
-export class Witness {
+export class InvariantChecker {
   readonly chosen = new Map<number, Block<string>>();
   readonly #quorum: number;
   /** By height and ballot: what was proposed, and who voted for it. */
