@@ -2,8 +2,8 @@
 // (docs/concepts/ledger.md). Each, put into the source, must be noticed by the test it names; see tools/mutants.mjs.
 
 const acceptor = 'src/acceptor/acceptor.test.ts';
-const acquaintance = 'src/membership/acquaintance.test.ts';
-const acquaintanceSource = 'src/membership/acquaintance.ts';
+const registration = 'src/membership/disk-registration.test.ts';
+const registrationSource = 'src/membership/disk-registration.ts';
 const attempt = 'src/proposer/attempt.test.ts';
 const bounded = 'src/bounded.test.ts';
 const consensus = 'src/consensus.test.ts';
@@ -230,7 +230,7 @@ export const mutants = [
     rule: 'known mistake: sync that applies a block twice',
     file: 'src/learner/learner.ts',
     find: `      if (block.height <= this.#chain.height) continue;
-      if (block.height > this.#chain.height + 1 || this.#acquaintance.replaced) break;
+      if (block.height > this.#chain.height + 1 || this.#registration.replaced) break;
       invariant(this.#chain.fits(block), \`committed block \${block.height} does not continue our chain\`);
       this.#append(block, effects, now);`,
     replace: `      if (block.height > this.#chain.height + 1) break;
@@ -434,15 +434,15 @@ export const mutants = [
   {
     name: 'a lost disk that a quorum which counts itself lets pass',
     rule: 'a server that finds its disk empty while any peer knows it refuses to start',
-    file: 'src/membership/acquaintance.ts',
+    file: 'src/membership/disk-registration.ts',
     find: 'this.#others.length === 0 ? 0 : quorumSize(this.#others.length)',
     replace: 'quorumSize(members.length) - 1',
-    killedBy: { file: acquaintance, test: 'S2 S3 before, S4 S5 after' },
+    killedBy: { file: registration, test: 'S2 S3 before, S4 S5 after' },
   },
   {
     name: 'a new disk that votes before anybody knows it',
     rule: 'a server that finds its disk empty … would forget promises and reuse numbers',
-    file: acquaintanceSource,
+    file: registrationSource,
     find: "if (this.ready || type === 'introduce' || type === 'acquainted') return true;",
     replace: 'if (!this.waits) return true;',
     killedBy: { file: scenarios, test: '13-strangers' },
@@ -532,7 +532,7 @@ export const mutants = [
   {
     name: 'a replacement that votes before the block which names it',
     rule: 'of two disks with one name, each height has one that votes',
-    file: acquaintanceSource,
+    file: registrationSource,
     find: "return this.waits && (type === 'status' || type === 'commit' || type === 'blocks');",
     replace: 'return this.waits;',
     killedBy: { file: scenarios, test: '19-replacement' },
@@ -540,15 +540,15 @@ export const mutants = [
   {
     name: 'a replacement that takes part once its peers know it',
     rule: 'of two disks with one name, each height has one that votes',
-    file: acquaintanceSource,
+    file: registrationSource,
     find: "if (this.#state === 'new' && height > 0) return this.#save('replacement', effects);",
     replace: '',
-    killedBy: { file: acquaintance, test: 'a block names' },
+    killedBy: { file: registration, test: 'a block names' },
   },
   {
     name: 'a replaced disk that goes on',
     rule: 'of two disks with one name, each height has one that votes',
-    file: acquaintanceSource,
+    file: registrationSource,
     find: 'own && own.disk !== this.#identity ? own : undefined',
     replace: "own && own.disk === '' ? own : undefined",
     killedBy: { file: scenarios, test: '20-replaced' },
@@ -557,7 +557,7 @@ export const mutants = [
     name: 'a replaced disk that takes the blocks after the one which says so',
     rule: 'of two disks with one name, each height has one that votes',
     file: 'src/learner/learner.ts',
-    find: ' || this.#acquaintance.replaced) break;',
+    find: ' || this.#registration.replaced) break;',
     replace: ') break;',
     killedBy: { file: scenarios, test: '20-replaced' },
   },
@@ -565,7 +565,7 @@ export const mutants = [
     name: 'a replaced disk that starts again',
     rule: 'an old server that learns of it stops for good',
     file: 'src/consensus.ts',
-    find: '    this.#acquaintance.recovered();',
+    find: '    this.#registration.recovered();',
     replace: '',
     killedBy: { file: scenarios, test: '20-replaced' },
   },
@@ -596,7 +596,7 @@ export const mutants = [
   {
     name: 'a replacement that vouches for a disk which has never taken part',
     rule: 'any two majorities of the others share a member that remembers',
-    file: acquaintanceSource,
+    file: registrationSource,
     find: 'if (this.since > 0 && !message.established) return;',
     replace: '',
     killedBy: { file: scenarios, test: '19-replacement' },
@@ -604,7 +604,7 @@ export const mutants = [
   {
     name: 'a peer that has not heard of the replacement yet stops it',
     rule: 'a disk that a block names is judged by those that have that block',
-    file: acquaintanceSource,
+    file: registrationSource,
     find: 'if (height < this.since) return; // it has not heard yet',
     replace: '',
     killedBy: { file: scenarios, test: '19-replacement' },
@@ -644,7 +644,7 @@ export const mutants = [
   {
     name: 'a replaced server that stops with the only copy of the block that says so',
     rule: 'who is replaced stops when another server holds the block',
-    file: acquaintanceSource,
+    file: registrationSource,
     find: 'return server === this.#self && disk !== this.#identity',
     replace: 'return server !== this.#self && disk !== this.#identity',
     killedBy: { file: scenarios, test: '26-stops-when-another-holds-the-block' },
@@ -653,7 +653,7 @@ export const mutants = [
     name: 'a disk that goes on though another one had its place meanwhile',
     rule: 'of two disks with one name, each height has one that votes',
     file: 'src/learner/learner.ts',
-    find: '    this.#acquaintance.skip(snapshot.members);\n',
+    find: '    this.#registration.skip(snapshot.members);\n',
     replace: '',
     killedBy: { file: scenarios, test: '27-given-its-place-again' },
   },

@@ -1,6 +1,6 @@
 import { invariant, type NodeId, type RecordReader, type Time } from '@synod/kernel';
 import { Acceptor } from './acceptor/acceptor.js';
-import { Acquaintance } from './membership/acquaintance.js';
+import { DiskRegistration } from './membership/disk-registration.js';
 import { Answers, isAnswer } from './proposer/answers.js';
 import type { Ballot } from './ballot.js';
 import type { Block, Change, Entry } from './block.js';
@@ -46,7 +46,7 @@ export class Consensus<T> {
   readonly #catchUp: CatchUp<T>;
   readonly #backfill: Backfill<T>;
   readonly #membership: Membership<T>;
-  readonly #acquaintance: Acquaintance<T>;
+  readonly #registration: DiskRegistration<T>;
   readonly #linked = new Set<NodeId>();
   readonly #answers: Answers;
   readonly #lasting: Lasting<T>;
@@ -64,7 +64,7 @@ export class Consensus<T> {
     this.#catchUp = new CatchUp(this.#chain, () => this.disk.waits);
     this.#backfill = new Backfill(this.#chain, this.#timing, this.limits);
     this.#membership = new Membership(options.self, options.members);
-    this.#acquaintance = new Acquaintance({ ...options, membership: this.#membership });
+    this.#registration = new DiskRegistration({ ...options, membership: this.#membership });
     this.#answers = new Answers(options.self, options.members, this.#timing.gatherMs);
     this.#proposer = new Proposer<T>({
       ...options,
@@ -82,7 +82,7 @@ export class Consensus<T> {
       acceptor: this.#acceptor,
       proposer: this.#proposer,
       membership: this.#membership,
-      acquaintance: this.#acquaintance,
+      registration: this.#registration,
     };
     const context = { ...this.#lasting, options, limits: this.limits, catchUp: this.#catchUp };
     this.#voter = new Voter(context);
@@ -105,7 +105,7 @@ export class Consensus<T> {
    * `replaced` if the chain on this disk says that it is another's turn.
    */
   recovered(): void {
-    this.#acquaintance.recovered();
+    this.#registration.recovered();
     this.#learner.tell([...this.#membership.all()]);
   }
 
@@ -141,12 +141,12 @@ export class Consensus<T> {
 
   /** May vote and append. */
   get ready(): boolean {
-    return this.#acquaintance.ready;
+    return this.#registration.ready;
   }
 
   /** This server's disk: who it is, and whether it waits, takes part or was replaced. */
-  get disk(): Pick<Acquaintance<T>, 'identity' | 'waits' | 'replaced'> {
-    return this.#acquaintance;
+  get disk(): Pick<DiskRegistration<T>, 'identity' | 'waits' | 'replaced'> {
+    return this.#registration;
   }
 
   /** Who was replaced, and why a server can not be. */
@@ -202,7 +202,7 @@ export class Consensus<T> {
   /** The first thing an application's machine does in every step. */
   begin(effects: PaxosEffects<T>, now: Time): void {
     this.#now = now;
-    this.#acquaintance.begin(effects);
+    this.#registration.begin(effects);
   }
 
   link(peer: NodeId, up: boolean, effects: PaxosEffects<T>, now: Time): void {
@@ -216,13 +216,13 @@ export class Consensus<T> {
     this.#linked.add(peer);
     this.#catchUp.linkUp(peer);
     this.#answers.linked(peer);
-    this.#acquaintance.introduce([peer], effects);
+    this.#registration.introduce([peer], effects);
     effects.to(peer, this.#informant.status());
     this.#proposer.linked(peer, effects);
   }
 
   deliver(from: NodeId, message: PaxosMessage<T>, effects: PaxosEffects<T>, now: Time): void {
-    if (!this.#options.members.includes(from) || !this.#acquaintance.hears(from, message)) return;
+    if (!this.#options.members.includes(from) || !this.#registration.hears(from, message)) return;
     this.#proposer.ballots.saw(message.ballot);
     if (isAnswer(message)) this.#answers.heard(from, message.ballot, now);
     const { height } = this.#chain;
@@ -264,7 +264,7 @@ export class Consensus<T> {
       case 'history':
         return this.#backfill.received(from, message, effects, now);
       case 'introduce':
-        return this.#acquaintance.introduced(from, message, effects);
+        return this.#registration.introduced(from, message, effects);
       case 'acquainted':
         return this.#acquainted(from, message, effects, now);
     }
@@ -274,7 +274,7 @@ export class Consensus<T> {
     if (this.disk.replaced) return;
     if (now >= this.#statusAt) {
       this.#statusAt = now + this.#timing.statusMs;
-      this.#acquaintance.introduce(this.#linked, effects);
+      this.#registration.introduce(this.#linked, effects);
       effects.toAll(this.#linked, this.#informant.status());
     }
     this.#voter.wake(effects, now);
@@ -310,7 +310,7 @@ export class Consensus<T> {
   /** Until it takes part a server does not listen: then it asks where the others stand. */
   #acquainted(from: NodeId, message: Acquainted, effects: PaxosEffects<T>, now: Time): void {
     const wasReady = this.ready;
-    this.#acquaintance.acquainted(from, message, effects);
+    this.#registration.acquainted(from, message, effects);
     if (!this.ready || wasReady) return;
     effects.toAll(this.#linked, this.#informant.status());
     this.#proposer.startIfIdle(effects, now);

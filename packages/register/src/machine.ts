@@ -190,8 +190,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   #recover(records: readonly StoredRecord[]): void {
     for (const [key, record] of records) {
       if (record.kind === 'set') this.#registers.recoverSet(Number(nameInKey(key)), record);
-      else if (record.kind === 'peer') this.#membership.acquaintance.recoverPeer(key, record.identity);
-      else if (record.kind === 'known') this.#membership.acquaintance.recoverKnown(nameInKey(key));
+      else if (record.kind === 'peer') this.#membership.registration.recoverPeer(key, record.identity);
+      else if (record.kind === 'known') this.#membership.registration.recoverKnown(nameInKey(key));
       else if (record.kind === 'healed') this.#membership.recoverHealed();
       else if (record.kind === 'replacement') {
         const { version, disk, address, done } = record;

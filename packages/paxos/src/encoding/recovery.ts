@@ -1,5 +1,5 @@
 import type { Acceptor } from '../acceptor/acceptor.js';
-import type { Acquaintance } from '../membership/acquaintance.js';
+import type { DiskRegistration } from '../membership/disk-registration.js';
 import type { Chain } from '../log/chain.js';
 import type { LocalLog } from '../log/local-log.js';
 import type { Membership } from '../membership/membership.js';
@@ -13,7 +13,7 @@ export interface Lasting<T> {
   readonly acceptor: Acceptor<T>;
   readonly proposer: Proposer<T>;
   readonly membership: Membership<T>;
-  readonly acquaintance: Acquaintance<T>;
+  readonly registration: DiskRegistration<T>;
 }
 
 /** Gives the part that it is of one record of what a crash left. */
@@ -34,9 +34,9 @@ export function recoverRecord<T>(key: string, record: PaxosRecord<T>, parts: Las
     case 'entry':
       return parts.log.recover(sequenceOfKey(key), entriesOf(record));
     case 'identity':
-      return parts.acquaintance.recoverIdentity(record.identity, record.standing);
+      return parts.registration.recoverIdentity(record.identity, record.standing);
     case 'peer':
-      return parts.acquaintance.recoverPeer(nodeOfKey(key), record.identity);
+      return parts.registration.recoverPeer(nodeOfKey(key), record.identity);
     case 'missing':
       return parts.chain.recoverMissing(record);
     case 'member':

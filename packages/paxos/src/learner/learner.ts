@@ -1,6 +1,6 @@
 import { invariant, SynodError, type NodeId, type Time } from '@synod/kernel';
 import type { Acceptor } from '../acceptor/acceptor.js';
-import type { Acquaintance } from '../membership/acquaintance.js';
+import type { DiskRegistration } from '../membership/disk-registration.js';
 import type { Block } from '../block.js';
 import type { CatchUp } from './catch-up.js';
 import type { Chain } from '../log/chain.js';
@@ -28,7 +28,7 @@ export class Learner<T> {
   readonly #acceptor: Acceptor<T>;
   readonly #proposer: Proposer<T>;
   readonly #membership: Membership<T>;
-  readonly #acquaintance: Acquaintance<T>;
+  readonly #registration: DiskRegistration<T>;
   readonly #catchUp: CatchUp<T>;
   readonly #linked: ReadonlySet<NodeId>;
   readonly #status: () => Status;
@@ -40,7 +40,7 @@ export class Learner<T> {
     this.#acceptor = context.acceptor;
     this.#proposer = context.proposer;
     this.#membership = context.membership;
-    this.#acquaintance = context.acquaintance;
+    this.#registration = context.registration;
     this.#catchUp = context.catchUp;
     this.#linked = context.linked;
     this.#status = context.status;
@@ -53,11 +53,11 @@ export class Learner<T> {
    */
   skip(snapshot: Snapshot, effects: PaxosEffects<T>, now: Time): void {
     if (snapshot.height <= this.#chain.height) return;
-    this.#acquaintance.skip(snapshot.members);
+    this.#registration.skip(snapshot.members);
     const changed = this.#membership.adopt(snapshot.members, effects);
     this.tell(changed);
     // Then the chain holds entries of another disk of this name, which this one can not tell from its own.
-    const { replaced } = this.#acquaintance;
+    const { replaced } = this.#registration;
     if (replaced) {
       const error = new SynodError('replaced', replaced.message, { definite: false }); // a block that was skipped may hold it
       return this.ended({ kind: 'replaced', error }, effects, now);
@@ -77,7 +77,7 @@ export class Learner<T> {
     const before = this.#chain.height;
     for (const block of blocks) {
       if (block.height <= this.#chain.height) continue;
-      if (block.height > this.#chain.height + 1 || this.#acquaintance.replaced) break;
+      if (block.height > this.#chain.height + 1 || this.#registration.replaced) break;
       invariant(this.#chain.fits(block), `committed block ${block.height} does not continue our chain`);
       this.#append(block, effects, now);
     }
@@ -92,7 +92,7 @@ export class Learner<T> {
     const own = isOwn ? this.#proposer.chosen(message) : undefined;
     const accepted = this.#acceptor.accepted?.block;
     const block = own?.block ?? (accepted?.height === height && accepted.hash === hash ? accepted : undefined);
-    if (block?.change && this.#acquaintance.isReplacedBy(block.change)) {
+    if (block?.change && this.#registration.isReplacedBy(block.change)) {
       // Whoever stops can tell nobody. So it stops when one who goes on holds the block, and says so.
       if (own) this.#proposer.askAgain(now);
     } else if (block) {
@@ -105,7 +105,7 @@ export class Learner<T> {
 
   /** Who still wants something asks again: the application by itself, a change here. */
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
-    const { replaced } = this.#acquaintance;
+    const { replaced } = this.#registration;
     if (replaced) {
       effects.to(this.#options.self, this.#status());
       const own: RoundEnd = end.kind === 'replaced' ? end : { kind: 'replaced', error: replaced };
@@ -119,7 +119,7 @@ export class Learner<T> {
   /** One atomic durable write: the block, what it changes, and exactly its entries out of the local log. */
   #append(block: Block<T>, effects: PaxosEffects<T>, now: Time, message?: Commit): void {
     this.#chain.append(block, effects);
-    if (this.#acquaintance.waits) this.#log.passOver(block.entries);
+    if (this.#registration.waits) this.#log.passOver(block.entries);
     else this.#log.remove(block.entries, effects);
     this.#acceptor.forget(effects);
     this.#proposer.advanced(now, message);
@@ -129,15 +129,15 @@ export class Learner<T> {
     // it for none above: whoever waits here has not voted, and whoever is replaced stops in this very step.
     const last = this.#chain.committedSequence(block.change.server);
     const member = this.#membership.apply(block, block.change, last, effects);
-    this.#acquaintance.changed(effects);
+    this.#registration.changed(effects);
     this.tell([[block.change.server, member]]);
     // Who was replaced stops when it hears so, and the new one is told where the others stand when it tells them.
-    if (!this.#acquaintance.replaced) effects.toAll(this.#linked, this.#status());
+    if (!this.#registration.replaced) effects.toAll(this.#linked, this.#status());
   }
 
   /** Who is at the other end of a link may be another. */
   tell(members: Snapshot['members']): void {
-    this.#options.onDisk?.(this.#acquaintance.own);
+    this.#options.onDisk?.(this.#registration.own);
     for (const [server, member] of members) this.#options.onMember?.(server, member);
   }
 }

@@ -1,5 +1,5 @@
 import { SynodError, type Admission, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
-import { Acquaintance } from './acquaintance.js';
+import { DiskRegistration } from './disk-registration.js';
 import { copiesNeeded } from './copies-needed.js';
 import { Configuration, noMark, type Mark, type Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
@@ -39,7 +39,7 @@ export class Membership {
   readonly #registers: Registers;
   readonly #replicaSets: MembershipOptions['replicaSets'];
   readonly #onDisk: MembershipOptions['onDisk'];
-  readonly acquaintance: Acquaintance;
+  readonly registration: DiskRegistration;
   readonly #configuration = new Configuration();
   readonly #replacements: Replacements;
   readonly #recovery: Recovery;
@@ -59,7 +59,7 @@ export class Membership {
     this.#registers = options.registers;
     this.#replicaSets = options.replicaSets;
     this.#onDisk = options.onDisk;
-    this.acquaintance = new Acquaintance(this.#others, identity);
+    this.registration = new DiskRegistration(this.#others, identity);
     const configuration = this.#configuration;
     this.#replacements = new Replacements({ ...options, others: this.#others, configuration });
     this.#recovery = new Recovery({ ...options, configuration, resendMs: timing.resendMs });
@@ -82,7 +82,7 @@ export class Membership {
   /** The first effects of a life: nothing is sent before its incarnation is durable. */
   begin(effects: Effects<RegisterProtocol>): void {
     this.#save(effects);
-    this.acquaintance.renew(this.#configuration.replacements, this.#otherReplicas, effects);
+    this.registration.renew(this.#configuration.replacements, this.#otherReplicas, effects);
   }
 
   get mark(): Mark {
@@ -107,12 +107,12 @@ export class Membership {
   /** What this disk claims in its hello. A replacement claims nothing, because the mark says which disk counts. */
   get admission(): Admission | undefined {
     if (this.#state !== 'member' || this.isReplacement) return undefined;
-    return { identity: this.#identity, by: this.acquaintance.knownTo };
+    return { identity: this.#identity, by: this.registration.knownTo };
   }
 
   /** Whether the disk of a peer must be refused for good. */
   isSuperseded(peer: NodeId, identity: Incarnation): boolean {
-    return !this.#configuration.of(peer) && this.acquaintance.hasSuperseded(peer, identity);
+    return !this.#configuration.of(peer) && this.registration.hasSuperseded(peer, identity);
   }
 
   /**
@@ -121,12 +121,12 @@ export class Membership {
    */
   counts(peer: NodeId, claimed: Incarnation | undefined): boolean {
     if (claimed === undefined || this.#configuration.of(peer)) return true;
-    return claimed === (this.acquaintance.identityOf(peer) ?? claimed);
+    return claimed === (this.registration.identityOf(peer) ?? claimed);
   }
 
   /** The disk of a node, as far as this one knows. */
   diskOf(node: NodeId): Incarnation | undefined {
-    return node === this.#self ? this.#identity : this.acquaintance.identityOf(node);
+    return node === this.#self ? this.#identity : this.registration.identityOf(node);
   }
 
   /** What operations are told while it may not. */
@@ -151,30 +151,30 @@ export class Membership {
 
   get isIdle(): boolean {
     if (this.#state !== 'member') return false;
-    return !this.acquaintance.isIncomplete && this.#replacements.isIdle;
+    return !this.registration.isIncomplete && this.#replacements.isIdle;
   }
 
   link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
-    this.acquaintance.link(peer, up);
-    if (!this.acquaintance.linked.has(peer)) return;
+    this.registration.link(peer, up);
+    if (!this.registration.linked.has(peer)) return;
     this.#recovery.linked(peer);
-    if (this.#state !== 'waiting') this.acquaintance.introduceTo(peer, effects);
+    if (this.#state !== 'waiting') this.registration.introduceTo(peer, effects);
     if (this.mark !== noMark) this.#replacements.tell(peer, effects);
   }
 
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
-    const { linked } = this.acquaintance;
+    const { linked } = this.registration;
     if (now - this.#introducedAt >= this.#resendMs) {
       this.#introducedAt = now;
       if (this.#state === 'waiting') for (const peer of linked) this.#replacements.tell(peer, effects);
-      else this.acquaintance.introduce(effects);
+      else this.registration.introduce(effects);
     }
     if (this.#isCopying) this.#recovery.ask(linked, effects, now);
     this.#replacements.tick(linked, effects, now);
   }
 
   introduced(from: NodeId, message: Introduce, effects: Effects<RegisterProtocol>): void {
-    this.acquaintance.introduced(from, message, effects);
+    this.registration.introduced(from, message, effects);
   }
 
   /**
@@ -184,8 +184,8 @@ export class Membership {
   acquainted(from: NodeId, message: Acquainted, effects: Effects<RegisterProtocol>): void {
     if (this.#state === 'waiting') return;
     if (message.identity !== this.#identity && this.isReplacement) return this.#replacements.tell(from, effects);
-    const wasKnown = this.acquaintance.isKnownTo([from]);
-    const isLost = this.acquaintance.acquainted(from, message, effects);
+    const wasKnown = this.registration.isKnownTo([from]);
+    const isLost = this.registration.acquainted(from, message, effects);
     if (!wasKnown && !isLost) this.#recovery.linked(from); // its pages count from now on
     if (isLost && this.#state === 'member') this.#enter('lost', effects);
     this.#endIfComplete(effects);
@@ -196,7 +196,7 @@ export class Membership {
     const common = this.#others.filter((node) => node !== from && members.includes(node));
     if (!this.agrees(from, mark, effects) || this.#state !== 'member' || !this.#isKnownTo(common)) return;
     const page = this.#registers.page(position, this.#limits, from);
-    const [incarnation, identity, { peers }] = [this.#incarnation, this.#identity, this.acquaintance];
+    const [incarnation, identity, { peers }] = [this.#incarnation, this.#identity, this.registration];
     effects.to(from, { type: 'page', request, incarnation, identity, peers, ...page });
   }
 
@@ -204,8 +204,8 @@ export class Membership {
     if (!this.#isCopying || !this.#recovery.answered(from, page)) return;
     if (this.#state === 'lost' && !this.#isAdmittedBy(from, page, effects)) return;
     this.#recovery.paged(from, page, effects, now);
-    this.acquaintance.learn(from, page.identity, effects);
-    this.acquaintance.learnFrom(page.peers, effects);
+    this.registration.learn(from, page.identity, effects);
+    this.registration.learnFrom(page.peers, effects);
     for (const { key, cell } of page.cells) {
       const set = this.#registers.setOf(key);
       if (set?.isHere) this.#registers.adopt(key, set, cell, effects);
@@ -239,7 +239,7 @@ export class Membership {
       standing: this.#state,
       ready: this.#state === 'member' && this.#otherReplicas.every((others) => this.#isKnownTo(others)),
       replacements: this.#configuration.replacements,
-      peers: this.acquaintance.status,
+      peers: this.registration.status,
     };
   }
 
@@ -259,7 +259,7 @@ export class Membership {
 
   /** A disk that a configuration names is known to all who have that one, and nobody else counts what it says. */
   #isKnownTo(nodes: readonly NodeId[]): boolean {
-    return this.isReplacement || this.acquaintance.isKnownTo(nodes);
+    return this.isReplacement || this.registration.isKnownTo(nodes);
   }
 
   /** Throws `SynodError` `replaced` if it says that this disk is nobody's. */
@@ -268,7 +268,7 @@ export class Membership {
     const former = this.#configuration.of(this.#self);
     const changed = this.#replacements.take(replacements, effects);
     if (this.mark === mark) return false;
-    this.acquaintance.renew(changed, this.#otherReplicas, effects);
+    this.registration.renew(changed, this.#otherReplicas, effects);
     const own = this.#configuration.of(this.#self);
     if (own && own.disk !== this.#identity && this.#state !== 'waiting') throw replaced(own, this.#identity);
     // Also one that was the node's before, and does not know what the others did without it.
@@ -283,13 +283,13 @@ export class Membership {
    */
   #isAdmittedBy(from: NodeId, { peers }: Page, effects: Effects<RegisterProtocol>): boolean {
     const known = peers.find(({ node }) => node === this.#self)?.identity ?? this.#identity;
-    if (known !== this.#identity) this.acquaintance.knownAs(from, known, effects);
-    this.acquaintance.takeOver(this.#recovery.canCopyFromAll, effects);
+    if (known !== this.#identity) this.registration.knownAs(from, known, effects);
+    this.registration.takeOver(this.#recovery.canCopyFromAll, effects);
     return known === this.#identity;
   }
 
   #enter(standing: MemberState, effects: Effects<RegisterProtocol>): void {
-    this.acquaintance.takeOver(false, effects);
+    this.registration.takeOver(false, effects);
     this.#state = standing;
     this.#tellDisk();
     this.#recovery.begin();
@@ -311,7 +311,7 @@ export class Membership {
     if (this.#recovery.isDisputed) return this.#recovery.begin();
     if (this.#state === 'lost') {
       // A peer that still knows the former disk would find it lost again.
-      if (this.#hasCopied(this.#others, this.#others.length) && this.acquaintance.isKnownTo(this.#others)) {
+      if (this.#hasCopied(this.#others, this.#others.length) && this.registration.isKnownTo(this.#others)) {
         this.#isHealed = true;
         effects.put(registerKeys.healed, { kind: 'healed' });
         this.#enter('member', effects);

@@ -61,7 +61,7 @@ export class Replica {
       const set = objectionToKey(key) ? undefined : this.#registers.setOf(key);
       if (!set?.isHere || !this.#membership.mayServe(set)) return undefined;
       // A client cannot tell that this disk is a backup. Only peers can.
-      if (!this.#membership.acquaintance.hasMetMajority(set.others)) return undefined;
+      if (!this.#membership.registration.hasMetMajority(set.others)) return undefined;
       const { length: replicas } = set.replicas;
       const basis = this.#bases.of(this.#membership, set.replicas);
       if (timestampOnly) return { timestamp: this.#registers.timestamp(key), value: undefined, replicas, basis };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { Effects } from '@synod/kernel';
-import { Acquaintance } from './acquaintance.js';
+import { DiskRegistration } from './disk-registration.js';
 import { Membership } from './membership.js';
 import { paxosKeys } from '../encoding/records.js';
 import type { LogProtocol } from '../replicated-log.js';
@@ -9,17 +9,17 @@ import { Cluster } from '../../test/cluster.js';
 const ballot = { round: 0, server: 'S1' };
 const effects = () => new Effects<LogProtocol<string>>();
 
-function acquaintanceOf(members: readonly string[]): Acquaintance<string> {
+function registrationOf(members: readonly string[]): DiskRegistration<string> {
   const membership = new Membership<string>('S1', members);
-  return new Acquaintance<string>({ self: 'S1', members, random: () => 0.5, membership });
+  return new DiskRegistration<string>({ self: 'S1', members, random: () => 0.5, membership });
 }
 
 function fresh(members: readonly string[]) {
-  const acquaintance = acquaintanceOf(members);
-  acquaintance.begin(effects());
+  const registration = registrationOf(members);
+  registration.begin(effects());
   const confirm = (from: string, identity = '8000000080000000') =>
-    acquaintance.acquainted(from, { type: 'acquainted', ballot, height: 0, identity }, effects());
-  return { acquaintance, confirm };
+    registration.acquainted(from, { type: 'acquainted', ballot, height: 0, identity }, effects());
+  return { registration, confirm };
 }
 
 test.each([
@@ -31,29 +31,29 @@ test.each([
   [7, 4],
 ])('of %i servers a new disk takes part once %i others know it: a majority of the others', (servers, needed) => {
   const members = Array.from({ length: servers }, (_, i) => `S${i + 1}`);
-  const { acquaintance, confirm } = fresh(members);
+  const { registration, confirm } = fresh(members);
   for (let known = 0; known < needed; known++) {
-    expect(acquaintance.ready).toBe(false);
+    expect(registration.ready).toBe(false);
     confirm(`S${known + 2}`);
     confirm(`S${known + 2}`); // counts once
   }
-  expect(acquaintance.ready).toBe(true);
+  expect(registration.ready).toBe(true);
 });
 
 test('the identity is durable before anybody is told', () => {
-  const acquaintance = acquaintanceOf(['S1', 'S2', 'S3']);
+  const registration = registrationOf(['S1', 'S2', 'S3']);
   const first = effects();
-  acquaintance.begin(first);
-  acquaintance.introduce(['S2'], first);
+  registration.begin(first);
+  registration.introduce(['S2'], first);
   expect(first.persist.map(({ key }) => key)).toEqual([paxosKeys.identity]);
   expect(first.send.map(({ to, message }) => [to, message.type])).toEqual([['S2', 'introduce']]);
 });
 
 test('a server remembers the first identity of a peer, durably, and names it to any later one', () => {
-  const { acquaintance } = fresh(['S1', 'S2', 'S3']);
+  const { registration } = fresh(['S1', 'S2', 'S3']);
   const answers = ['aaaa', 'bbbb'].map((identity) => {
     const step = effects();
-    acquaintance.introduced('S2', { type: 'introduce', ballot, height: 0, identity, established: false }, step);
+    registration.introduced('S2', { type: 'introduce', ballot, height: 0, identity, established: false }, step);
     const [sent] = step.send;
     return [step.persist.length, sent!.message.type === 'acquainted' && sent!.message.identity];
   });
@@ -69,12 +69,12 @@ test('a disk that a peer does not know stops the server', () => {
 });
 
 test('a disk that a block names before it has taken part waits for that block', () => {
-  const { acquaintance } = fresh(['S1', 'S2', 'S3']);
+  const { registration } = fresh(['S1', 'S2', 'S3']);
   for (const from of ['S2', 'S3']) {
     const identity = '8000000080000000';
-    acquaintance.acquainted(from, { type: 'acquainted', ballot, height: 7, identity }, effects());
+    registration.acquainted(from, { type: 'acquainted', ballot, height: 7, identity }, effects());
   }
-  expect([acquaintance.ready, acquaintance.waits]).toEqual([false, true]);
+  expect([registration.ready, registration.waits]).toEqual([false, true]);
 });
 
 describe('a server takes part in one life only of those that a lost disk separates, whoever is in reach', () => {

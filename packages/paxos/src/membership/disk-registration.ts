@@ -17,7 +17,7 @@ import { paxosKeys, type MemberState } from '../encoding/records.js';
  * A replacement takes part by another way: it waits for the block that names its disk. From that block on the disk it
  * replaces takes part no more: of two disks with one name, each height has one that votes.
  */
-export class Acquaintance<T> {
+export class DiskRegistration<T> {
   readonly #self: NodeId;
   readonly #others: readonly NodeId[];
   readonly #membership: Membership<T>;

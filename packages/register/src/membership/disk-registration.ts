@@ -10,7 +10,7 @@ import { nameInKey, registerKeys } from '../replica/records.js';
  * *all* other replicas, so that one that starts with an empty disk learns from any of them that it had a former life,
  * whose acknowledgements may still be counted.
  */
-export class Acquaintance {
+export class DiskRegistration {
   readonly #others: ReadonlySet<NodeId>;
   readonly #identity: Incarnation;
   /** Identities of the peers' disks. */
