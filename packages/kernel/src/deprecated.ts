@@ -9,3 +9,9 @@ export {
   /** @deprecated Use `rollbackDetectorKey`. */
   rollbackDetectorKey as witnessKey,
 } from './disk/rollback-detector.js';
+export {
+  /** @deprecated Use `DiskEpoch`. */
+  type DiskEpoch as Opening,
+  /** @deprecated Use `EarlierDiskEpoch`. */
+  type EarlierDiskEpoch as EarlierOpening,
+} from './disk/disk-state.js';

@@ -1,6 +1,6 @@
 import type { ByteWriter } from './encoding/bytes.js';
 import type { Machine, NodeId, Outgoing, Output, Input, Protocol, Put, Time } from './machine.js';
-import type { Opening, DiskState } from './disk/disk-state.js';
+import type { DiskEpoch, DiskState } from './disk/disk-state.js';
 
 /**
  * The ports of a node: what the loop needs from the world. Every port has an in-memory implementation in this
@@ -21,7 +21,7 @@ export interface KeyRange {
 /** Ordered, durable key-value storage. Keys are ASCII; values are bytes that the storage must not modify. */
 export interface Storage {
   /** The disk's identity, and its state when this process opened it. */
-  readonly opening: Opening;
+  readonly opening: DiskEpoch;
   /** The number of the disk's last durable write. It increases with every write that changes something. */
   readonly lastNumber: number;
   /**

@@ -4,7 +4,7 @@ import {
   RollbackDetector,
   rollbackDetectorKey,
   type KeyRange,
-  type Opening,
+  type DiskEpoch,
   type Random,
   type DiskState,
   type Storage,
@@ -88,7 +88,7 @@ export class SimulatedDisk implements DiskFaults {
   /** What the running process has heard, and the part of it that a durable write followed. */
   #heard: HeardWrites = new Map();
   #heardDurably: HeardWrites = new Map();
-  #openings = 0n;
+  #epochs = 0n;
   #number = 0;
   #busyUntil = 0;
   #unsynced: Unsynced | undefined;
@@ -170,13 +170,13 @@ export class SimulatedDisk implements DiskFaults {
   /** What the next process would say of this disk, had it forgotten; undefined if it would forget nothing. */
   stateWithout(kept: number): DiskState | undefined {
     const { records, number } = this.#without(kept);
-    const opening = { ...this.#nextOpening(), recovered: number };
+    const opening = { ...this.#nextEpoch(), recovered: number };
     return number < this.#number ? new RollbackDetector(opening, records.get(rollbackDetectorKey)).standing : undefined;
   }
 
   /** What the next process on this disk would remember of its peers. */
   detector(): RollbackDetector {
-    return new RollbackDetector(this.#nextOpening(), this.#durable.get(rollbackDetectorKey));
+    return new RollbackDetector(this.#nextEpoch(), this.#durable.get(rollbackDetectorKey));
   }
 
   /** The node hears that a peer's disk holds so many writes. */
@@ -218,8 +218,8 @@ export class SimulatedDisk implements DiskFaults {
 
   /** The storage port of one process on this disk. */
   mount(process: Process): Storage {
-    const opening = this.#nextOpening();
-    this.#openings++;
+    const opening = this.#nextEpoch();
+    this.#epochs++;
     const lastNumber = (): number => this.#number;
     return {
       opening,
@@ -312,8 +312,8 @@ export class SimulatedDisk implements DiskFaults {
     this.#unsynced?.batches.push(batch);
   }
 
-  #nextOpening(): Opening {
-    return { disk: this.#name, incarnation: this.#openings + 1n, recovered: this.#number };
+  #nextEpoch(): DiskEpoch {
+    return { disk: this.#name, incarnation: this.#epochs + 1n, recovered: this.#number };
   }
 
   #write(batch: readonly StorageWrite[], done: (error?: Error) => void): void {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { invariant, SynodError, type KeyRange, type Opening, type Storage, type StorageWrite } from '@synod/kernel';
+import { invariant, SynodError, type KeyRange, type DiskEpoch, type Storage, type StorageWrite } from '@synod/kernel';
 import { apply, changesIn, overlay, type Changes } from './changes.js';
 import { prepareCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
@@ -57,7 +57,7 @@ export class LevelStorage implements Storage {
   readonly identity: StoreIdentity;
   /** The store held nothing when it was opened. */
   readonly fresh: boolean;
-  readonly opening: Opening;
+  readonly opening: DiskEpoch;
   readonly #database: Database;
   readonly #journal: Journal;
   readonly #checkpointBytes: number;

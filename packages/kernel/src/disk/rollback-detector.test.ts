@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
-import type { EarlierOpening, DiskState } from './disk-state.js';
+import type { EarlierDiskEpoch, DiskState } from './disk-state.js';
 import { RollbackDetector } from './rollback-detector.js';
 
 const own = { disk: 'own', incarnation: 1n, recovered: 0 };
 
 /** The disk of S2, as it says itself. */
-function disk(incarnation: bigint, recovered: number, earlier: readonly EarlierOpening[] = [], name = 'a'): DiskState {
+function disk(incarnation: bigint, recovered: number, earlier: readonly EarlierDiskEpoch[] = [], name = 'a'): DiskState {
   return { disk: name, incarnation, recovered, earlier };
 }
 
-/** One that has met S2 in its first opening, and heard of so many writes. */
+/** One that has met S2 in its first epoch, and heard of so many writes. */
 function detectorOf(number: number): RollbackDetector {
   const detector = new RollbackDetector(own, undefined);
   expect(detector.greet('S2', disk(10n, 0))).toBeUndefined();
@@ -96,9 +96,9 @@ describe('a peer that comes back', () => {
 
   test('and was refused stays so over restarts on both sides', () => {
     const detector = detectorOf(7);
-    const openings = [{ incarnation: 10n, after: 0 }];
-    expect(detector.greet('S2', disk(11n, 6, openings))).toBeDefined();
-    expect(restarted(detector).greet('S2', disk(12n, 12, [...openings, { incarnation: 11n, after: 6 }]))).toBeDefined();
+    const epochs = [{ incarnation: 10n, after: 0 }];
+    expect(detector.greet('S2', disk(11n, 6, epochs))).toBeDefined();
+    expect(restarted(detector).greet('S2', disk(12n, 12, [...epochs, { incarnation: 11n, after: 6 }]))).toBeDefined();
   });
 
   test('with another disk is judged by the writes of that one, and with the first again by those of the first', () => {
@@ -113,12 +113,12 @@ describe('a peer that comes back', () => {
 
   test('and has written nothing in an opening is not expected to name that one', () => {
     const detector = detectorOf(7);
-    const openings = [{ incarnation: 10n, after: 0 }];
-    expect(detector.greet('S2', disk(11n, 7, openings))).toBeUndefined();
-    expect(detector.greet('S2', disk(12n, 7, openings))).toBeUndefined();
+    const epochs = [{ incarnation: 10n, after: 0 }];
+    expect(detector.greet('S2', disk(11n, 7, epochs))).toBeUndefined();
+    expect(detector.greet('S2', disk(12n, 7, epochs))).toBeUndefined();
     detector.heard('S2', 8);
-    expect(detector.greet('S2', disk(13n, 8, [...openings, { incarnation: 12n, after: 7 }]))).toBeUndefined();
-    expect(detector.greet('S2', disk(14n, 7, openings))).toBeDefined();
+    expect(detector.greet('S2', disk(13n, 8, [...epochs, { incarnation: 12n, after: 7 }]))).toBeUndefined();
+    expect(detector.greet('S2', disk(14n, 7, epochs))).toBeDefined();
   });
 });
 

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import type { NodeId, Time } from '../machine.js';
-import type { EarlierOpening, Opening, DiskState } from './disk-state.js';
+import type { EarlierDiskEpoch, DiskEpoch, DiskState } from './disk-state.js';
 
 /** Where the rollback detector keeps its record, outside the keys of any machine. */
 export const rollbackDetectorKey = 'node/witness';
@@ -11,10 +11,10 @@ export const rollbackDetectorKey = 'node/witness';
  */
 const disksRemembered = 16;
 
-/** How many earlier openings a disk names. A peer that has met none of them judges by the oldest. */
-const openingsNamed = 16;
+/** How many earlier epochs a disk names. A peer that has met none of them judges by the oldest. */
+const epochsNamed = 16;
 
-/** How far a peer's disk was known to reach: the last write heard of, and the opening that made it. */
+/** How far a peer's disk was known to reach: the last write heard of, and the epoch that made it. */
 interface Memory {
   readonly disk: string;
   incarnation: bigint;
@@ -26,21 +26,21 @@ interface Memory {
  * disk that confirmed what it had not kept, one that was cut short or set back to an older copy looks whole to its owner.
  *
  * A number alone would not do: a disk that lost its last write and made another one holds as many as before. So a disk
- * names its openings, and a write is known by its number and the opening that made it.
+ * names its epochs, and a write is known by its number and the epoch that made it.
  */
 export class RollbackDetector {
   readonly standing: DiskState;
   /** The disks of each peer, the one that was welcomed last at the end. */
   readonly #peers = new Map<NodeId, Memory[]>();
-  /** The opening of each peer that was last welcomed since this node's own start. */
+  /** The epoch of each peer that was last welcomed since this node's own start. */
   readonly #present = new Map<NodeId, { readonly known: Memory; readonly incarnation: bigint }>();
   #cut: string | undefined;
   #news = false;
-  /** Whether a record names this opening yet. */
-  #namesOpening = false;
+  /** Whether a record names this epoch yet. */
+  #namesEpoch = false;
 
   /** `record`: what the disk holds under `rollbackDetectorKey`. Throws `SynodError` `corrupt` if it makes no sense. */
-  constructor(opening: Opening, record: Uint8Array | undefined) {
+  constructor(opening: DiskEpoch, record: Uint8Array | undefined) {
     const earlier = record === undefined ? [] : this.#recover(new ByteReader(record));
     this.standing = { ...opening, earlier: earlier.filter(({ incarnation }) => incarnation !== opening.incarnation) };
   }
@@ -61,7 +61,7 @@ export class RollbackDetector {
     const known = disks.find((one) => one.disk === disk) ?? { disk, incarnation: writer, number: 0 };
     const end = endOf(known.incarnation, standing);
     if (end < known.number) {
-      // A disk that was put back from a copy does not name the opening that is lost: what it holds is what is left.
+      // A disk that was put back from a copy does not name the epoch that is lost: what it holds is what is left.
       const isNamed = earlier.some((opening) => opening.incarnation === known.incarnation);
       const left = isNamed || recovered >= known.number ? end : recovered;
       return `write ${known.number} of ${peer}, whose disk has lost those after ${left}`;
@@ -93,18 +93,18 @@ export class RollbackDetector {
   /** The record, to go with a write; undefined if it would say nothing new. The time makes no difference. */
   recordWith(now?: Time): Uint8Array | undefined;
   recordWith(): Uint8Array | undefined {
-    if (!this.#news && this.#namesOpening) return undefined;
+    if (!this.#news && this.#namesEpoch) return undefined;
     this.#news = false;
-    this.#namesOpening = true;
+    this.#namesEpoch = true;
     return this.record();
   }
 
   /** All that is to be kept. */
   record(): Uint8Array {
     const { incarnation, recovered, earlier } = this.standing;
-    const openings = [...earlier, { incarnation, after: recovered }].slice(-openingsNamed);
-    const writer = new ByteWriter().text(this.#cut ?? '').number(openings.length);
-    for (const opening of openings) writer.uint64(opening.incarnation).number(opening.after);
+    const epochs = [...earlier, { incarnation, after: recovered }].slice(-epochsNamed);
+    const writer = new ByteWriter().text(this.#cut ?? '').number(epochs.length);
+    for (const opening of epochs) writer.uint64(opening.incarnation).number(opening.after);
     let count = 0;
     for (const disks of this.#peers.values()) count += disks.length;
     writer.number(count);
@@ -120,11 +120,11 @@ export class RollbackDetector {
     this.#news = true;
   }
 
-  #recover(reader: ByteReader): EarlierOpening[] {
+  #recover(reader: ByteReader): EarlierDiskEpoch[] {
     this.#cut = reader.text() || undefined;
-    const openings: EarlierOpening[] = [];
+    const epochs: EarlierDiskEpoch[] = [];
     for (let left = reader.number(); left > 0; left--) {
-      openings.push({ incarnation: reader.uint64(), after: reader.number() });
+      epochs.push({ incarnation: reader.uint64(), after: reader.number() });
     }
     for (let left = reader.number(); left > 0; left--) {
       const peer = reader.text();
@@ -132,11 +132,11 @@ export class RollbackDetector {
       this.#peers.set(peer, [...(this.#peers.get(peer) ?? []), known]);
     }
     reader.done();
-    return openings;
+    return epochs;
   }
 }
 
-/** The last write that is left of what an opening of a disk made and what was before it. */
+/** The last write that is left of what an epoch of a disk made and what was before it. */
 function endOf(incarnation: bigint, { incarnation: present, recovered, earlier }: DiskState): number {
   if (incarnation === present) return Infinity;
   const at = earlier.findIndex((opening) => opening.incarnation === incarnation);

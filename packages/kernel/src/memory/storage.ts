@@ -1,9 +1,9 @@
 import type { KeyRange, Storage, StorageWrite } from '../ports.js';
-import type { Opening } from '../disk/disk-state.js';
+import type { DiskEpoch } from '../disk/disk-state.js';
 
 /** Storage in memory: for embedding without a disk, and for tests. As durable as the process. */
 export class MemoryStorage implements Storage {
-  readonly opening: Opening = {
+  readonly opening: DiskEpoch = {
     disk: crypto.randomUUID(),
     incarnation: crypto.getRandomValues(new BigUint64Array(1))[0]!,
     recovered: 0,

@@ -1,7 +1,7 @@
 import { SynodError } from '../errors.js';
 import type { Clock, Failpoints, Observer, Storage, StorageWrite, Transport, TransportEvents } from '../ports.js';
 import { NodeLoop, type NodeLoopOptions } from '../loop.js';
-import type { Opening } from '../disk/disk-state.js';
+import type { DiskEpoch } from '../disk/disk-state.js';
 import { rollbackDetectorKey } from '../disk/rollback-detector.js';
 import { Effects, type Input, type Machine, type OperationId, type Output, type Time } from '../machine.js';
 
@@ -52,7 +52,7 @@ class ManualClock implements Clock {
 
 /** Storage whose writes end when they are told to. */
 class ManualStorage implements Storage {
-  opening: Opening = { disk: 'disk of S1', incarnation: 1n, recovered: 0 };
+  opening: DiskEpoch = { disk: 'disk of S1', incarnation: 1n, recovered: 0 };
   lastNumber = 0;
   /** What the rollback detector remembers is apart: it goes with the writes of others. */
   memory: Uint8Array | undefined;

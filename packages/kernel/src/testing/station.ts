@@ -12,11 +12,11 @@ export interface StationDisk {
   readonly refuses?: (peer: NodeId) => string | undefined;
 }
 
-let openings = 0n;
+let epochs = 0n;
 
 /** Of a disk that is named after its node, opened once more. */
 export function standingOf(node: NodeId): DiskState {
-  return { disk: `disk of ${node}`, incarnation: ++openings, recovered: 0, earlier: [] };
+  return { disk: `disk of ${node}`, incarnation: ++epochs, recovered: 0, earlier: [] };
 }
 
 /** One end of a transport under test: starts it and remembers what it told. Waits fail after ten seconds. */
