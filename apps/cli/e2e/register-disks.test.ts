@@ -42,7 +42,7 @@ test('a server that lost its disk answers nothing before it recovered from all o
     definite: true,
     message: expect.stringMatching(/^S3 takes no part yet: .*S1, S2.*nothing was done$/),
   });
-  // S1 and S3 would be a majority, but what S3 acknowledged in its former life is gone.
+  // S1 and S3 would be a majority, but what S3 acknowledged in its former incarnation is gone.
   await expect(registersOf('S1').read('r1')).rejects.toMatchObject({ code: 'no_quorum', definite: true });
   expect(local.board.get('S3')).toMatchObject({ ready: false, recovering: true });
 

@@ -16,7 +16,7 @@ home.on('data', () => home.write('pong\\n'));
 process.on('SIGTERM', () => home.end('bye\\n', () => process.exit()));
 `;
 
-/** One life of such a server. */
+/** One incarnation of such a server. */
 export interface Life {
   readonly pid: number;
   readonly args: readonly string[];

@@ -45,7 +45,7 @@ export class Recovery<P extends Protocol> implements RecordReader<P['record']> {
   }
 }
 
-/** On a storage that is new. Throws `SynodError` `invalid_argument` if an earlier life would be forgotten. */
+/** On a storage that is new. Throws `SynodError` `invalid_argument` if an earlier incarnation would be forgotten. */
 export function fromNothing<P extends Protocol>(
   options: RecoveryOptions<P> & { readonly storage: Pick<Storage, 'opening'> },
 ): Recovery<P> {

@@ -52,7 +52,7 @@ export type EventLevel = 'debug' | 'info' | 'warn' | 'error';
 
 /** One thing that happened on a server, for logs and event streams. */
 export interface ServerEvent {
-  /** From 1, per life of the server, without gaps. */
+  /** From 1, per incarnation of the server, without gaps. */
   readonly sequence: number;
   /** Unix time in milliseconds. For people; no protocol reads it. */
   readonly timeMs: number;

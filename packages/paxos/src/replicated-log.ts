@@ -48,7 +48,7 @@ export interface LogProtocol<T> {
 
 export interface ReplicatedLogOptions<T> extends Omit<ConsensusOptions<T>, 'application'> {
   /**
-   * Gets every block once, when it is committed, in order. Not again after a restart: what earlier lives committed, `read`
+   * Gets every block once, when it is committed, in order. Not again after a restart: what earlier incarnations committed, `read`
    * tells (the package's README shows how).
    */
   readonly onBlock?: (block: Block<T>) => void;
@@ -94,7 +94,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
   readonly #replacing = new Replacing();
   /** Appends that wait for a promise to carry them: their entries need no durable write but that of the promise. */
   readonly #unlogged: { readonly id: OperationId; readonly value: T }[] = [];
-  /** Appends of this life that wait for their block, by sequence. */
+  /** Appends of this incarnation that wait for their block, by sequence. */
   readonly #waiting = new Map<number, OperationId>();
   readonly #syncs = new Syncs();
   #effects = new Effects<LogProtocol<T>>();

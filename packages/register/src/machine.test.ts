@@ -4,7 +4,7 @@ import { registerMachine } from './machine.js';
 import type { RegisterMessage } from './messages.js';
 import type { RegisterOptions, Replication } from './options.js';
 import type { RegisterCommand, RegisterResult, ReplicaReply } from './protocol.js';
-import { life, LoneNode } from '../test/lone-node.js';
+import { incarnationOf, LoneNode } from '../test/lone-node.js';
 import { bytes } from '../test/notation.js';
 
 const members = ['S1', 'S2', 'S3'];
@@ -20,8 +20,8 @@ function ask(lone: LoneNode, command: RegisterCommand): RegisterResult | undefin
 
 /** S2 writes a cell here. */
 function receive(lone: LoneNode, key: string, value: string, counter = 1): void {
-  const cell = { counter, writer: 'S2', incarnation: life(2), value: bytes(value) };
-  lone.deliver('S2', { type: 'write', incarnation: life(2), mark: noMark, items: [{ number: 1, key, cell }] });
+  const cell = { counter, writer: 'S2', incarnation: incarnationOf(2), value: bytes(value) };
+  lone.deliver('S2', { type: 'write', incarnation: incarnationOf(2), mark: noMark, items: [{ number: 1, key, cell }] });
 }
 
 /** S2 holds nothing of what was asked last. */
@@ -106,14 +106,14 @@ describe('inspection', () => {
   test('tells who knows whom', () => {
     const lone = node();
     lone.step({ kind: 'link', peer: 'S3', up: true });
-    lone.deliver('S3', { type: 'introduce', identity: life(3), replaces: undefined });
+    lone.deliver('S3', { type: 'introduce', identity: incarnationOf(3), replaces: undefined });
     ask(lone, { type: 'read', key: 'a' });
     expect(ask(lone, { type: 'status' })).toEqual({
       type: 'status',
       status: {
         node: 'S1',
-        incarnation: life(1),
-        identity: life(0),
+        incarnation: incarnationOf(1),
+        identity: incarnationOf(0),
         standing: 'member',
         ready: true,
         replacements: [],
@@ -121,7 +121,7 @@ describe('inspection', () => {
         active: 1,
         peers: [
           { node: 'S2', linked: false, identity: undefined, knowsThis: true },
-          { node: 'S3', linked: true, identity: life(3), knowsThis: true },
+          { node: 'S3', linked: true, identity: incarnationOf(3), knowsThis: true },
         ],
       },
     });
@@ -132,9 +132,9 @@ test('who is about to write is told timestamps, and no values', () => {
   const lone = node();
   receive(lone, 'a', 'x', 7);
   const items = [{ number: 1, key: 'a' }];
-  lone.deliver('S2', { type: 'read', incarnation: life(2), mark: noMark, timestampOnly: true, items });
+  lone.deliver('S2', { type: 'read', incarnation: incarnationOf(2), mark: noMark, timestampOnly: true, items });
   expect(lone.last('value').items).toEqual([
-    { number: 1, key: 'a', cell: { counter: 7, writer: 'S2', incarnation: life(2), value: undefined } },
+    { number: 1, key: 'a', cell: { counter: 7, writer: 'S2', incarnation: incarnationOf(2), value: undefined } },
   ]);
 });
 
@@ -153,7 +153,7 @@ describe('who reads by himself is told', () => {
   test('what this replica holds, or when that was written', () => {
     const lone = node();
     receive(lone, 'a', 'x', 7);
-    const timestamp = { counter: 7, writer: 'S2', incarnation: life(2) };
+    const timestamp = { counter: 7, writer: 'S2', incarnation: incarnationOf(2) };
     expect(consult(lone, ['b', 'a'])).toMatchObject([
       { timestamp: undefined, value: undefined, replicas: 3 },
       { timestamp, value: bytes('x'), replicas: 3 },
@@ -191,7 +191,7 @@ describe('who reads by himself is told', () => {
   test('of which replicas and disks: all say the same of the same ones, and of no others', () => {
     const basisOf = (lone: LoneNode): string => {
       for (const peer of ['S1', 'S2', 'S3']) {
-        if (peer !== lone.self) lone.deliver(peer, { type: 'introduce', identity: life(0), replaces: undefined });
+        if (peer !== lone.self) lone.deliver(peer, { type: 'introduce', identity: incarnationOf(0), replaces: undefined });
       }
       return consult(lone)[0]?.basis ?? 'none';
     };
@@ -203,9 +203,9 @@ describe('who reads by himself is told', () => {
     expect(basisOf(node({ replicaSetOf: () => ({ writer: 'any', replicas: ['S1', 'S2'] }) }))).not.toBe(basis);
     const afterLoss = node();
     expect(basisOf(afterLoss)).toBe(basis);
-    afterLoss.deliver('S2', { type: 'introduce', identity: life(8), replaces: life(0) });
+    afterLoss.deliver('S2', { type: 'introduce', identity: incarnationOf(8), replaces: incarnationOf(0) });
     expect(basisOf(afterLoss)).not.toBe(basis);
-    const replacement = { node: 'S3', version: 1, disk: life(9), address: 'host:1', done: true };
+    const replacement = { node: 'S3', version: 1, disk: incarnationOf(9), address: 'host:1', done: true };
     lone.deliver('S2', { type: 'configuration', replacements: [replacement] });
     expect(basisOf(lone)).toMatch(/^[0-9a-f]{16}$/);
     const replaced = basisOf(lone);
@@ -235,7 +235,7 @@ describe('a list is as long as a message may be', () => {
     const lone = node({ limits });
     for (const [i, length] of [4, 6, 1, 25, 2].entries()) receive(lone, keys[i]!, 'x'.repeat(length));
     const items = keys.map((key, i) => ({ number: i + 1, key }));
-    lone.deliver('S2', { type: 'read', incarnation: life(2), mark: noMark, timestampOnly: false, items });
+    lone.deliver('S2', { type: 'read', incarnation: incarnationOf(2), mark: noMark, timestampOnly: false, items });
     expect(itemsTo(lone, 'S2', 'value')).toEqual(['a b', 'c', 'd', 'e']);
     lone.turn(reads);
     holdNothing(lone);

@@ -102,7 +102,7 @@ export interface ReplicaReply {
 
 export interface RegisterStatus {
   readonly node: NodeId;
-  /** Of this life. */
+  /** Of this incarnation. */
   readonly incarnation: Incarnation;
   /** Of this disk. */
   readonly identity: Incarnation;

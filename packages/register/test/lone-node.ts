@@ -17,7 +17,7 @@ export class LoneNode {
   readonly #options: Omit<RegisterOptions, 'random'>;
   #machine: Machine<RegisterProtocol> | undefined;
   #operations = 0;
-  #life = 0;
+  #incarnationOf = 0;
   now: Time = 0;
 
   constructor(options: Omit<RegisterOptions, 'random'>) {
@@ -27,7 +27,7 @@ export class LoneNode {
 
   /** Its disk has the identity `i0`, and all peers know it. */
   beKnown(): this {
-    const [identity, incarnation] = [life(0), life(0)];
+    const [identity, incarnation] = [incarnationOf(0), incarnationOf(0)];
     this.stored.set(registerKeys.node, { kind: 'node', identity, incarnation, standing: 'member' });
     for (const member of this.#options.members) {
       if (member !== this.self) this.stored.set(registerKeys.known(member), { kind: 'known' });
@@ -90,7 +90,7 @@ export class LoneNode {
 
   #running(): Machine<RegisterProtocol> {
     if (this.#machine) return this.#machine;
-    const number = ++this.#life;
+    const number = ++this.#incarnationOf;
     const definition = registerMachine({ ...this.#options, random: () => number / 2 ** 32 });
     const reader = { get: (key: string) => this.stored.get(key) };
     const builder = definition.recover(reader, this.now);
@@ -100,6 +100,6 @@ export class LoneNode {
 }
 
 /** The incarnation that the n-th life of a lone node has. */
-export function life(number: number): string {
+export function incarnationOf(number: number): string {
   return number.toString(16).padStart(8, '0').repeat(2);
 }

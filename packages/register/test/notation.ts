@@ -5,7 +5,7 @@ import type { Incarnation } from '../src/membership/incarnation.js';
 import type { Item, Peer, RegisterMessage, RequestId, ValueItem } from '../src/messages.js';
 import type { RegisterRecord } from '../src/replica/records.js';
 import { nameInKey } from '../src/replica/records.js';
-import { life } from './lone-node.js';
+import { incarnationOf } from './lone-node.js';
 
 /**
  * The compact text in which scenarios write messages and records. Incarnations are `i1`, `i2`; a request is `i1#7`; a
@@ -23,15 +23,15 @@ export function showMessage(message: RegisterMessage): string {
     case 'write':
       return `${message.type} ${showList<ValueItem>(message, ({ cell }) => ` ${showCell(cell)}`)}`;
     case 'introduce':
-      return `introduce ${showLife(message.identity)}${message.replaces ? ` replaces ${showLife(message.replaces)}` : ''}`;
+      return `introduce ${showIncarnation(message.identity)}${message.replaces ? ` replaces ${showIncarnation(message.replaces)}` : ''}`;
     case 'acquainted':
-      return `acquainted ${showLife(message.identity)}`;
+      return `acquainted ${showIncarnation(message.identity)}`;
     case 'copy':
       return `copy ${showQuestion(message)} from ${message.from} ${message.members.join(' ')}`;
     case 'page': {
       const { request, incarnation, identity, peers, next, cells } = message;
-      const known = peers.map((peer) => ` ${peer.node}=${showLife(peer.identity)}`).join('');
-      const head = `page ${showRequest(request)} ${showLife(incarnation)} disk ${showLife(identity)}${known}`;
+      const known = peers.map((peer) => ` ${peer.node}=${showIncarnation(peer.identity)}`).join('');
+      const head = `page ${showRequest(request)} ${showIncarnation(incarnation)} disk ${showIncarnation(identity)}${known}`;
       return `${head} next ${next ?? 'none'}${cells.map(({ key, cell }) => ` ${key} ${showCell(cell)}`).join('')}`;
     }
     case 'configuration':
@@ -53,15 +53,15 @@ export function parseMessage(line: string): RegisterMessage {
     case 'write':
       return { type, ...words.questions(() => ({ cell: words.cell()! })) };
     case 'introduce':
-      return { type, identity: words.life(), replaces: words.has('replaces') ? words.life() : undefined };
+      return { type, identity: words.incarnationOf(), replaces: words.has('replaces') ? words.incarnationOf() : undefined };
     case 'acquainted':
-      return { type, identity: words.life() };
+      return { type, identity: words.incarnationOf() };
     case 'copy':
       return { type, ...words.question(), from: Number(words.take(/^from (\d+)/)[1]), members: words.rest() };
     case 'page': {
-      const [request, incarnation] = [words.request(), words.life()];
+      const [request, incarnation] = [words.request(), words.incarnationOf()];
       invariant(words.has('disk'), 'a page names its disk');
-      const identity = words.life();
+      const identity = words.incarnationOf();
       const peers = words.peers();
       const next = words.take(/^next (\S+)/)[1]!;
       return {
@@ -85,9 +85,9 @@ export function showRecord(key: string, record: RegisterRecord | undefined): str
     case undefined:
       return `remove ${name}`;
     case 'node':
-      return `persist life ${showLife(record.incarnation)} disk ${showLife(record.identity)}${record.standing === 'member' ? '' : ` ${record.standing}`}`;
+      return `persist life ${showIncarnation(record.incarnation)} disk ${showIncarnation(record.identity)}${record.standing === 'member' ? '' : ` ${record.standing}`}`;
     case 'peer':
-      return `persist ${key.includes('/superseded/') ? 'superseded' : `peer ${name}`} ${showLife(record.identity)}`;
+      return `persist ${key.includes('/superseded/') ? 'superseded' : `peer ${name}`} ${showIncarnation(record.identity)}`;
     case 'healed':
       return 'persist healed';
     case 'known':
@@ -110,7 +110,7 @@ export function text(value: Uint8Array | undefined): string {
 }
 
 export function showReplacement({ node, version, disk, address, done }: Replacement): string {
-  return `${node} v${version} ${showLife(disk)} at ${address}${done ? ' done' : ''}`;
+  return `${node} v${version} ${showIncarnation(disk)} at ${address}${done ? ' done' : ''}`;
 }
 
 function showQuestion(question: { readonly request: RequestId; readonly mark: Mark }): string {
@@ -118,7 +118,7 @@ function showQuestion(question: { readonly request: RequestId; readonly mark: Ma
 }
 
 function showMark({ mark }: { readonly mark: Mark }): string {
-  return mark === noMark ? '' : ` @${showLife(mark)}`;
+  return mark === noMark ? '' : ` @${showIncarnation(mark)}`;
 }
 
 /** The mark stands behind the number of the first. */
@@ -129,22 +129,22 @@ function showList<I extends Item>(
   const { incarnation, mark = noMark, items } = message;
   const [first, ...others] = items.map((item) => [`#${item.number}`, `${item.key}${showCellOf(item)}`]);
   const [number, rest] = first!;
-  const head = `${showLife(incarnation)}${number}${showMark({ mark })} ${rest}`;
+  const head = `${showIncarnation(incarnation)}${number}${showMark({ mark })} ${rest}`;
   return [head, ...others.map((words) => words.join(' '))].join(' + ');
 }
 
 function showRequest({ incarnation, number }: RequestId): string {
-  return `${showLife(incarnation)}#${number}`;
+  return `${showIncarnation(incarnation)}#${number}`;
 }
 
-function showLife(incarnation: string): string {
+function showIncarnation(incarnation: string): string {
   return `i${parseInt(incarnation.slice(8), 16)}`;
 }
 
 function showCell(cell: Cell | undefined): string {
   if (!cell) return 'none';
   const { counter, writer, incarnation, value } = cell;
-  return `(${counter}, ${writer}, ${showLife(incarnation)})${value ? `=${text(value)}` : ' deleted'}`;
+  return `(${counter}, ${writer}, ${showIncarnation(incarnation)})${value ? `=${text(value)}` : ' deleted'}`;
 }
 
 /** The words of a line, read one by one. */
@@ -172,12 +172,12 @@ class Words {
     return true;
   }
 
-  life(): string {
-    return life(Number(this.take(/^i(\d+)/)[1]));
+  incarnationOf(): string {
+    return incarnationOf(Number(this.take(/^i(\d+)/)[1]));
   }
 
   request(): RequestId {
-    return { incarnation: this.life(), number: this.number() };
+    return { incarnation: this.incarnationOf(), number: this.number() };
   }
 
   number(): number {
@@ -188,14 +188,14 @@ class Words {
     const request = this.request();
     if (!this.#rest.startsWith('@')) return { request, mark: noMark };
     this.take(/^@/);
-    return { request, mark: this.life() };
+    return { request, mark: this.incarnationOf() };
   }
 
   /** `S2=i2 S3=i7`: the disks of nodes. */
   peers(): Peer[] {
     const peers: Peer[] = [];
     for (let match; (match = /^(\w+)=i(\d+) ?/.exec(this.#rest)); this.#rest = this.#rest.slice(match[0].length)) {
-      peers.push({ node: match[1]!, identity: life(Number(match[2])) });
+      peers.push({ node: match[1]!, identity: incarnationOf(Number(match[2])) });
     }
     return peers;
   }
@@ -226,7 +226,7 @@ class Words {
     while (this.#rest !== '') {
       const node = this.word();
       const version = Number(this.take(/^v(\d+)/)[1]);
-      const disk = this.life();
+      const disk = this.incarnationOf();
       const address = this.take(/^at (\S+)/)[1]!;
       replacements.push({ node, version, disk, address, done: this.has('done') });
     }
@@ -236,7 +236,7 @@ class Words {
   cell(): Cell | undefined {
     if (this.has('none')) return undefined;
     const [, counter, writer, number] = this.take(/^\((\d+), (\w+), i(\d+)\)/);
-    const stamp = { counter: Number(counter), writer: writer!, incarnation: life(Number(number)) };
+    const stamp = { counter: Number(counter), writer: writer!, incarnation: incarnationOf(Number(number)) };
     return this.has('deleted') ? { ...stamp, value: undefined } : { ...stamp, value: bytes(this.take(/^=(\S*)/)[1]!) };
   }
 

@@ -2,7 +2,7 @@ import type { Input, NodeId, Output } from '@synod/kernel';
 import type { RegisterMessage } from '../src/messages.js';
 import type { Replication } from '../src/options.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../src/protocol.js';
-import { life, LoneNode } from './lone-node.js';
+import { incarnationOf, LoneNode } from './lone-node.js';
 import { bytes, parseMessage, showMessage, showRecord, showReplacement, text } from './notation.js';
 
 /**
@@ -85,7 +85,7 @@ class Player {
   #parse(line: string): Input<RegisterProtocol> {
     const message = /^(?<from>\w+)(?: on i(?<disk>\d+))?: (?<message>.*)$/.exec(line)?.groups;
     if (message) {
-      const disk = message['disk'] === undefined ? undefined : life(Number(message['disk']));
+      const disk = message['disk'] === undefined ? undefined : incarnationOf(Number(message['disk']));
       return { kind: 'deliver', from: message['from']!, message: parseMessage(message['message']!), disk };
     }
     const [verb, first, second, third] = line.split(' ');
@@ -99,7 +99,7 @@ function commandOf(verb: string, key: string, value: string | undefined, address
     case 'write':
       return { type: 'write', key, value: bytes(value!) };
     case 'replace':
-      return { type: verb, node: key, disk: life(Number(value!.slice(1))), address: address! };
+      return { type: verb, node: key, disk: incarnationOf(Number(value!.slice(1))), address: address! };
     case 'read':
     case 'delete':
     case 'inspect':

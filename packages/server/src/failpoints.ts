@@ -17,7 +17,7 @@ interface Counter {
 }
 
 /**
- * Points in the life of a group of steps at which the process can be killed, named by what is in the group: a step
+ * Points in the incarnation of a group of steps at which the process can be killed, named by what is in the group: a step
  * that took an input of that type counts once at each of the three points.
  */
 export class Failpoints<P extends ServedProtocol> implements FailpointsPort<P> {

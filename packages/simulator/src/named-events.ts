@@ -10,7 +10,7 @@ export class NamedEvents<M> implements TransportEvents<M> {
   readonly #events: TransportEvents<M>;
   readonly #former: (from: NodeId) => void;
   readonly #linked = new Set<NodeId>();
-  /** Of the last life of each node that asked for a link. */
+  /** Of the last incarnation of each node that asked for a link. */
   readonly #standings = new Map<NodeId, DiskState>();
 
   /** `former`: told when a node is heard that bears its name no more, as far as this one knows. */

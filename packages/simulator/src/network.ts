@@ -56,7 +56,7 @@ interface Direction {
   lastArrival: Time;
   /** Until then it carries what was sent before. */
   busyUntil: Time;
-  /** The latest life of the sender that the receiver has judged, and all that it welcomed. */
+  /** The latest incarnation of the sender that the receiver has judged, and all that it welcomed. */
   judged: bigint;
   readonly welcomed: Set<bigint>;
 }
@@ -67,7 +67,7 @@ interface Endpoint<M> {
   readonly events: TransportEvents<M>;
   /** The connection to each peer that this process was last told of. */
   readonly told: Map<NodeId, number>;
-  /** The life of each peer that this process welcomed. */
+  /** The incarnation of each peer that this process welcomed. */
   readonly welcomed: Map<NodeId, bigint>;
   /** The highest number that each peer was sent over the present connection. */
   readonly numbers: Map<NodeId, number>;
@@ -75,7 +75,7 @@ interface Endpoint<M> {
 
 /**
  * Carries messages between processes. A message arrives if its direction is open when it is sent and when it arrives
- * and the receiver runs then, be it in a later life: what a former life was sent or has sent still travels.
+ * and the receiver runs then, be it in a later incarnation: what a former incarnation was sent or has sent still travels.
  */
 export class SimulatedNetwork<M> {
   readonly #timeline: Timeline;
@@ -194,7 +194,7 @@ export class SimulatedNetwork<M> {
   }
 
   /**
-   * Whether what a life of `from` has sent may be delivered: a life that the receiver welcomes, or, of those before it,
+   * Whether what an incarnation of `from` has sent may be delivered: an incarnation that the receiver welcomes, or, of those before it,
    * one that it once did.
    */
   #hear({ events, welcomed }: Endpoint<M>, from: NodeId, to: NodeId, { standing, number }: Sender): boolean {
@@ -206,7 +206,7 @@ export class SimulatedNetwork<M> {
     return true;
   }
 
-  /** The receiver judges a life of the sender; one that is refused is told so. */
+  /** The receiver judges an incarnation of the sender; one that is refused is told so. */
   #welcomes(node: NodeId, peer: NodeId, standing: DiskState): boolean {
     const { events, welcomed } = this.#endpoint(node);
     const direction = this.#direction(peer, node);

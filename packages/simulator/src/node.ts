@@ -69,7 +69,7 @@ export class SimulatedNode<P extends Protocol> {
     return this.#world.disk;
   }
 
-  /** The clock of its present life. */
+  /** The clock of its present incarnation. */
   get clock(): Pick<Process, 'runAt' | 'jump'> | undefined {
     return this.#process;
   }

@@ -8,7 +8,7 @@ interface Alarm {
 }
 
 /**
- * One life of a node, from its start to its crash, and the clock that life sees. The clock starts at 0 each time, like
+ * One incarnation of a node, from its start to its crash, and the clock that incarnation sees. The clock starts at 0 each time, like
  * a process's monotonic clock: a machine that persists an absolute time is found out. It may run at another speed than
  * the others, and jump ahead; back it never goes.
  */

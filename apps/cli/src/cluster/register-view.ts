@@ -12,7 +12,7 @@ const patienceMs = 2000;
 /** What one server tells of itself. */
 export interface RegisterLook {
   readonly server: NodeId;
-  /** None of a server that does not run: it begins its next life without. */
+  /** None of a server that does not run: it begins its next incarnation without. */
   readonly silences: readonly SilenceReport[];
   /** Its cells of the tokens it holds, undefined if empty, by key. One that it does not tell is not among them. */
   readonly cells: ReadonlyMap<string, Cell | undefined>;

@@ -18,7 +18,7 @@ export const emptyEventLog: EventLog = { events: Sequence.empty(), newest: new M
  */
 export function addEvent(log: EventLog, event: ServerEvent, missed: number): EventLog {
   const before = log.newest.get(event.server);
-  // Sequence numbers begin again with each life of a server, and time goes on.
+  // Sequence numbers begin again with each incarnation of a server, and time goes on.
   if (before && event.timeMs <= before.timeMs && event.sequence <= before.sequence) return log;
   let { events } = log;
   if (missed > 0) events = insert(events, gap(event, missed));

@@ -5,7 +5,7 @@ import { Station } from './station.js';
 
 /** A network under test, made anew for every test. */
 export interface TransportNetwork {
-  /** The transport of one node, not started yet. Asked again after `leave`: that of its next life. */
+  /** The transport of one node, not started yet. Asked again after `leave`: that of its next incarnation. */
   transport(node: NodeId): Transport<string> | Promise<Transport<string>>;
   /** Cuts or restores the link between two nodes, both ways. */
   setLink(a: NodeId, b: NodeId, up: boolean): void;

@@ -135,7 +135,7 @@ export class DiskRegistration<T> {
     if (own?.disk === this.#identity && this.#state !== 'established') this.#save('established', effects);
   }
 
-  /** Makes itself known to those of `peers` that have not confirmed it in this life. */
+  /** Makes itself known to those of `peers` that have not confirmed it in this incarnation. */
   introduce(peers: Iterable<NodeId>, effects: PaxosEffects<T>): void {
     if (this.waits) return;
     const strangers = [...peers].filter((peer) => this.#others.includes(peer) && !this.#acquainted.has(peer));

@@ -90,7 +90,7 @@ export class Answers {
     return Math.max(0, ...nodes.map((node) => 2 * (this.#lateMs.get(node) ?? 0)));
   }
 
-  /** When `node` last answered; -Infinity if never in this life. */
+  /** When `node` last answered; -Infinity if never in this incarnation. */
   last(node: NodeId): Time {
     return this.#at.get(node) ?? Number.NEGATIVE_INFINITY;
   }

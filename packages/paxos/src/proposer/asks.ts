@@ -5,7 +5,7 @@ import type { Survey } from '../messages.js';
  * Who waits, here and elsewhere, for a round that begins later: only such a one has looked for what they need. Each server
  * numbers those who ask it, and tells the last number with its answers. The next round of whoever heard that begins after them.
  *
- * The numbers of a life begin at a random place, for answers of the life before may still be on their way.
+ * The numbers of an incarnation begin at a random place, for answers of the incarnation before may still be on their way.
  */
 export class Asks {
   readonly #self: NodeId;
@@ -53,7 +53,7 @@ export class Asks {
     this.#served = Math.max(this.#served, asked);
   }
 
-  /** Up to which number another server's round came after those who asked here; undefined: after none of this life. */
+  /** Up to which number another server's round came after those who asked here; undefined: after none of this incarnation. */
   in({ asked }: Survey): number | undefined {
     const number = asked.find(([server]) => server === this.#self)?.[1] ?? 0;
     return number > this.#before && number <= this.#last ? number : undefined;

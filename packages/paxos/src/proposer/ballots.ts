@@ -9,7 +9,7 @@ import { paxosKeys } from '../encoding/records.js';
  */
 const roundsAhead = 100;
 
-/** The ballots of one server: each is above all that it has issued, in this life or before, and all that it has seen. */
+/** The ballots of one server: each is above all that it has issued, in this incarnation or before, and all that it has seen. */
 export class Ballots<T> {
   readonly #self: NodeId;
   /** The highest round this server made a ballot with; never used again. */

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { Consultation } from './consultation.js';
 import type { ReplicaReply } from '../protocol.js';
-import { life } from '../../test/lone-node.js';
+import { incarnationOf } from '../../test/lone-node.js';
 import { bytes } from '../../test/notation.js';
 
-const timestamp = { counter: 3, writer: 'S1', incarnation: life(1) };
-const reply: ReplicaReply = { timestamp, value: bytes('x'), replicas: 3, basis: life(9) };
+const timestamp = { counter: 3, writer: 'S1', incarnation: incarnationOf(1) };
+const reply: ReplicaReply = { timestamp, value: bytes('x'), replicas: 3, basis: incarnationOf(9) };
 const nothing: ReplicaReply = { ...reply, timestamp: undefined, value: undefined };
 
 function consulted(...replies: (readonly [node: string, reply: ReplicaReply])[]): Consultation {
@@ -39,9 +39,9 @@ test.each<[string, ReplicaReply]>([
   ['a newer write', { ...reply, timestamp: { ...timestamp, counter: 4 } }],
   ['an older write', { ...reply, timestamp: { ...timestamp, counter: 2 } }],
   ['the write of another node', { ...reply, timestamp: { ...timestamp, writer: 'S2' } }],
-  ['the write of another life of that node', { ...reply, timestamp: { ...timestamp, incarnation: life(2) } }],
+  ['the write of another life of that node', { ...reply, timestamp: { ...timestamp, incarnation: incarnationOf(2) } }],
   ['nothing', nothing],
-  ['the same write, on other disks or of other replicas', { ...reply, basis: life(8) }],
+  ['the same write, on other disks or of other replicas', { ...reply, basis: incarnationOf(8) }],
   ['the same write, of more replicas', { ...reply, replicas: 5 }],
 ])('who holds %s does not agree, and nobody makes up for it', (_, other) => {
   const consultation = consulted(['S1', reply], ['S2', other]);

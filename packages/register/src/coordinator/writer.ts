@@ -6,7 +6,7 @@ import type { Round, WriteOperation } from './round.js';
 import { counterOf, type Timestamp } from '../timestamp.js';
 
 /**
- * Writes registers. A single writer knows the highest timestamp of its register, once it has asked for it in this life;
+ * Writes registers. A single writer knows the highest timestamp of its register, once it has asked for it in this incarnation;
  * of many writers each asks every time.
  */
 export class Writer extends Coordinator<WriteOperation> {

@@ -7,7 +7,7 @@ import { nameInKey, registerKeys } from '../replica/records.js';
 
 /**
  * Who knows this disk, and whose disks this node knows. Before its first acknowledgement a node is durably known to
- * *all* other replicas, so that one that starts with an empty disk learns from any of them that it had a former life,
+ * *all* other replicas, so that one that starts with an empty disk learns from any of them that it had a former incarnation,
  * whose acknowledgements may still be counted.
  */
 export class DiskRegistration {

@@ -1,6 +1,6 @@
 import type { Random } from '@synod/kernel';
 
-/** 64 random bits as 16 hexadecimal digits: names one life of a node, or one life of its disk. */
+/** 64 random bits as 16 hexadecimal digits: names one incarnation of a node, or one incarnation of its disk. */
 export type Incarnation = string;
 
 export function newIncarnation(random: Random): Incarnation {

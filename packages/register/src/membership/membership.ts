@@ -79,7 +79,7 @@ export class Membership {
     this.#replacements.announce();
   }
 
-  /** The first effects of a life: nothing is sent before its incarnation is durable. */
+  /** The first effects of an incarnation: nothing is sent before its incarnation is durable. */
   begin(effects: Effects<RegisterProtocol>): void {
     this.#save(effects);
     this.registration.renew(this.#configuration.replacements, this.#otherReplicas, effects);

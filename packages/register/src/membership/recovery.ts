@@ -110,7 +110,7 @@ export class Recovery {
     const source = this.#sources.get(from)!;
     const { patienceMs } = source;
     if (source.incarnation !== undefined && source.incarnation !== page.incarnation) {
-      this.#askFor(from, { incarnation: undefined, from: 0, patienceMs }, effects, now); // another life has another order
+      this.#askFor(from, { incarnation: undefined, from: 0, patienceMs }, effects, now); // another incarnation has another order
     } else if (page.next !== undefined) {
       this.#askFor(from, { incarnation: page.incarnation, from: page.next, patienceMs }, effects, now);
     } else {

@@ -37,7 +37,7 @@ export class Replacements {
     this.#onReplacements = onReplacements;
   }
 
-  /** What was known in an earlier life. */
+  /** What was known in an earlier incarnation. */
   recover(replacement: Replacement): void {
     this.#configuration.merge([replacement]);
   }

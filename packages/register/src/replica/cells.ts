@@ -3,7 +3,7 @@ import type { Cell } from './cell.js';
 import type { Timestamp } from '../timestamp.js';
 import { Values } from './values.js';
 
-/** One life of one writer, and the number of a replica set: what a million cells have in common. */
+/** One incarnation of one writer, and the number of a replica set: what a million cells have in common. */
 interface Origin extends Pick<Timestamp, 'writer' | 'incarnation'> {
   readonly set: number;
 }

@@ -50,9 +50,9 @@ describe('records', () => {
   });
 
   test('of cells name their own life, whichever was written before', () => {
-    const life = { writer: fc.constantFrom('S1', 'S2'), incarnation: fc.constantFrom('i1', 'i2') };
+    const incarnationOf = { writer: fc.constantFrom('S1', 'S2'), incarnation: fc.constantFrom('i1', 'i2') };
     fc.assert(
-      fc.property(fc.array(fc.record(life)), (lives) => {
+      fc.property(fc.array(fc.record(incarnationOf)), (lives) => {
         for (const { writer, incarnation } of lives) {
           const record = { kind: 'cell' as const, set: 1, counter: 1, writer, incarnation, value: undefined };
           expect(registerRecordCodec.decode('', bytesOf(record))).toEqual(record);

@@ -32,7 +32,7 @@ export interface NodeRecord {
   readonly kind: 'node';
   /** Of this disk, from its first use. */
   readonly identity: Incarnation;
-  /** Of this life: written again at every start, before anything is sent. */
+  /** Of this incarnation: written again at every start, before anything is sent. */
   readonly incarnation: Incarnation;
   readonly standing: MemberState;
 }
@@ -99,7 +99,7 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
         for (const replica of record.replicas) writer.text(replica);
         break;
       case 'cell':
-        writer.number(record.set).number(record.counter).raw(bytesOfLife(record));
+        writer.number(record.set).number(record.counter).raw(bytesOfIncarnation(record));
         writer.boolean(record.value !== undefined);
         if (record.value !== undefined) writer.bytes(record.value);
         break;
@@ -116,13 +116,13 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
   },
 };
 
-/** Cells that are written one after the other are nearly always of one life of one writer. */
-let lastLife: (Pick<Timestamp, 'writer' | 'incarnation'> & { readonly bytes: Uint8Array }) | undefined;
+/** Cells that are written one after the other are nearly always of one incarnation of one writer. */
+let lastIncarnation: (Pick<Timestamp, 'writer' | 'incarnation'> & { readonly bytes: Uint8Array }) | undefined;
 
-function bytesOfLife({ writer, incarnation }: Timestamp): Uint8Array {
-  if (lastLife?.writer !== writer || lastLife.incarnation !== incarnation)
-    lastLife = { writer, incarnation, bytes: new ByteWriter().text(writer).text(incarnation).finish() };
-  return lastLife.bytes;
+function bytesOfIncarnation({ writer, incarnation }: Timestamp): Uint8Array {
+  if (lastIncarnation?.writer !== writer || lastIncarnation.incarnation !== incarnation)
+    lastIncarnation = { writer, incarnation, bytes: new ByteWriter().text(writer).text(incarnation).finish() };
+  return lastIncarnation.bytes;
 }
 
 function readRecord(reader: ByteReader): RegisterRecord {

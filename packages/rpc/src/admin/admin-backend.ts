@@ -70,7 +70,7 @@ export interface Failpoint {
 
 export interface FailpointState {
   readonly name: string;
-  /** How often it was reached in this life of the server. */
+  /** How often it was reached in this incarnation of the server. */
   readonly reached: number;
   /** Reached so many more times, it acts; 0: not armed. */
   readonly armed: number;

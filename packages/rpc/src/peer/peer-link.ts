@@ -120,7 +120,7 @@ export class PeerLink {
     this.#dialer.announce(number);
   }
 
-  /** Both streams stand, and lead to the same life of the peer. Called when either has changed. */
+  /** Both streams stand, and lead to the same incarnation of the peer. Called when either has changed. */
   judge(): void {
     const up = this.#inbound !== undefined && this.#inbound.incarnation === this.#dialer.incarnation;
     if (up === this.#up) return;

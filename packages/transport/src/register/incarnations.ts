@@ -1,6 +1,6 @@
 import type { Incarnation } from '@synod/register';
 
-/** How many are remembered: those of a cluster's nodes, and of some of their former lives. */
+/** How many are remembered: those of a cluster's nodes, and of some of their former incarnations. */
 const most = 64;
 
 /**

@@ -140,7 +140,7 @@ class Acknowledged implements Item {
   }
 }
 
-/** Cells that stand beside each other are nearly always of one life of one writer: it is written once. */
+/** Cells that stand beside each other are nearly always of one incarnation of one writer: it is written once. */
 function writeCells(items: readonly ValueItem[]): void {
   let before: Cell | undefined;
   for (const item of items) {
@@ -185,7 +185,7 @@ function readingWrites(bytes: Buffer): (reader: PackedReader) => WriteItem {
   };
 }
 
-/** `before`: the cell before it in the message, whose life it may share. */
+/** `before`: the cell before it in the message, whose incarnation it may share. */
 function readCell(reader: PackedReader, bytes: Buffer, before: Cell | undefined): Cell | undefined {
   const flag = reader.byte();
   if (flag === 0) return undefined;

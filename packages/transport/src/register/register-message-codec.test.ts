@@ -236,7 +236,7 @@ test('a packed message is these bytes', () => {
     '0123456789abcdef', // incarnation
     '0176', // value
     'ad02' + '0162' + '01' + '06' + '025332' + aLife, // the second, deleted, of another writer
-    'ae02' + '0163' + '07' + '07' + '00', // the third, of the same life, with a value of no bytes
+    'ae02' + '0163' + '07' + '07' + '00', // the third, of the same incarnation, with a value of no bytes
   ];
   expect(Buffer.from(registerMessageCodec.encode(sent)).toString('hex')).toBe(bytes.join(''));
 });

@@ -94,7 +94,7 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
     return this.#processes.directoryOf(server);
   }
 
-  /** All services of this life of the server. */
+  /** All services of this incarnation of the server. */
   override connection(server: NodeId): ServerConnection {
     return this.#processes.connection(server);
   }

@@ -63,7 +63,7 @@ export class LocalServers {
     return this.#processes.get(server)?.pid;
   }
 
-  /** To this life of the server. Throws `SynodError` `unavailable` if it was never started. */
+  /** To this incarnation of the server. Throws `SynodError` `unavailable` if it was never started. */
   connection(server: NodeId): ServerConnection {
     const connection = this.#connections.get(server);
     if (!connection) throw notRunning(server);

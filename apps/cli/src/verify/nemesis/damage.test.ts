@@ -19,7 +19,7 @@ const put = (storage: LevelStorage, key: string) =>
     storage.write([{ key, value: Buffer.from(key) }], (error) => (error ? reject(error) : resolve()));
   });
 
-/** One life of a server: so many writes. */
+/** One incarnation of a server: so many writes. */
 async function live(writes: number): Promise<void> {
   const storage = await open();
   for (let i = 0; i < writes; i++) await put(storage, `key/${i}`);
