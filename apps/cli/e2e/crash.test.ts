@@ -13,7 +13,7 @@ import {
 import { Tellers } from '../src/verify/torture/tellers.js';
 
 /** How long a failpoint may take to be reached before it counts as never hit. */
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
 const seed = Number(process.env['SEED'] ?? 20_260_101);
 /** `npm run soak`: at every failpoint; otherwise at one of each message, in turn before and after its write and its release. */
@@ -91,7 +91,7 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
     for (const [server, name] of open) {
       await ifAlive(server, (admin) => admin.setFailpoint({ name, action: 'kill', hits: 1 }));
     }
-    const deadline = performance.now() + patienceMs;
+    const deadline = performance.now() + timeoutMs;
     while (open.size > 0 && performance.now() < deadline) {
       await pick([calm, cutOff])();
       const killed = cluster.servers.filter((server) => !cluster.isRunning(server));

@@ -9,7 +9,7 @@ import type { LocalRegisters } from '../src/cluster/local-cluster/local-register
 import { temporaryRegisters, type TemporaryRegisters } from '../src/verify/record/temporary-registers.js';
 
 const require = createRequire(import.meta.url);
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 /** docs/operating/replacing.md */
 const dataDirectoryRefused = 3;
 
@@ -35,7 +35,7 @@ test('a server that lost its disk answers nothing before it recovered from all o
   await rm(local.directoryOf('S3'), { recursive: true });
 
   local.launch('S3');
-  await local.board.until(['S3'], ({ recovering }) => recovering, 'find its disk lost', patienceMs);
+  await local.board.until(['S3'], ({ recovering }) => recovering, 'find its disk lost', timeoutMs);
   expect(local.board.get('S3')).toMatchObject({ ready: false });
   await expect(registersOf('S3').read('r1')).rejects.toMatchObject({
     code: 'not_ready',
@@ -57,7 +57,7 @@ test('a server that lost its disk answers nothing before it recovered from all o
 
 test('a server whose configuration gives a register another replica set than it stored refuses to start', async () => {
   await write('S1', 'r1', 'one');
-  await local.board.until(['S3'], ({ cells }) => cells > 0, 'hold r1', patienceMs); // a majority was enough for the write
+  await local.board.until(['S3'], ({ cells }) => cells > 0, 'hold r1', timeoutMs); // a majority was enough for the write
   await local.crash('S3');
   const folder = join(local.directoryOf('S3'), '..');
   const text = await readFile(join(folder, 'cluster.yaml'), 'utf8');
@@ -79,7 +79,7 @@ test('a server whose configuration gives a register another replica set than it 
 function run(args: readonly string[]): Promise<{ readonly code: unknown; readonly stderr: string }> {
   const module = binOf(require.resolve('@synod/register-server/package.json'));
   return new Promise((resolve) => {
-    execFile(process.execPath, [module, ...args, '--quiet'], { timeout: patienceMs }, (error, _stdout, stderr) => {
+    execFile(process.execPath, [module, ...args, '--quiet'], { timeout: timeoutMs }, (error, _stdout, stderr) => {
       resolve({ code: error?.code ?? 0, stderr });
     });
   });

@@ -17,7 +17,7 @@ const seconds = Number(process.env['SECONDS'] ?? (isSoak ? 180 : 5));
 const seed = Number(process.env['SEED'] ?? 2);
 
 /** A test that fails ends all the same. */
-const patienceMs = (2 * seconds + 300) * 1000;
+const timeoutMs = (2 * seconds + 300) * 1000;
 
 /** Faults of a class that were made. */
 const made = ({ faults }: TortureReport, name: FaultClass) =>
@@ -77,7 +77,7 @@ describe('with real servers', () => {
       expect(bench.servers()).toEqual([]);
       expect((await bench.run('check', 'h.jsonl')).code).toBe(exitCodes.done);
     },
-    patienceMs,
+    timeoutMs,
   );
 
   test(
@@ -95,7 +95,7 @@ describe('with real servers', () => {
       const again = await bench.run('check', '--ledger', 'd.json');
       expect(again).toMatchObject({ code: exitCodes.done, stdout: expect.stringMatching(/^d\.json: sound\n/) });
     },
-    patienceMs,
+    timeoutMs,
   );
 
   /** What is counted is what was told as it happened. */

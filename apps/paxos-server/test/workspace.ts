@@ -7,7 +7,7 @@ import { startPaxosServer, type PaxosServer, type PaxosServerOptions } from '../
 const bin = fileURLToPath(new URL('../bin/synod-paxos-server.js', import.meta.url));
 
 /** How long a transfer may take before a test gives it up. */
-const patienceMs = 20_000;
+const waitLimitMs = 20_000;
 
 /** A cluster of servers of the ledger, in a temporary directory. */
 export class Workspace extends ServerWorkspace {
@@ -37,7 +37,7 @@ export class Workspace extends ServerWorkspace {
       type: 'transfer',
       transfer,
     } as const;
-    return this.ledger(from).transfer(command, { timeoutMs: patienceMs });
+    return this.ledger(from).transfer(command, { timeoutMs: waitLimitMs });
   }
 
   /** The first report of a server that is as wanted, from when it can be reached. */

@@ -11,7 +11,7 @@ import { fromNothing, Recovery } from './recovery.js';
 import { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';
 
 /** While a write takes longer than this, peers wait, milliseconds. */
-const patienceMs = 500;
+const timeoutMs = 500;
 /** A peer that no message goes to hears of a write after this time. */
 const announceMs = 100;
 
@@ -249,7 +249,7 @@ export class NodeLoop<P extends Protocol> {
       if (this.#machine.hasGathered) this.#step({ kind: 'turn' }, now);
       this.#armWake();
       this.#writeGroup();
-      this.#hold(this.#underWay && now - this.#writingSince > patienceMs);
+      this.#hold(this.#underWay && now - this.#writingSince > timeoutMs);
     } catch (error) {
       this.#fail(error as Error);
     }

@@ -12,12 +12,12 @@ const textCodec: ValueCodec<string> = {
 };
 
 interface LogOptions extends Pick<ReplicaOptions<never, never>, 'cluster' | 'servers' | 'id' | 'replacement'> {
-  readonly patienceMs: number;
+  readonly quorumTimeoutMs: number;
 }
 
 /** All that makes a server one of a replicated log. `follower` gets what is committed while it runs. */
 export function logApplication(
-  { cluster, servers, id, replacement, patienceMs }: LogOptions,
+  { cluster, servers, id, replacement, quorumTimeoutMs }: LogOptions,
   { members, ...instruments }: Instruments,
   follower: Pick<Follower<never, never>, 'arrive' | 'applyArrived'>,
   records: OutcomeRecords,
@@ -31,7 +31,7 @@ export function logApplication(
     genesis: digest('sha256', `${cluster} ${configuration}`, 'hex'),
     codec: textCodec,
     random: systemRandom,
-    timing: { noQuorumMs: patienceMs },
+    timing: { noQuorumMs: quorumTimeoutMs },
     replacement,
     onBlock: (block) => follower.arrive(block),
     onDisk: (disk) => members.setDisk(disk),

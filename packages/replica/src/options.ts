@@ -55,5 +55,7 @@ export interface ReplicaOptions<Command, Result> extends Pick<
    * How long `submit` and `sync` wait for a majority, in milliseconds. This includes the wait for a new cluster to
    * form. Default 60,000; minimum 2,000.
    */
+  readonly quorumTimeoutMs?: number;
+  /** @deprecated Use `quorumTimeoutMs`. */
   readonly patienceMs?: number;
 }

@@ -45,7 +45,7 @@ test('a server that others refuse tells why to whoever waits', async () => {
   await cluster.startAll();
   const [address] = await freeAddresses(1);
   const servers = cluster.servers.map((server) => (server.id === 'S3' ? { ...server, address: address! } : server));
-  const other = { cluster: 'letters', servers, dataDirectory: cluster.dataOf('other'), patienceMs: 2000 };
+  const other = { cluster: 'letters', servers, dataDirectory: cluster.dataOf('other'), quorumTimeoutMs: 2000 };
   const stranger = await cluster.start('S3', other);
   await expect(stranger.submit('a')).rejects.toMatchObject({
     code: 'not_ready',
@@ -103,7 +103,7 @@ test('what is submitted before the others run is committed when they do', async 
 });
 
 test('without a majority `submit` and `sync` end, and say whether anything may have happened', async () => {
-  const alone = await cluster.start('S1', { patienceMs: 2000 });
+  const alone = await cluster.start('S1', { quorumTimeoutMs: 2000 });
   await expect(alone.submit('early')).rejects.toMatchObject({ code: 'not_ready', definite: true });
   const [s2, s3] = await Promise.all([cluster.start('S2'), cluster.start('S3')]);
   await alone.sync();
@@ -119,7 +119,7 @@ test.each([
 ])(
   '%s that the others do not know says what to do, as the error that the package exports',
   async (_, options, advice) => {
-    const [s1] = await Promise.all([cluster.start('S1', { patienceMs: 2000, ...options }), cluster.start('S2')]);
+    const [s1] = await Promise.all([cluster.start('S1', { quorumTimeoutMs: 2000, ...options }), cluster.start('S2')]);
     const message = `S1 is not known to a majority of its peers yet: ${advice}`;
     const refused = await Promise.all(
       [s1.submit('early'), s1.sync()].map((asked) => asked.catch((error: unknown) => error)),
@@ -181,7 +181,7 @@ test.each([
 test.each([
   [{ id: 'S9' }, 'id: there is no server "S9" in cluster words: write S1, S2, S3'],
   [{ after: -1 }, 'after: a height is a whole number from 0, not -1'],
-  [{ patienceMs: Number.NaN }, 'patienceMs: milliseconds, from 2000 on, not NaN'],
+  [{ quorumTimeoutMs: Number.NaN }, 'quorumTimeoutMs: milliseconds, from 2000 on, not NaN'],
   [{ patienceMs: '5000' as unknown as number }, 'patienceMs: milliseconds, from 2000 on, not "5000"'],
   [{ diskIo: 'fast' as 'auto' }, 'diskIo: one of auto, async-writes, async, not "fast"'],
   [{ acceptChangedOutcomes: 'no' as unknown as boolean }, 'acceptChangedOutcomes: true or false, not "no"'],

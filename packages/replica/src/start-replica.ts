@@ -8,11 +8,11 @@ import { OutcomeRecords, type Log } from './outcome-records.js';
 import { Replica } from './replica.js';
 import { Thrown } from './thrown.js';
 
-const defaultPatienceMs = 60_000;
+const defaultQuorumTimeoutMs = 60_000;
 /** Among so many last events it is looked for why peers refuse this server. */
 const refusalsAmong = 1_000;
 /** A round may take as long as this to begin. */
-const leastPatienceMs = 2_000;
+const minQuorumTimeoutMs = 2_000;
 const warnOfUnknownOptions = unknownOptionCheck(process);
 /** Those of `RunOptions` are passed on to the server. */
 const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
@@ -23,6 +23,7 @@ const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
   after: true,
   acceptChangedOutcomes: true,
   replacement: true,
+  quorumTimeoutMs: true,
   patienceMs: true,
   dataDirectory: true,
   listen: true,
@@ -67,14 +68,16 @@ export async function startReplica<Command, Result>(
   options: ReplicaOptions<Command, Result>,
 ): Promise<Replica<Command, Result>> {
   warnOfUnknownOptions('startReplica', options, knownOptions);
-  const { cluster: name, apply, after = 0, patienceMs = defaultPatienceMs } = options;
+  const { cluster: name, apply, after = 0 } = options;
+  const timeoutOption = options.quorumTimeoutMs === undefined && 'patienceMs' in options ? 'patienceMs' : 'quorumTimeoutMs';
+  const { [timeoutOption]: quorumTimeoutMs = defaultQuorumTimeoutMs } = options;
   if (typeof apply !== 'function') throw new SynodError('config', `apply: a function, not ${String(apply)}`);
   if (!Number.isSafeInteger(after) || after < 0) {
     throw new SynodError('config', `after: a height is a whole number from 0, not ${after}`);
   }
-  if (typeof patienceMs !== 'number' || !(patienceMs >= leastPatienceMs)) {
-    const given = typeof patienceMs === 'number' ? patienceMs : JSON.stringify(patienceMs);
-    throw new SynodError('config', `patienceMs: milliseconds, from ${leastPatienceMs} on, not ${given}`);
+  if (typeof quorumTimeoutMs !== 'number' || !(quorumTimeoutMs >= minQuorumTimeoutMs)) {
+    const given = typeof quorumTimeoutMs === 'number' ? quorumTimeoutMs : JSON.stringify(quorumTimeoutMs);
+    throw new SynodError('config', `${timeoutOption}: milliseconds, from ${minQuorumTimeoutMs} on, not ${given}`);
   }
   const { acceptChangedOutcomes = false } = options;
   if (typeof acceptChangedOutcomes !== 'boolean') {
@@ -90,7 +93,7 @@ export async function startReplica<Command, Result>(
   const follower = new Follower(options, records, new Thrown(() => events));
   const server = await startServer({ ...options, cluster }, (instruments) => {
     const application = logApplication(
-      { ...options, servers: cluster.servers, patienceMs },
+      { ...options, servers: cluster.servers, quorumTimeoutMs },
       instruments,
       follower,
       records,

@@ -6,7 +6,7 @@ import { naming } from './out-of-reach.js';
 import { StatusBoard } from './status-board.js';
 
 /** How long running servers may take to link up, to catch up, or to say what they know. */
-export const patienceMs = 10_000;
+export const waitLimitMs = 10_000;
 
 /** What is to be known of a ledger before its servers are reached. */
 export interface KnownLedger {
@@ -40,7 +40,7 @@ export abstract class LedgerCluster {
     this.servers = servers.map((server) => server.id);
     this.addresses = servers;
     this.homes = homes;
-    this.client = connect({ servers, cluster: id, timeoutMs: 2 * patienceMs });
+    this.client = connect({ servers, cluster: id, timeoutMs: 2 * waitLimitMs });
     this.board = new StatusBoard((server, signal) => this.reportsOf(server, signal));
     for (const server of this.servers) this.#links.set(server, this.servers);
   }
@@ -108,7 +108,7 @@ export abstract class LedgerCluster {
    * hold by then. A server that ends meanwhile is not waited for, nor for its blocks. Rejects with `SynodError`
    * `unavailable` if either takes longer than `withinMs`.
    */
-  async settle(servers: readonly NodeId[], withinMs = patienceMs): Promise<void> {
+  async settle(servers: readonly NodeId[], withinMs = waitLimitMs): Promise<void> {
     await this.board.until(servers, (_, server) => this.#hasLinks(server), 'link up', withinMs);
     const heightOf = (server: NodeId) => this.board.get(server)?.status.height ?? 0;
     const goals = new Map(servers.map((server) => [server, Math.max(0, ...this.linksOf(server).map(heightOf))]));
@@ -123,7 +123,7 @@ export abstract class LedgerCluster {
 
   /** Waits until these servers have committed the block of this height. */
   async reached(height: number, servers: readonly NodeId[]): Promise<void> {
-    await this.board.until(servers, ({ status }) => status.height >= height, `reach block ${height}`, patienceMs);
+    await this.board.until(servers, ({ status }) => status.height >= height, `reach block ${height}`, waitLimitMs);
   }
 
   /** The reports of a server as they change, wherever it is by now. */

@@ -7,7 +7,7 @@ import { naming, outOfReach } from './out-of-reach.js';
 import type { RegisterCluster } from './register-cluster.js';
 
 /** How long a server may take to tell what it holds. */
-const patienceMs = 2000;
+const waitLimitMs = 2000;
 
 /** What one server tells of itself. */
 export interface RegisterLook {
@@ -45,7 +45,7 @@ export class RegisterView {
     const told = await Promise.all(
       keys
         .filter((key) => !silences.some((silence) => hides(silence, key)))
-        .map(async (key) => [key, await registers.inspect(key, { timeoutMs: patienceMs })] as const),
+        .map(async (key) => [key, await registers.inspect(key, { timeoutMs: waitLimitMs })] as const),
     );
     return { server, silences, cells: new Map(told) };
   }
@@ -62,7 +62,7 @@ export class RegisterView {
 
   /** Rejects with `SynodError` in short time if the server runs, but does not answer: a process that is stopped, say. */
   #probe(server: NodeId): Promise<RegisterReport> {
-    return naming(server, this.#cluster.connection(server).registers.status({ timeoutMs: patienceMs }));
+    return naming(server, this.#cluster.connection(server).registers.status({ timeoutMs: waitLimitMs }));
   }
 }
 

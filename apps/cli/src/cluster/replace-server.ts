@@ -6,7 +6,7 @@ import type { ReplaceAnswer } from '../commands/answers/replace-answer.js';
 /** Between two rounds of asking. */
 const pauseMs = 500;
 /** A server that does not say who it is in this time is not there. */
-const patienceMs = 2_000;
+const waitLimitMs = 2_000;
 
 export interface ReplaceOrder {
   readonly server: string;
@@ -62,11 +62,11 @@ async function refuseAlive(
   address: string,
   asked: readonly string[],
 ) {
-  const told = await Promise.allSettled(asked.map((other) => describe(other, patienceMs)));
+  const told = await Promise.allSettled(asked.map((other) => describe(other, waitLimitMs)));
   const known = [servers, ...told.flatMap((one) => (one.status === 'fulfilled' ? [one.value.servers] : []))].flat();
   const places = new Set(known.flatMap((one) => (one.id === server && one.address !== address ? [one.address] : [])));
   for (const place of places) {
-    const found = await describe(place, patienceMs).catch(() => undefined);
+    const found = await describe(place, waitLimitMs).catch(() => undefined);
     if (found?.cluster !== cluster || found.server !== server || found.disk === disk) continue;
     throw new SynodError('invalid_argument', `${server} still runs at ${place}: stop it first, for good`);
   }

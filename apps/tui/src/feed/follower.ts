@@ -7,7 +7,7 @@ import type { Reach } from '../model/server-model.js';
 /** How many of the events that a server still keeps are asked for. */
 const keptEvents = 200;
 /** A server that does not say who it is in this time is silent, as far as can be seen. */
-const patienceMs = 1_000;
+const waitLimitMs = 1_000;
 /** Waits between tries: twice as long each time. Connecting itself is tried by the client, at most once a second. */
 const firstPauseMs = 50;
 const maxPauseMs = 500;
@@ -71,7 +71,7 @@ export class Follower {
     const patience = setTimeout(() => {
       isSilent = true;
       this.#reached('silent', 'nothing comes back');
-    }, patienceMs);
+    }, waitLimitMs);
     try {
       const description = await this.#client.describe(this.address, { signal, timeoutMs: Infinity });
       if (signal.aborted) return undefined;

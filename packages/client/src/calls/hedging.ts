@@ -18,13 +18,13 @@ export class Hedging {
   /** How long a server may take before; Infinity: never. */
   readonly delayMs: number;
   /** After which a read that waits at one server is looked at. */
-  readonly patienceMs: number;
+  readonly waitLimitMs: number;
   /** Tries beside the first one of their read. */
   underWay = 0;
 
   constructor(delayMs: number) {
     this.delayMs = delayMs;
-    this.patienceMs = Math.min(delayMs, tryMs);
+    this.waitLimitMs = Math.min(delayMs, tryMs);
   }
 
   /**

@@ -141,7 +141,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     if (this.#wasRefused && !this.#mayHaveHappened && !deadline.allowsRetry(now)) return;
     this.#tries = begin(this.#tries, link, now, core.hedging);
     const sent = this.#tries.at(-1)!;
-    if (this.#isRead) this.#lookAt = now + core.hedging.patienceMs;
+    if (this.#isRead) this.#lookAt = now + core.hedging.waitLimitMs;
     else this.#lookAt = candidates > 1 ? now + connectMs : 0;
     sent.isCheck = isCheck;
     const command = isCheck ? traffic.asRead(this.#command) : this.#command;
@@ -214,7 +214,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   /** A read has been under way for long. */
   #lookAtRead(now: number): void {
     const { core, traffic } = this.#call;
-    this.#lookAt = now + core.hedging.patienceMs;
+    this.#lookAt = now + core.hedging.waitLimitMs;
     const oldest = this.#tries[0];
     const newest = this.#tries.at(-1);
     if (!oldest || !newest) return;

@@ -8,7 +8,7 @@ import type { Servers } from '../routing/servers.js';
 import { SharedPatience } from '../calls/shared-patience.js';
 
 /** How long a server that has refused may take to tell who executes which account. */
-const patienceMs = 2_000;
+const waitLimitMs = 2_000;
 
 /** Which server executes which account: learned when first needed. */
 export class Homes {
@@ -44,7 +44,7 @@ export class Homes {
 
   /** The server refused because it is not the home of some account: it knows who is. */
   async relearn(link: ServerLink): Promise<void> {
-    this.#remember(link, await link.calls.ledger.balanceMap({ timeoutMs: patienceMs }));
+    this.#remember(link, await link.calls.ledger.balanceMap({ timeoutMs: waitLimitMs }));
   }
 
   /** Every account as the first server knows it that answers. */

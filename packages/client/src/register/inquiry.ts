@@ -123,7 +123,7 @@ export class Inquiry implements Timed {
   }
 
   #arm(end: number, now: number): void {
-    this.#at = Math.min(end, now + this.#hedging.patienceMs);
+    this.#at = Math.min(end, now + this.#hedging.waitLimitMs);
     this.#wheel.set(this, this.#at);
   }
 }

@@ -13,7 +13,7 @@ import type { ServerLink } from '../routing/server-link.js';
 /** How often in a row a watch is sent on by servers that do not agree on the layout. */
 const maxRedirects = 3;
 /** How long one server may take to tell the layout. */
-const patienceMs = 2_000;
+const waitLimitMs = 2_000;
 
 /** After these another replica, or the same one later, may go on. */
 const passing: ReadonlySet<ErrorCode> = new Set([
@@ -98,7 +98,7 @@ class Replicas implements Chooser {
     const { layout, servers } = this.#core;
     this.#link = undefined;
     const known = this.#outdated ? undefined : layout.routes;
-    const routes = known ?? (await layout.learn({ timeoutMs: patienceMs, signal }));
+    const routes = known ?? (await layout.learn({ timeoutMs: waitLimitMs, signal }));
     this.#outdated = false;
     const access = routes.ofKey(this.#key);
     if (!access) throw registerTraffic.unknown({ type: 'read', key: this.#key });

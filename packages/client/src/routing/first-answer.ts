@@ -4,7 +4,7 @@ import { isPassing } from '../calls/retry.js';
 import type { ServerLink } from './server-link.js';
 
 /** A server that has not answered after this time keeps its chance, but the next one is asked too. */
-const patienceMs = 250;
+const waitLimitMs = 250;
 
 /**
  * Asks one server after the other, the next one as soon as one fails or lets us wait; the first answer wins and the
@@ -28,7 +28,7 @@ export async function firstAnswer<T>(
         const link = links[asked];
         if (!link) return;
         asked++;
-        timer = setTimeout(askNext, patienceMs);
+        timer = setTimeout(askNext, waitLimitMs);
         const rest = Math.max(1, end - performance.now());
         ask(link, { timeoutMs: rest, signal: until }).then(resolve, (problem: Error) => {
           problems.push(problem);

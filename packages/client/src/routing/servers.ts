@@ -13,7 +13,7 @@ import type { ConnectOptions } from '../options.js';
 import { ServerLink } from './server-link.js';
 
 /** A server that does not say who it is in this time is taken for silent. */
-const patienceMs = 2_000;
+const waitLimitMs = 2_000;
 /** It is waited for this long before the address is used that the cluster itself gives for it. */
 const strangerMs = 250;
 /** So often at most the servers are asked where the others are, while one of them can not be reached. */
@@ -66,7 +66,7 @@ export class Servers {
   }
 
   /** The server of this id or address. `limitMs`: how long one that is silent is waited for. */
-  async named(name: string, deadline: Deadline, limitMs = patienceMs): Promise<ServerLink> {
+  async named(name: string, deadline: Deadline, limitMs = waitLimitMs): Promise<ServerLink> {
     const known = this.#find(name);
     if (known) return known;
     const others: ServerAddress[] = [];
@@ -117,7 +117,7 @@ export class Servers {
   async meetStrangers(): Promise<void> {
     const strangers = this.#given.filter(({ id }) => id === undefined);
     if (strangers.length === 0) return;
-    this.#meeting ??= Promise.allSettled(strangers.map((link) => this.#meet(link, { timeoutMs: patienceMs }))).finally(
+    this.#meeting ??= Promise.allSettled(strangers.map((link) => this.#meet(link, { timeoutMs: waitLimitMs }))).finally(
       () => (this.#meeting = undefined),
     );
     await this.#meeting;
@@ -137,7 +137,7 @@ export class Servers {
     this.#seekAt = Infinity; // whom this itself does not reach is no reason to begin again
     await this.meetStrangers();
     const asked = this.all;
-    const met = await Promise.allSettled(asked.map((link) => this.#meet(link, { timeoutMs: patienceMs })));
+    const met = await Promise.allSettled(asked.map((link) => this.#meet(link, { timeoutMs: waitLimitMs })));
     if (this.#closed) return;
     const said = mostSaid(met.flatMap((one) => (one.status === 'fulfilled' ? one.value.servers : [])));
     const isThere = ({ id }: ServerLink, i: number): boolean => {
@@ -154,9 +154,9 @@ export class Servers {
     const now = said.find(({ id, address }) => id === doubted.id && address !== doubted.address && isAddress(address));
     if (!now || this.#byId.get(now.id) !== doubted) return;
     // A direct connection says nothing about what a proxy can reach.
-    if (!usesProxy(this.#options) && !(await takesConnections(now.address, patienceMs))) return;
+    if (!usesProxy(this.#options) && !(await takesConnections(now.address, waitLimitMs))) return;
     const link = new ServerLink(now, this.#options);
-    const isThere = await link.calls.node.describe({ timeoutMs: patienceMs }).then(
+    const isThere = await link.calls.node.describe({ timeoutMs: waitLimitMs }).then(
       ({ server }) => server === now.id,
       () => false,
     );

@@ -3,7 +3,7 @@ import type { Transport } from '../ports.js';
 import type { DiskState } from '../disk/disk-state.js';
 
 /** Longest wait for something that must happen, milliseconds. */
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 /** What a station says of its disk, and thinks of those of others. */
 export interface StationDisk {
@@ -123,7 +123,7 @@ export class Station {
       const timer = setTimeout(() => {
         this.#waiting.delete(look);
         reject(new Error(`${this.node} was not ${description()}`));
-      }, patienceMs);
+      }, timeoutMs);
       this.#waiting.add(look);
       look();
     });

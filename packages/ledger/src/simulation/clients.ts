@@ -4,7 +4,7 @@ import type { AccountId } from '../transfer.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /** How long a client waits before it repeats its transfer. */
-const patienceMs = 1500;
+const timeoutMs = 1500;
 
 /** One transfer, and what its client knows of it. */
 interface Submission {
@@ -78,7 +78,7 @@ export class Clients {
   #untilTold(submission: Submission): void {
     if (submission.told) return;
     this.#send(submission);
-    this.#bank.simulation.after(patienceMs, () => this.#untilTold(submission));
+    this.#bank.simulation.after(timeoutMs, () => this.#untilTold(submission));
   }
 
   /** Who gave a transfer to a server that is replaced asks the new one what became of it. */
@@ -87,7 +87,7 @@ export class Clients {
       if (this.#homeOf(submission) !== server) continue;
       const wasTold = submission.told !== undefined;
       Object.assign(submission, { told: undefined, arrival: undefined, replaced: true });
-      if (wasTold) this.#bank.simulation.after(patienceMs, () => this.#untilTold(submission));
+      if (wasTold) this.#bank.simulation.after(timeoutMs, () => this.#untilTold(submission));
     }
   }
 

@@ -86,7 +86,7 @@ export class Answers {
   }
 
   /** How long the answers of those that were late last time should be waited for; 0 if none of these was. */
-  patienceMs(nodes: readonly NodeId[]): Time {
+  timeoutMs(nodes: readonly NodeId[]): Time {
     return Math.max(0, ...nodes.map((node) => 2 * (this.#lateMs.get(node) ?? 0)));
   }
 

@@ -117,8 +117,8 @@ export class Demand {
 
   failure(attempt: Attempt<unknown> | undefined): Failure {
     const gather = attempt ? attempt.gather : this.gather;
-    const patienceMs = this.#timing.noQuorumMs + Math.floor(entryMs * (attempt?.proposal?.block.entries.length ?? 0));
-    const noQuorum: Failure = { at: this.since + patienceMs, end: () => ({ kind: 'no-quorum' }) };
+    const timeoutMs = this.#timing.noQuorumMs + Math.floor(entryMs * (attempt?.proposal?.block.entries.length ?? 0));
+    const noQuorum: Failure = { at: this.since + timeoutMs, end: () => ({ kind: 'no-quorum' }) };
     if (!gather) return noQuorum;
     const silent = this.#silent(attempt?.missing(gather) ?? gather);
     // Where a quorum has promised there is one, however long the rest is waited for.

@@ -51,10 +51,10 @@ export class Gathering {
   limit(attempt: Attempt<unknown>, now: Time): void {
     if (attempt.gatheredAt !== undefined || !attempt.heard.reached || this.#demand.isPatient(attempt)) return;
     const { gatherMs, noQuorumMs } = this.#timing;
-    const patienceMs = this.#answers.patienceMs(attempt.missing(this.responsive(now)));
+    const timeoutMs = this.#answers.timeoutMs(attempt.missing(this.responsive(now)));
     attempt.quorumAt = now;
     // Well before the round would end for want of answers: there is a quorum.
-    attempt.gatheredAt = now + Math.max(gatherMs, Math.min(patienceMs, noQuorumMs / 2));
+    attempt.gatheredAt = now + Math.max(gatherMs, Math.min(timeoutMs, noQuorumMs / 2));
   }
 
   /** Others have beaten it, perhaps for it waited too long. */

@@ -20,11 +20,11 @@ interface Source {
   from: number;
   askedAt: Time;
   /** How long its answer is waited for before it is asked again. */
-  patienceMs: number;
+  timeoutMs: number;
 }
 
 /** A peer that does not answer, because it lacks something itself, is asked at least this often. */
-const mostPatienceMs = 10_000;
+const maxTimeoutMs = 10_000;
 
 /**
  * Copies what the peers of a new disk hold. All that counts was given by nodes of one configuration: when it grows,
@@ -97,9 +97,9 @@ export class Recovery {
       if (!linked.has(peer) || this.#copied.has(peer)) continue;
       const source = this.#sources.get(peer);
       if (!source) {
-        this.#askFor(peer, { incarnation: undefined, from: 0, patienceMs: this.#resendMs }, effects, now);
-      } else if (now - source.askedAt >= source.patienceMs) {
-        source.patienceMs = Math.min(2 * source.patienceMs, mostPatienceMs);
+        this.#askFor(peer, { incarnation: undefined, from: 0, timeoutMs: this.#resendMs }, effects, now);
+      } else if (now - source.askedAt >= source.timeoutMs) {
+        source.timeoutMs = Math.min(2 * source.timeoutMs, maxTimeoutMs);
         this.#send(peer, source, effects, now);
       }
     }
@@ -108,11 +108,11 @@ export class Recovery {
   /** A page that `answered` the question is adopted: asks for the next one. */
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
     const source = this.#sources.get(from)!;
-    const { patienceMs } = source;
+    const { timeoutMs } = source;
     if (source.incarnation !== undefined && source.incarnation !== page.incarnation) {
-      this.#askFor(from, { incarnation: undefined, from: 0, patienceMs }, effects, now); // another incarnation has another order
+      this.#askFor(from, { incarnation: undefined, from: 0, timeoutMs }, effects, now); // another incarnation has another order
     } else if (page.next !== undefined) {
-      this.#askFor(from, { incarnation: page.incarnation, from: page.next, patienceMs }, effects, now);
+      this.#askFor(from, { incarnation: page.incarnation, from: page.next, timeoutMs }, effects, now);
     } else {
       this.#sources.delete(from);
       this.#copied.add(from);
@@ -121,7 +121,7 @@ export class Recovery {
 
   #askFor(
     peer: NodeId,
-    place: Pick<Source, 'incarnation' | 'from' | 'patienceMs'>,
+    place: Pick<Source, 'incarnation' | 'from' | 'timeoutMs'>,
     effects: Effects<RegisterProtocol>,
     now: Time,
   ): void {

@@ -167,7 +167,7 @@ export class Dialer {
     const attempt: Attempt = {
       client,
       stream,
-      patience: setTimeout(() => stream.cancel(), this.#patienceMs()),
+      patience: setTimeout(() => stream.cancel(), this.#timeoutMs()),
       since: performance.now(),
       welcome: undefined,
       queued: 0,
@@ -181,7 +181,7 @@ export class Dialer {
   }
 
   /** gRPC leaves the socket of a connection that hangs to the operating system: more patience, fewer of them. */
-  #patienceMs(): number {
+  #timeoutMs(): number {
     return this.#limits.handshakeMs * 2 ** Math.min(this.#failures, 4);
   }
 

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/kernel';
 /** What a stream may hold though the backlog is full: who asks for little is served while others are made to wait. */
 const light = 64 * 1024;
 /** But not for ever: so long after one of them found no room all are let in alike, until it has begun or is gone. */
-const patienceMs = 100;
+const timeoutMs = 100;
 /** Who waits looks again whenever there may be room. One that has not for so long is gone. */
 const goneMs = 1_000;
 
@@ -129,7 +129,7 @@ export class Backlog {
     if (!this.#refused) return false;
     const now = performance.now();
     if (now - this.#refused.last > goneMs) this.#refused = undefined;
-    return this.#refused !== undefined && now - this.#refused.since > patienceMs;
+    return this.#refused !== undefined && now - this.#refused.since > timeoutMs;
   }
 
   #wakeSoon(): void {

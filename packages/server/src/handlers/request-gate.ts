@@ -52,8 +52,8 @@ export class RequestGate<P extends ServedProtocol> {
   }
 
   /** Waits until all that entered is answered, but at most so long. */
-  async drained(patienceMs: number): Promise<void> {
-    const end = performance.now() + patienceMs;
+  async drained(timeoutMs: number): Promise<void> {
+    const end = performance.now() + timeoutMs;
     while (this.underWay > 0 && performance.now() < end) await sleep(drainStepMs);
   }
 

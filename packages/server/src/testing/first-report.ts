@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
 
 /** How long anything may take before a test gives it up. */
-const patienceMs = 20_000;
+const timeoutMs = 20_000;
 
 /** How long to wait before asking a server again that is not there yet. */
 const againMs = 50;
@@ -12,7 +12,7 @@ export async function firstReport<R>(
   watch: (options: { signal: AbortSignal }) => AsyncIterable<R>,
   wanted: (report: R) => boolean,
 ): Promise<R> {
-  const signal = AbortSignal.timeout(patienceMs);
+  const signal = AbortSignal.timeout(timeoutMs);
   while (!signal.aborted) {
     try {
       for await (const report of watch({ signal })) if (wanted(report)) return report;

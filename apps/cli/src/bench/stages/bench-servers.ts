@@ -11,7 +11,7 @@ import type { BenchProcess } from './stage.js';
 const require = createRequire(import.meta.url);
 
 /** How long servers may take to start, on a machine that has other things to do. */
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 const pollMs = 20;
 
 export interface BenchServersOptions {
@@ -101,7 +101,7 @@ async function untilReady(
   connection: ServerConnection,
   isReady: BenchServersOptions['isReady'],
 ): Promise<void> {
-  const end = performance.now() + patienceMs;
+  const end = performance.now() + timeoutMs;
   while (!(await isReady(connection).catch(() => false))) {
     if (performance.now() > end) throw new SynodError('unavailable', `server ${id} does not take part after a minute`);
     await new Promise((resolve) => setTimeout(resolve, pollMs));

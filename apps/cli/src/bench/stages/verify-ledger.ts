@@ -6,7 +6,7 @@ import type { Verification } from '../subject.js';
 import type { WorkerProcess } from '../worker/worker-process.js';
 
 /** How long servers may take to be at the same height, and to tell all they hold. */
-const patienceMs = 60_000;
+const waitLimitMs = 60_000;
 const pollMs = 50;
 
 /**
@@ -24,7 +24,7 @@ export async function verifyLedger(cluster: Cluster, clients: readonly WorkerPro
       acknowledged.set(name, name.startsWith('acked') ? before + Number(value) : Math.max(before, Number(value)));
     }
   }
-  const client = connect({ servers: cluster.servers, cluster: cluster.id, timeoutMs: patienceMs });
+  const client = connect({ servers: cluster.servers, cluster: cluster.id, timeoutMs: waitLimitMs });
   try {
     const ids = cluster.servers.map(({ id }) => id);
     await sameHeight(client, ids, findings);
@@ -65,7 +65,7 @@ async function holdings(client: SynodClient, servers: readonly NodeId[]) {
 
 /** Commits reach everybody; what stays different is a finding. */
 async function sameHeight(client: SynodClient, servers: readonly NodeId[], findings: Findings): Promise<void> {
-  const end = performance.now() + patienceMs;
+  const end = performance.now() + waitLimitMs;
   for (;;) {
     const reports = await Promise.all(servers.map((id) => client.ledger.status(id)));
     const heads = new Set(reports.map(({ status }) => `${status.height} ${status.hash}`));

@@ -18,7 +18,7 @@ export interface LogTask {
 type Log = LogProtocol<Transfer>;
 
 /** How long the other servers may take to fetch what was committed. */
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 /**
  * One server of a replicated log, with the links and the disk of any other server. Its entries are transfers, for which
@@ -86,7 +86,7 @@ export class LogSubject implements Subject {
   async verify(facts?: Verification['facts']): Promise<Verification> {
     if (!facts) return this.#verifyOwn();
     const { height, hash } = facts;
-    const end = performance.now() + patienceMs;
+    const end = performance.now() + timeoutMs;
     for (;;) {
       const chain = await this.#read(Number(height));
       const block = chain.blocks[0];

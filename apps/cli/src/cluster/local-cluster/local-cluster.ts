@@ -11,7 +11,7 @@ import { LocalServers, type Ending } from './local-servers.js';
 import { askOfflineLedger } from './offline-ledger.js';
 
 /** How long processes may take to start, on a machine that has other things to do. */
-const startPatienceMs = 60_000;
+const startTimeoutMs = 60_000;
 
 const require = createRequire(import.meta.url);
 
@@ -123,11 +123,11 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
   }
 
   untilAnswering(server: NodeId): Promise<void> {
-    return this.board.until([server], () => true, 'start', startPatienceMs);
+    return this.board.until([server], () => true, 'start', startTimeoutMs);
   }
 
   untilTakingPart(server: NodeId): Promise<void> {
-    return this.board.until([server], ({ status }) => status.ready, 'take part', startPatienceMs);
+    return this.board.until([server], ({ status }) => status.ready, 'take part', startTimeoutMs);
   }
 
   /** Starts a crashed server on its data, with the links it should have now, and waits until it has caught up. */
@@ -177,7 +177,7 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
 
   /** Waits until servers answer and take part; a process that ends meanwhile says why. */
   #untilUp(servers: readonly NodeId[]): Promise<void> {
-    const ready = this.board.until(servers, ({ status }) => status.ready, 'start', startPatienceMs);
+    const ready = this.board.until(servers, ({ status }) => status.ready, 'start', startTimeoutMs);
     return this.#processes.untilReady(servers, ready);
   }
 }

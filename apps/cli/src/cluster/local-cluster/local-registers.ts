@@ -10,7 +10,7 @@ import { LocalServers, type Ending } from './local-servers.js';
 import { offlineCells } from './offline-registers.js';
 
 /** How long processes may take to start, on a machine that has other things to do. */
-const startPatienceMs = 60_000;
+const startTimeoutMs = 60_000;
 
 const require = createRequire(import.meta.url);
 
@@ -127,11 +127,11 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
   }
 
   untilAnswering(server: NodeId): Promise<void> {
-    return this.board.until([server], () => true, 'start', startPatienceMs);
+    return this.board.until([server], () => true, 'start', startTimeoutMs);
   }
 
   untilTakingPart(server: NodeId): Promise<void> {
-    return this.board.until([server], ({ ready }) => ready, 'take part', startPatienceMs);
+    return this.board.until([server], ({ ready }) => ready, 'take part', startTimeoutMs);
   }
 
   /** Starts a crashed server on its data, with the links it should have now, and waits until it takes part. */
@@ -173,7 +173,7 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
   }
 
   #until(servers: readonly NodeId[], holds: (report: RegisterReport) => boolean, what: string): Promise<void> {
-    return this.#processes.untilReady(servers, this.board.until(servers, holds, what, startPatienceMs));
+    return this.#processes.untilReady(servers, this.board.until(servers, holds, what, startTimeoutMs));
   }
 
   #hasAllLinks(server: NodeId): boolean {

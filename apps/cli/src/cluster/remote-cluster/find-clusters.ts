@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { ServerConnection, type NodeDescription, type ServerAddress } from '@synod/transport/client';
 
 /** How long a server may take to say who it is. */
-const patienceMs = 5000;
+const waitLimitMs = 5000;
 
 /** Which servers were named; `cluster`: whose they should be, if that is known. */
 export interface NamedServers {
@@ -49,7 +49,7 @@ export async function findClusters({ addresses, cluster }: NamedServers): Promis
 async function describe(address: string): Promise<NodeDescription> {
   const connection = new ServerConnection(address);
   try {
-    return await connection.node.describe({ timeoutMs: patienceMs });
+    return await connection.node.describe({ timeoutMs: waitLimitMs });
   } finally {
     connection.close();
   }

@@ -6,7 +6,7 @@ import type { FoundCluster } from './find-clusters.js';
 import { followAll, RemoteServers } from './remote-servers.js';
 
 /** How long a server may take to tell something about itself. */
-const patienceMs = 2000;
+const waitLimitMs = 2000;
 
 /** Registers whose servers were started elsewhere: those run that answer. */
 export class RemoteRegisters extends RegisterCluster {
@@ -60,7 +60,7 @@ export class RemoteRegisters extends RegisterCluster {
   /** A server that allows faults tells of its failpoints; asking changes nothing. */
   async #learnFaults(server: NodeId): Promise<void> {
     try {
-      await this.admin(server).failpoints({ timeoutMs: patienceMs });
+      await this.admin(server).failpoints({ timeoutMs: waitLimitMs });
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       if (error.code === 'refused') this.#refusing.add(server);
@@ -71,7 +71,7 @@ export class RemoteRegisters extends RegisterCluster {
 async function layoutAt(cluster: string, servers: FoundCluster['servers']): Promise<RegisterLayout> {
   const client = connect({ servers, cluster });
   try {
-    return await client.registers.layout(undefined, { timeoutMs: patienceMs });
+    return await client.registers.layout(undefined, { timeoutMs: waitLimitMs });
   } finally {
     client.close();
   }

@@ -4,7 +4,7 @@ import { ServerConnection } from '@synod/transport/client';
 import type { StatusBoard } from '../status-board.js';
 
 /** How long servers may take to show themselves before it is taken that they are down. */
-const patienceMs = 2000;
+const timeoutMs = 2000;
 
 /** Connections to servers that were started elsewhere, each to where the server is by now. */
 export class RemoteServers {
@@ -35,7 +35,7 @@ export class RemoteServers {
 export async function followAll<Report>(board: StatusBoard<Report>, servers: readonly NodeId[]): Promise<void> {
   for (const server of servers) board.follow(server);
   try {
-    await board.until(servers, () => true, 'answer', patienceMs);
+    await board.until(servers, () => true, 'answer', timeoutMs);
   } catch (error) {
     if (!(error instanceof SynodError) || error.code !== 'unavailable') throw error;
   }

@@ -15,7 +15,7 @@ import type { Processes, ServerCommands } from './server-commands.js';
 import { tokenFacts } from './token-facts.js';
 
 /** How long links may take to come up, or to end. */
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 export interface RegisterOperatorOptions {
   readonly cluster: RegisterCluster;
@@ -146,7 +146,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   async #untilLinked(server: NodeId, others: readonly NodeId[]): Promise<NodeId[]> {
     const { board } = this.#cluster;
     const stands = ({ peers }: RegisterReport) => peers.every(({ node, linked }) => linked === others.includes(node));
-    await board.until([server], stands, 'link up', patienceMs);
+    await board.until([server], stands, 'link up', timeoutMs);
     return board.get(server)!.peers.flatMap(({ node, linked }) => (linked ? [node] : []));
   }
 

@@ -1,6 +1,6 @@
 import type { LedgerClient } from '@synod/client';
 import type { AccountId, Transfer } from '@synod/ledger';
-import { patienceMs } from '../../cluster/ledger-cluster.js';
+import { waitLimitMs } from '../../cluster/ledger-cluster.js';
 
 /**
  * What surely happens to a transfer without any round, so that it need not be waited for before the next one is sent.
@@ -18,7 +18,7 @@ export class Funds {
   /** Looks at the account, if nothing is known of it. */
   async look(account: AccountId): Promise<void> {
     if (this.#known.has(account)) return;
-    const { spendable, pending } = await this.#ledger.balance(account, { timeoutMs: patienceMs });
+    const { spendable, pending } = await this.#ledger.balance(account, { timeoutMs: waitLimitMs });
     this.#known.set(account, { spendable, pending });
   }
 

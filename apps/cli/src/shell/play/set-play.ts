@@ -1,7 +1,7 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { AccountId, ShortPolicy, Transfer } from '@synod/ledger';
 import type { FileTransfer, TransactionSet } from '@synod/ledger/file';
-import { patienceMs, type LedgerCluster } from '../../cluster/ledger-cluster.js';
+import { waitLimitMs, type LedgerCluster } from '../../cluster/ledger-cluster.js';
 import { settleAll } from '../../settle-all.js';
 import { isRefusal, type PlayedTransfer, type PlayObserver } from './fates.js';
 import { Funds } from './funds.js';
@@ -62,7 +62,7 @@ export class SetPlay {
     const { ledger, homes } = this.#cluster;
     const accounts = new Set<AccountId>();
     for (const home of this.live) {
-      const { pending } = await ledger.log(home, { after: Number.MAX_SAFE_INTEGER, timeoutMs: patienceMs });
+      const { pending } = await ledger.log(home, { after: Number.MAX_SAFE_INTEGER, timeoutMs: waitLimitMs });
       for (const { id, from } of pending) {
         this.waited.push(id);
         accounts.add(from);
@@ -70,7 +70,7 @@ export class SetPlay {
     }
     for (const account of homes.keys()) {
       if (!accounts.has(account)) continue;
-      const { pending } = await ledger.balance(account, { timeoutMs: patienceMs });
+      const { pending } = await ledger.balance(account, { timeoutMs: waitLimitMs });
       if (pending === 0) continue; // an attempt before this one has brought its money
       const { height } = await ledger.attemptQueue(account, this.live);
       await this.#cluster.reached(height, this.live);

@@ -17,7 +17,7 @@ export interface FailpointHuntOptions {
 }
 
 /** How long a server may take to reach a failpoint before another one is tried, ms. */
-const patienceMs = 4000;
+const timeoutMs = 4000;
 /** Between two of them, ms; longer when servers have died at all of them. */
 const betweenMs = 200;
 const betweenLaterMs = 3000;
@@ -51,7 +51,7 @@ export class FailpointHunt {
       await pause(this.#queue.some((name) => !snares.hits.has(name)) ? betweenMs : betweenLaterMs, signal);
       if (signal.aborted) return;
       const server = shuffled(this.#random, servers).find((candidate) => snares.isFree(candidate));
-      if (server !== undefined) await snares.set(server, this.#next(), patienceMs, signal);
+      if (server !== undefined) await snares.set(server, this.#next(), timeoutMs, signal);
     }
   }
 

@@ -4,7 +4,7 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import type { LocalServers } from '../../cluster/local-cluster/local-servers.js';
 
 /** How long servers may take to meet, on a machine that has other things to do, ms. */
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 
 /**
  * Kills servers while they meet for the first time, each at another one of these failpoints, and starts them again;
@@ -44,6 +44,6 @@ function flagsFor(name: string | undefined): string[] {
 }
 
 async function tooLate(names: readonly string[], signal: AbortSignal): Promise<never> {
-  await sleep(patienceMs, undefined, { signal });
+  await sleep(timeoutMs, undefined, { signal });
   throw new SynodError('internal', `not all of ${names.join(', ')} were reached when servers met`);
 }

@@ -5,7 +5,7 @@ import { Nemesis, type Breakable, type FaultEvent, type NemesisOptions } from '.
 
 const firstSeed = Number(process.env['SEED'] ?? 20_260_101);
 /** A test that fails ends all the same. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 
 const five = ['S1', 'S2', 'S3', 'S4', 'S5'];
 
@@ -46,7 +46,7 @@ async function rage(changes: number, options: Partial<NemesisOptions> = {}) {
   const { replicaSets = [five] } = options;
   const patients = new Patients(replicaSets);
   const stop = new AbortController();
-  const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(patienceMs)]);
+  const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(timeoutMs)]);
   const events: FaultEvent[] = [];
   const log = (event: FaultEvent) => {
     events.push(event);
@@ -127,7 +127,7 @@ test('a fault that can not be made ends it, the others are healed, and it is tol
     replicaSets: [five],
     seed: 1,
     betweenMs: [0, 0],
-    signal: AbortSignal.timeout(patienceMs),
+    signal: AbortSignal.timeout(timeoutMs),
     log: ({ step }) => log.push(step),
   }).run();
   await expect(run).rejects.toThrow('it ended by itself');

@@ -6,7 +6,7 @@ import { Snares } from './snares.js';
 const servers = ['S1', 'S2', 'S3'];
 const never = new AbortController().signal;
 /** A test that fails ends all the same, ms. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 
 /** Servers that only remember what they were told. */
 function setUp({ isUp = () => true, knows = () => true }: { isUp?: () => boolean; knows?: () => boolean } = {}) {
@@ -20,7 +20,7 @@ function setUp({ isUp = () => true, knows = () => true }: { isUp?: () => boolean
 
 test('a server that dies at its failpoint is counted, and free again', async () => {
   const { told, snares } = setUp();
-  const set = snares.set('S1', 'write:after-write', patienceMs, never);
+  const set = snares.set('S1', 'write:after-write', timeoutMs, never);
   expect([snares.isFree('S1'), snares.isFree('S2')]).toEqual([false, true]);
   expect(snares.caught('S1')).toBe(true);
   expect(await set).toBe(true);
@@ -58,7 +58,7 @@ test('one that can not be told any more is not waited for when the servers end',
 
 test('one that is killed otherwise starts without', async () => {
   const { snares } = setUp();
-  const set = snares.set('S1', 'ack:before-write', patienceMs, never);
+  const set = snares.set('S1', 'ack:before-write', timeoutMs, never);
   snares.gone('S1');
   expect(await set).toBe(false);
   expect(snares.caught('S1')).toBe(false);
@@ -67,7 +67,7 @@ test('one that is killed otherwise starts without', async () => {
 test('before a disk is recovered every peer, and the server, gets a failpoint that has not been tried', async () => {
   const { told, snares } = setUp();
   snares.ofRecovery = { atServer: ['page:a', 'page:b'], atPeers: ['copy:a', 'copy:b', 'copy:c'] };
-  const before = snares.set('S1', 'write:a', patienceMs, never);
+  const before = snares.set('S1', 'write:a', timeoutMs, never);
   expect(await snares.beforeRecovery('S3', ['S1', 'S2'])).toEqual(['--failpoint', 'page:a']);
   expect(await before).toBe(false);
   expect(told.slice(1)).toEqual(['S1 write:a off', 'S1 copy:a kill', 'S2 copy:b kill']);

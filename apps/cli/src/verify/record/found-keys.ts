@@ -12,7 +12,7 @@ export interface FoundKeys {
 }
 
 /** How long a server may take to say what it holds. */
-const patienceMs = 3000;
+const waitLimitMs = 3000;
 
 /**
  * Asks one of these servers after the other which registers there are, and takes `count` keys of those, new ones where
@@ -42,7 +42,7 @@ async function firstLayout(addresses: readonly string[]): Promise<RegisterLayout
   for (const address of addresses) {
     const server = new ServerConnection(address);
     try {
-      return await server.registers.layout({ timeoutMs: patienceMs });
+      return await server.registers.layout({ timeoutMs: waitLimitMs });
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       problem ??= error.code === 'refused' ? new SynodError('config', `${address} serves no registers`) : error;

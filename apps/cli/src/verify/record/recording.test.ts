@@ -9,7 +9,7 @@ import type { Breakable } from '../nemesis/nemesis.js';
 import { record, type RecordingOptions } from './recording.js';
 
 /** A test that fails ends all the same. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 
 /** Records registers in memory until `calls` calls were made. */
 async function recorded(calls: number, options: Partial<RecordingOptions> = {}) {
@@ -17,7 +17,7 @@ async function recorded(calls: number, options: Partial<RecordingOptions> = {}) 
   const output = new MemoryHistory();
   const stop = new AbortController();
   registers.onCall = () => registers.asked.length >= calls && stop.abort();
-  const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(patienceMs)]);
+  const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(timeoutMs)]);
   const standard = { clients: 4, keys: ['x', 'y'], readShare: 0, seed: 1, subjects: [registers], signal, output };
   const faults = await record({ ...standard, ...options });
   return { registers, history: output.history, faults };

@@ -39,7 +39,7 @@ export interface Fates {
 }
 
 /** Milliseconds after which a client gives a transfer up as of unknown outcome. */
-const patienceMs = 4000;
+const waitLimitMs = 4000;
 /** Of what is asked again. */
 const againMs = 20_000;
 const batch = 1000;
@@ -171,10 +171,10 @@ export class Tellers {
       this.#requests.push(request);
       const attempt =
         random() < 0.1
-          ? client.ledger.attemptQueue(request.transfer.from, undefined, { timeoutMs: patienceMs })
+          ? client.ledger.attemptQueue(request.transfer.from, undefined, { timeoutMs: waitLimitMs })
           : undefined;
-      await Promise.all([this.#ask(client, request, patienceMs), attempt?.catch(expectSynodError)]);
-      if (random() < 0.1) await this.#ask(client, request, patienceMs);
+      await Promise.all([this.#ask(client, request, waitLimitMs), attempt?.catch(expectSynodError)]);
+      if (random() < 0.1) await this.#ask(client, request, waitLimitMs);
     }
   }
 
