@@ -660,7 +660,7 @@ export const mutants = [
   {
     name: 'waits that stay the same however late answers come',
     rule: 'the waits grow by twice what a quorum took to answer',
-    file: 'src/proposer/pace.ts',
+    file: 'src/proposer/round-timeout.ts',
     find: '    this.#lateMs = lateMs;',
     replace: '    return;',
     killedBy: { file: slowLinks, test: 'a block that travels for longer than a round waits at first is committed' },

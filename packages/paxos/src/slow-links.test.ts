@@ -1,7 +1,7 @@
 // Links that carry everything, but slowly: long logs and blocks take longer than a round waits for answers at first.
 import { describe, expect, test } from '@jest/globals';
 import { defaultTiming } from './options.js';
-import { Pace } from './proposer/pace.js';
+import { RoundTimeout } from './proposer/round-timeout.js';
 import { Cluster } from '../test/cluster.js';
 import { LoneServer } from '../test/lone-server.js';
 import type { PaxosMessage } from './messages.js';
@@ -27,20 +27,20 @@ test('a block that travels for longer than a round waits at first is committed, 
 });
 
 test('the waits grow by twice what a quorum took, shrink by half, and are the usual ones where no quorum is in reach', () => {
-  const pace = new Pace(defaultTiming, members);
+  const roundTimeout = new RoundTimeout(defaultTiming, members);
   const ask = (round: number, tookMs: number): number => {
     const ballot = { round, server: 'S1' };
-    pace.asked('accepted', ballot, 1_000);
+    roundTimeout.asked('accepted', ballot, 1_000);
     for (const server of ['S1', 'S2'])
-      pace.heard(server, { type: 'accepted', ballot, height: 1, asked: 0, more: false }, 1_000);
-    const { resendMs } = pace.timing;
-    pace.heard('S3', { type: 'accepted', ballot, height: 1, asked: 0, more: false }, 1_000 + tookMs);
-    expect(pace.timing.noQuorumMs - defaultTiming.noQuorumMs).toBe(2 * (pace.timing.resendMs - defaultTiming.resendMs));
-    return pace.timing.resendMs - resendMs;
+      roundTimeout.heard(server, { type: 'accepted', ballot, height: 1, asked: 0, more: false }, 1_000);
+    const { resendMs } = roundTimeout.timing;
+    roundTimeout.heard('S3', { type: 'accepted', ballot, height: 1, asked: 0, more: false }, 1_000 + tookMs);
+    expect(roundTimeout.timing.noQuorumMs - defaultTiming.noQuorumMs).toBe(2 * (roundTimeout.timing.resendMs - defaultTiming.resendMs));
+    return roundTimeout.timing.resendMs - resendMs;
   };
   expect([ask(1, 99), ask(2, 3_000), ask(3, 10), ask(4, 10)]).toEqual([0, 6_000, -3_000, -1_500]);
-  pace.forget();
-  expect(pace.timing).toEqual(defaultTiming);
+  roundTimeout.forget();
+  expect(roundTimeout.timing).toEqual(defaultTiming);
 });
 
 describe('a server that answers late', () => {

@@ -5,7 +5,7 @@ import { Deadline } from '../calls/deadline.js';
 import { firstAnswer } from '../routing/first-answer.js';
 import type { ServerLink } from '../routing/server-link.js';
 import type { Servers } from '../routing/servers.js';
-import { SharedPatience } from '../calls/shared-patience.js';
+import { LookupTimeout } from '../calls/lookup-timeout.js';
 
 /** How long a server that has refused may take to tell who executes which account. */
 const waitLimitMs = 2_000;
@@ -14,7 +14,7 @@ const waitLimitMs = 2_000;
 export class Homes {
   readonly #servers: Servers;
   readonly #homes = new Map<AccountId, NodeId>();
-  readonly #patience = new SharedPatience();
+  readonly #patience = new LookupTimeout();
   #learning: Promise<BalanceMap> | undefined;
   /** Homes whose server is looked for. */
   readonly #looking = new Map<NodeId, Promise<ServerLink>>();

@@ -3,12 +3,12 @@ import { firstAnswer } from './first-answer.js';
 import { Routes } from './routes.js';
 import type { ServerLink } from './server-link.js';
 import type { Servers } from './servers.js';
-import { SharedPatience } from '../calls/shared-patience.js';
+import { LookupTimeout } from '../calls/lookup-timeout.js';
 
 /** The layout of registers and tokens: learned once when it is first needed, and anew when it misled somebody. */
 export class Layout {
   readonly #servers: Servers;
-  readonly #patience = new SharedPatience();
+  readonly #patience = new LookupTimeout();
   #routes: Routes | undefined;
   #waiting: ((problem: Error | undefined) => void)[] = [];
 

@@ -10,7 +10,7 @@ import { Gathering } from './gathering.js';
 import type { Membership } from '../membership/membership.js';
 import type { Accepted, Commit, Nack, PaxosMessage, Promise, Withdraw } from '../messages.js';
 import type { PaxosEffects, RoundEnd, Timing } from '../options.js';
-import { Pace } from './pace.js';
+import { RoundTimeout } from './round-timeout.js';
 import { Restraint } from './restraint.js';
 import { SharedRounds } from './shared-rounds.js';
 
@@ -37,7 +37,7 @@ export interface ProposerContext<T> {
  */
 export class Proposer<T> {
   readonly #context: ProposerContext<T>;
-  readonly #pace: Pace;
+  readonly #roundTimeout: RoundTimeout;
   readonly #demand: Demand;
   readonly #gathering: Gathering;
   readonly #restraint: Restraint;
@@ -49,8 +49,8 @@ export class Proposer<T> {
   #chosen: Attempt<T> | undefined;
 
   constructor(usual: ProposerContext<T>) {
-    this.#pace = new Pace(usual.timing, usual.members);
-    const context = { ...usual, timing: this.#pace.timing };
+    this.#roundTimeout = new RoundTimeout(usual.timing, usual.members);
+    const context = { ...usual, timing: this.#roundTimeout.timing };
     this.#context = context;
     this.ballots = new Ballots(context.self);
     this.#demand = new Demand(context.answers, context.timing);
@@ -90,7 +90,7 @@ export class Proposer<T> {
     // Who is cut off itself should not come back with a ballot for a height that is long decided: all would answer with the same blocks.
     const { members } = this.#context;
     if (this.#gathering.connected.length >= quorumSize(members.length)) this.#restraint.unlinked(peer);
-    else this.#pace.forget();
+    else this.#roundTimeout.forget();
   }
 
   /** Starts what is wanted, unless it is under way or waits for its time. Called when the server begins to take part. */
@@ -149,7 +149,7 @@ export class Proposer<T> {
 
   promised(from: NodeId, message: Promise<T>, effects: PaxosEffects<T>, now: Time): void {
     this.shared.heard(from, message);
-    this.#pace.heard(from, message, now);
+    this.#roundTimeout.heard(from, message, now);
     const attempt = this.#attempt;
     if (attempt?.phase !== 'prepare' || !attempt.matches(message) || !attempt.heard.add(from)) return;
     attempt.promises.set(from, message);
@@ -162,7 +162,7 @@ export class Proposer<T> {
    */
   accepted(from: NodeId, message: Accepted, effects: PaxosEffects<T>, now: Time): void {
     this.shared.heard(from, message);
-    this.#pace.heard(from, message, now);
+    this.#roundTimeout.heard(from, message, now);
     const attempt = this.#attempt;
     if (attempt?.proposal === undefined || !attempt.matches(message)) return;
     attempt.grown ||= message.more;
@@ -254,7 +254,7 @@ export class Proposer<T> {
       resendMs: timing.resendMs,
     });
     this.#context.answers.asked(members, ballot, now);
-    this.#pace.asked('promise', ballot, now);
+    this.#roundTimeout.asked('promise', ballot, now);
     effects.toAll(members, this.#attempt.request);
   }
 
@@ -266,7 +266,7 @@ export class Proposer<T> {
       this.#restraint.won();
       return this.#end({ kind: 'empty', ...this.shared.found(attempt) }, effects, now);
     }
-    this.#pace.asked('accepted', attempt.ballot, now);
+    this.#roundTimeout.asked('accepted', attempt.ballot, now);
     effects.toAll(members, attempt.request);
   }
 

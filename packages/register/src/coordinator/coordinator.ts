@@ -5,7 +5,7 @@ import { Lane } from './lane.js';
 import type { Membership } from '../membership/membership.js';
 import type { Item, ValueItem } from '../messages.js';
 import type { Timing } from '../options.js';
-import { Patience } from './patience.js';
+import { RetransmitTimeout } from './retransmit-timeout.js';
 import type { RegisterProtocol } from '../protocol.js';
 import type { Questions } from './questions.js';
 import type { Registers } from '../replica/registers.js';
@@ -35,7 +35,7 @@ export abstract class Coordinator<O extends Operation> {
   protected readonly parts: CoordinatorParts;
   readonly #consulted: Consulted;
   /** Of read phases and of write phases: what is asked in one is short, what is told in the other may be long, or the reverse. */
-  readonly #patience: { readonly read: Patience; readonly write: Patience };
+  readonly #retransmit: { readonly read: RetransmitTimeout; readonly write: RetransmitTimeout };
   readonly #lanes = new PassingMap<string, Lane<O>>();
   /** Those whose next round begins at the end of the turn. */
   #ready: Lane<O>[] = [];
@@ -45,7 +45,7 @@ export abstract class Coordinator<O extends Operation> {
   constructor(parts: CoordinatorParts) {
     this.parts = parts;
     this.#consulted = new Consulted(parts.self, parts.reach);
-    this.#patience = { read: new Patience(parts.timing), write: new Patience(parts.timing) };
+    this.#retransmit = { read: new RetransmitTimeout(parts.timing), write: new RetransmitTimeout(parts.timing) };
   }
 
   /** Keys with operations. */
@@ -218,8 +218,8 @@ export abstract class Coordinator<O extends Operation> {
     return now - sentAt >= (asked === replicas ? this.#patienceIn(phase).ms : this.parts.timing.tickMs);
   }
 
-  #patienceIn({ imposed }: Phase): Patience {
-    return imposed ? this.#patience.write : this.#patience.read;
+  #patienceIn({ imposed }: Phase): RetransmitTimeout {
+    return imposed ? this.#retransmit.write : this.#retransmit.read;
   }
 
   #resend(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void {

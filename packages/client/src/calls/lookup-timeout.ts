@@ -10,7 +10,7 @@ const busy = 0.5;
  * process from reading an answer that is there; the next one would come too late again, for ever. So after such a time the next
  * one is twice as long.
  */
-export class SharedPatience {
+export class LookupTimeout {
   #ms = usualMs;
 
   async within<T>(ask: (options: CallOptions) => Promise<T>): Promise<T> {

@@ -6,7 +6,7 @@ import type { Timing } from '../options.js';
  * questions that were asked once. (Karn and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport
  * Protocols*, 1987.)
  */
-export class Patience {
+export class RetransmitTimeout {
   readonly #least: number;
   readonly #most: number;
   #ms: number;

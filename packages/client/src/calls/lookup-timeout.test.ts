@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { SharedPatience } from './shared-patience.js';
+import { LookupTimeout } from './lookup-timeout.js';
 
 test('who was too busy to hear an answer waits longer for the next one, until there is one or it was not that', async () => {
-  const patience = new SharedPatience();
+  const patience = new LookupTimeout();
   const times: (number | undefined)[] = [];
   const ask = (outcome: () => Promise<void>) =>
     patience

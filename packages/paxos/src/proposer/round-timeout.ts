@@ -24,7 +24,7 @@ const mostLateMs = 20_000;
  * round ends any more. So the waits grow by twice what a quorum took to answer, and shrink again by half with each answer. (Karn
  * and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*, 1987.)
  */
-export class Pace {
+export class RoundTimeout {
   /** As they are at any moment: always the same object. */
   readonly timing: Timing;
   readonly #usual: Timing;
