@@ -24,7 +24,7 @@ export type { Cell, KeyedCell, KeyPattern, Tag } from '@synod/register';
 export { decodeToken, tokenIn, type Domain, type Hashed, type Token, type TokenValue } from '@synod/tokens/vocabulary';
 export type {
   NodeDescription,
-  OperationFigures,
+  OperationStats,
   PeerReport,
   RegisterLayout,
   RegisterReport,
@@ -45,3 +45,4 @@ export type { RegisterHandle, RegistersClient, RegisterWrite, RegisterWritten } 
 export type { SynodClient } from './synod-client.js';
 export type { TokenHandle, TokensClient } from './token/token-client.js';
 export * from './to-json.js';
+export * from './deprecated.js';

@@ -15,3 +15,9 @@ export {
   /** @deprecated Use `EarlierDiskEpoch`. */
   type EarlierDiskEpoch as EarlierOpening,
 } from './disk/disk-state.js';
+export {
+  /** @deprecated Use `MethodStats`. */
+  type MethodStats as MethodFigures,
+  /** @deprecated Use `RequestStats`. */
+  type RequestStats as RequestFigures,
+} from './reports.js';

@@ -6,7 +6,7 @@ import type { NodeId } from './machine.js';
  */
 
 /** Figures of one RPC method. Times in milliseconds; all 0 when `count` is 0. */
-export interface MethodFigures {
+export interface MethodStats {
   /** `synod.ledger.v1.Ledger/Transfer` */
   readonly method: string;
   readonly count: number;
@@ -26,7 +26,7 @@ export interface RequestTiming {
 }
 
 /** Figures of all decided requests of one kind (transfers, for the ledger). */
-export interface RequestFigures {
+export interface RequestStats {
   readonly count: number;
   readonly meanMs: number;
   readonly p50Ms: number;
@@ -40,8 +40,8 @@ export interface RequestFigures {
 export interface PerformanceReport {
   readonly server: NodeId;
   /** By method name. */
-  readonly methods: readonly MethodFigures[];
-  readonly requests: RequestFigures;
+  readonly methods: readonly MethodStats[];
+  readonly requests: RequestStats;
   /** Durable writes: how long one group took. */
   readonly writes: { readonly count: number; readonly p50Ms: number; readonly p99Ms: number };
   /** How late the event loop ran a timer, 99th percentile of the last ten seconds, milliseconds. */

@@ -1,4 +1,4 @@
-import type { CallObserver, MethodFigures, NodeId, Observer, PerformanceReport, Time } from '@synod/kernel';
+import type { CallObserver, MethodStats, NodeId, Observer, PerformanceReport, Time } from '@synod/kernel';
 import { monitorLoopDelay, type DelayGauge } from './loop-delay.js';
 import { prometheusText } from './prometheus.js';
 import { Rate } from './rate.js';
@@ -76,7 +76,7 @@ export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserve
     const { count, meanMs, p50Ms, p99Ms } = this.#requests;
     return {
       server: this.#server,
-      methods: this.#methodFigures(),
+      methods: this.#methodStats(),
       requests: {
         count,
         meanMs,
@@ -106,7 +106,7 @@ export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserve
     return calls;
   }
 
-  #methodFigures(): MethodFigures[] {
+  #methodStats(): MethodStats[] {
     const names = [...this.#methods.keys()].sort();
     return names.map((method) => {
       const { times, failed } = this.#methods.get(method)!;

@@ -1,4 +1,4 @@
-import type { MethodFigures, PerformanceReport } from '@synod/kernel';
+import type { MethodStats, PerformanceReport } from '@synod/kernel';
 import type { Gauge } from 'prom-client';
 
 /** What Prometheus is told beyond the report. */
@@ -51,7 +51,7 @@ export async function prometheusText({ report, statuses, puts }: Totals): Promis
 
 function setQuantiles(
   gauge: Gauge,
-  { p50Ms, p99Ms }: Pick<MethodFigures, 'p50Ms' | 'p99Ms'>,
+  { p50Ms, p99Ms }: Pick<MethodStats, 'p50Ms' | 'p99Ms'>,
   labels: Record<string, string> = {},
 ): void {
   gauge.set({ ...labels, quantile: '0.5' }, p50Ms / 1000);

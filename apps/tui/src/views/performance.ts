@@ -1,4 +1,4 @@
-import type { MethodFigures, PerformanceReport } from '@synod/kernel';
+import type { MethodStats, PerformanceReport } from '@synod/kernel';
 import { join, line, span, type Line, type Size } from '../layout/line.js';
 import { histogram } from '../layout/histogram.js';
 import { bar } from '../layout/sparkline.js';
@@ -27,7 +27,7 @@ export const performanceView: View = {
       const why = server.reach === 'answers' ? '… being asked' : 'No figures: they are not kept on disk.';
       return [heading('Performance', about, '', size), line(`  ${why}`, 'quiet')];
     }
-    return drawFigures(performance, state, size, about);
+    return drawStats(performance, state, size, about);
   },
 
   move(model, state, motion) {
@@ -41,7 +41,7 @@ export const performanceView: View = {
   },
 };
 
-function drawFigures(report: PerformanceReport, state: ViewState, size: Size, about: Line): Line[] {
+function drawStats(report: PerformanceReport, state: ViewState, size: Size, about: Line): Line[] {
   const { requests, writes, loopDelayMs } = report;
   const methods = methodsOf(report);
   const summary = [
@@ -84,7 +84,7 @@ const columns: readonly Column[] = [
 ];
 
 function drawMethod(
-  { method, count: calls, failed, totalMs, meanMs, p50Ms, p99Ms }: MethodFigures,
+  { method, count: calls, failed, totalMs, meanMs, p50Ms, p99Ms }: MethodStats,
   most: number,
 ): Line[] {
   return [
@@ -115,7 +115,7 @@ function drawHistogram({ requests: { recent } }: PerformanceReport, columns: num
 }
 
 /** Those that were called, the busiest first. */
-function methodsOf(report: PerformanceReport | undefined): readonly MethodFigures[] {
+function methodsOf(report: PerformanceReport | undefined): readonly MethodStats[] {
   return (report?.methods ?? []).filter(({ count: calls }) => calls > 0).sort((a, b) => b.totalMs - a.totalMs);
 }
 

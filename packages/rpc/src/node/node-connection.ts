@@ -3,7 +3,7 @@ import type { CallOptions } from '../connection/call-options.js';
 import { endQuietly } from '../connection/end-quietly.js';
 import { ServiceConnection } from '../connection/service-connection.js';
 import { NodeServiceService as methods } from '../gen/synod/node/v1/node_service.js';
-import { readEvent, readPerformance } from './figures-wire.js';
+import { readEvent, readPerformance } from './stats-wire.js';
 import type { NodeDescription } from './node-backend.js';
 
 export interface WatchedEvent {

@@ -9,7 +9,7 @@ import {
 import type { GrpcService } from '../host/grpc-service.js';
 import { unary } from '../host/handlers.js';
 import { BoundedFeed } from './bounded-feed.js';
-import { writeEvent, writePerformance } from './figures-wire.js';
+import { writeEvent, writePerformance } from './stats-wire.js';
 import type { NodeBackend } from './node-backend.js';
 
 /** `synod.node.v1.NodeService` in front of a server. */

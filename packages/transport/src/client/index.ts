@@ -5,8 +5,9 @@ export type { KeyOperation, OperationOutcome, RegisterOperation } from '../regis
 export { maxConsultKeys } from '../register/register-checks.js';
 export { RegisterConnection, type RegisterSession, type RegisterValue } from '../register/register-connection.js';
 export type { RegisterLayout, TokenLayout } from '../register/register-layout.js';
-export type { OperationFigures, PeerReport, RegisterReport } from '../register/register-report.js';
+export type { OperationStats, PeerReport, RegisterReport } from '../register/register-report.js';
 export type { TokenOperation, TokenOutcome } from '../token/operation.js';
 export type { TokenChanged, TokenRead, TokenWrite, TokenWritten } from '../token/token-backend.js';
 export { TokenConnection, type TokenSession } from '../token/token-connection.js';
 export * from './server-connection.js';
+export * from '../deprecated.js';

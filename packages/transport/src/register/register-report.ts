@@ -17,7 +17,7 @@ export interface RegisterReport {
   readonly peers: readonly PeerReport[];
   /** What it is silent about. */
   readonly silences: readonly SilenceReport[];
-  readonly performance: OperationFigures;
+  readonly performance: OperationStats;
 }
 
 export interface PeerReport {
@@ -28,7 +28,7 @@ export interface PeerReport {
 }
 
 /** Times in milliseconds. */
-export interface OperationFigures {
+export interface OperationStats {
   /** Over the last ten seconds. */
   readonly operationsPerSecond: number;
   readonly p50Ms: number;

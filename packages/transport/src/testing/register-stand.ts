@@ -83,7 +83,7 @@ export class RegisterStand {
   }
 }
 
-const noFigures: Omit<PerformanceReport, 'server'> = {
+const noStats: Omit<PerformanceReport, 'server'> = {
   methods: [],
   requests: { count: 0, meanMs: 0, p50Ms: 0, p99Ms: 0, perSecond: 0, recent: [] },
   writes: { count: 0, p50Ms: 0, p99Ms: 0 },
@@ -238,8 +238,8 @@ export class StandNode implements RegisterBackend, NodeBackend {
         const { cells, active, standing, peers } = result.status;
         const recovering = standing !== 'member';
         const ready = !recovering && peers.every(({ knowsThis }) => knowsThis);
-        const { loopDelayMs } = noFigures;
-        const writes = { ...noFigures.writes, count: this.#writes };
+        const { loopDelayMs } = noStats;
+        const writes = { ...noStats.writes, count: this.#writes };
         const performance = { operationsPerSecond: 0, p50Ms: 0, p99Ms: 0, writes, loopDelayMs };
         const named = peers.map(({ node, linked, knowsThis }) => ({ node, linked, knowsThis }));
         resolve({ node: this.id, ready, recovering, cells, active, peers: named, silences: [], performance });
@@ -248,7 +248,7 @@ export class StandNode implements RegisterBackend, NodeBackend {
   }
 
   performance(): PerformanceReport {
-    return { server: this.id, ...noFigures };
+    return { server: this.id, ...noStats };
   }
 
   onEvent(): () => void {
