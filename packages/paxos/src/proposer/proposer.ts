@@ -11,7 +11,7 @@ import type { Membership } from '../membership/membership.js';
 import type { Accepted, Commit, Nack, PaxosMessage, Promise, Withdraw } from '../messages.js';
 import type { PaxosEffects, RoundEnd, Timing } from '../options.js';
 import { RoundTimeout } from './round-timeout.js';
-import { Restraint } from './restraint.js';
+import { ProposerBackoff } from './proposer-backoff.js';
 import { SharedRounds } from './shared-rounds.js';
 
 /** What the proposer needs of the server it is part of. */
@@ -40,7 +40,7 @@ export class Proposer<T> {
   readonly #roundTimeout: RoundTimeout;
   readonly #demand: Demand;
   readonly #gathering: Gathering;
-  readonly #restraint: Restraint;
+  readonly #backoff: ProposerBackoff;
   readonly shared: SharedRounds;
   /** Who hears a ballot remembers it here, so that the next own one is above it. */
   readonly ballots: Ballots<T>;
@@ -54,7 +54,7 @@ export class Proposer<T> {
     this.#context = context;
     this.ballots = new Ballots(context.self);
     this.#demand = new Demand(context.answers, context.timing);
-    this.#restraint = new Restraint(context);
+    this.#backoff = new ProposerBackoff(context);
     this.#gathering = new Gathering({ ...context, demand: this.#demand });
     this.shared = new SharedRounds({ ...context, demand: this.#demand, gathering: this.#gathering });
   }
@@ -89,26 +89,26 @@ export class Proposer<T> {
     this.proposeIfGathered(effects, now);
     // Who is cut off itself should not come back with a ballot for a height that is long decided: all would answer with the same blocks.
     const { members } = this.#context;
-    if (this.#gathering.connected.length >= quorumSize(members.length)) this.#restraint.unlinked(peer);
+    if (this.#gathering.connected.length >= quorumSize(members.length)) this.#backoff.unlinked(peer);
     else this.#roundTimeout.forget();
   }
 
   /** Starts what is wanted, unless it is under way or waits for its time. Called when the server begins to take part. */
   startIfIdle(effects: PaxosEffects<T>, now: Time): void {
-    const isIdle = !this.#attempt && !this.#chosen && this.#restraint.until === undefined;
+    const isIdle = !this.#attempt && !this.#chosen && this.#backoff.until === undefined;
     if (this.wants && isIdle) this.#start(effects, now);
   }
 
   /** Somebody else leads a round for the open height. */
   yieldTo(ballot: Ballot, height: number, now: Time): void {
-    this.#restraint.yieldTo(ballot, height, now);
+    this.#backoff.yieldTo(ballot, height, now);
   }
 
   /** A round of another server ended without a block. It may have found out what one of this server would. */
   withdrawn({ ballot, height, survey }: Withdraw, effects: PaxosEffects<T>, now: Time): void {
-    const isWaitedFor = this.#restraint.withdrawn(ballot);
+    const isWaitedFor = this.#backoff.withdrawn(ballot);
     if (this.#attempt || !this.wants) return;
-    if (isWaitedFor) this.#restraint.backOff(now);
+    if (isWaitedFor) this.#backoff.backOff(now);
     const found = height === this.#context.chain.height + 1 ? this.shared.foundBy(survey, now) : undefined;
     if (found) this.#ended({ kind: 'empty', ...found }, effects, now);
   }
@@ -120,7 +120,7 @@ export class Proposer<T> {
   advanced(now: Time, message?: Commit): void {
     const { height } = this.#context.chain;
     this.#demand.ended({ kind: 'other' }, now);
-    this.#restraint.advanced(height, now, message);
+    this.#backoff.advanced(height, now, message);
     if (this.#chosen && this.#chosen.height <= height) this.#chosen = undefined;
     if (this.#attempt && this.#attempt.height > height) this.#demand.add(undefined, now);
     else {
@@ -183,7 +183,7 @@ export class Proposer<T> {
   chosen(message: Commit): { readonly block: Block<T>; readonly end: RoundEnd } | undefined {
     const attempt = this.#chosen;
     if (attempt?.proposal === undefined || !attempt.matches(message)) return undefined;
-    this.#restraint.won();
+    this.#backoff.won();
     const { block, fresh } = attempt.proposal;
     return { block, end: fresh ? { kind: 'fresh', ...this.shared.found(attempt) } : { kind: 'other' } };
   }
@@ -199,17 +199,17 @@ export class Proposer<T> {
       this.askAgain(now);
     } else {
       this.#attempt = undefined;
-      this.#restraint.waitUntil(now); // that ballot is history: nobody to wait for
+      this.#backoff.waitUntil(now); // that ballot is history: nobody to wait for
     }
     // Nobody votes for a server that lacks blocks. They are on their way, and may be long.
-    if (message.committed > chain.height) this.#restraint.waitUntil(now + timing.resendMs);
+    if (message.committed > chain.height) this.#backoff.waitUntil(now + timing.resendMs);
   }
 
   /** The attempt came to nothing here: the next one follows after a while. */
   askAgain(now: Time): void {
     this.#attempt = undefined;
     this.#chosen = undefined;
-    this.#restraint.lost(now);
+    this.#backoff.lost(now);
   }
 
   wake(effects: PaxosEffects<T>, now: Time): void {
@@ -218,15 +218,15 @@ export class Proposer<T> {
     const failure = this.#demand.failure(attempt);
     if (now >= failure.at) return this.#end(failure.end(now), effects, now);
     if (attempt) return this.#wakeAttempt(attempt, effects, now);
-    const { until } = this.#restraint;
+    const { until } = this.#backoff;
     if (until === undefined || now < until) return;
-    this.#restraint.waitUntil(undefined);
+    this.#backoff.waitUntil(undefined);
     this.#start(effects, now);
   }
 
   get wakeAt(): Time | undefined {
     if (!this.wants || this.#chosen) return undefined;
-    const next = this.#attempt ? this.#attempt.wakeAt : this.#restraint.until;
+    const next = this.#attempt ? this.#attempt.wakeAt : this.#backoff.until;
     return Math.min(next ?? Number.POSITIVE_INFINITY, this.#demand.failure(this.#attempt).at);
   }
 
@@ -237,13 +237,13 @@ export class Proposer<T> {
       return this.#end({ kind: 'no-quorum' }, effects, now);
     }
     if (!this.#context.ready()) return;
-    if (this.#restraint.yields(now, this.#demand.since + timing.roundTimeoutMs)) return;
+    if (this.#backoff.yields(now, this.#demand.since + timing.roundTimeoutMs)) return;
     this.#begin(chain.height + 1, effects, now, gather);
   }
 
   #begin(height: number, effects: PaxosEffects<T>, now: Time, gather?: readonly NodeId[]): void {
     const { timing, members } = this.#context;
-    const ballot = this.ballots.next(effects, this.#restraint.missedRounds);
+    const ballot = this.ballots.next(effects, this.#backoff.missedRounds);
     this.#attempt = new Attempt({
       ballot,
       height,
@@ -263,7 +263,7 @@ export class Proposer<T> {
     this.#demand.gathered(attempt, now);
     this.shared.led(attempt, now);
     if (!attempt.propose({ chain, codec, change: membership.wanted, members }, now)) {
-      this.#restraint.won();
+      this.#backoff.won();
       return this.#end({ kind: 'empty', ...this.shared.found(attempt) }, effects, now);
     }
     this.#roundTimeout.asked('accepted', attempt.ballot, now);
@@ -288,7 +288,7 @@ export class Proposer<T> {
     this.#reset();
     const next = attempt && isEmpty ? this.shared.next(attempt) : undefined;
     if (attempt && next !== undefined && next !== this.#context.self)
-      this.#restraint.giveTurn(attempt.ballot, attempt.height, now);
+      this.#backoff.giveTurn(attempt.ballot, attempt.height, now);
     this.#ended(end, effects, now);
     if (next === this.#context.self) this.want(undefined, effects, now);
   }
@@ -300,7 +300,7 @@ export class Proposer<T> {
 
   #reset(): void {
     this.#attempt = undefined;
-    this.#restraint.waitUntil(undefined);
+    this.#backoff.waitUntil(undefined);
   }
 
   #tellOthers(message: PaxosMessage<T>, effects: PaxosEffects<T>): void {

@@ -7,7 +7,7 @@ import type { Timing } from '../options.js';
  * How long a proposer stands back for others: for the outcome of somebody else's ballot, for whose turn it is, and after a lost duel
  * (*Paxos Made Simple*, section 2.4: two proposers could beat each other's ballots for ever).
  */
-export class Restraint {
+export class ProposerBackoff {
   readonly #self: NodeId;
   readonly #timing: Timing;
   readonly #random: Random;
