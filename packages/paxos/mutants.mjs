@@ -182,7 +182,7 @@ export const mutants = [
   {
     name: 'who is behind decided by ballots',
     rule: 'known mistake: comparing ballots to decide who is behind',
-    file: 'src/learner/informant.ts',
+    file: 'src/learner/catch-up-responder.ts',
     find: `    if (height > chain.height) return catchUp.fetch(from, height, ballot, effects, now);
     if (height < chain.height) return effects.to(from, this.status());`,
     replace: `    const order = compareBallots(ballot, this.#context.acceptor.promised);
@@ -362,7 +362,7 @@ export const mutants = [
   {
     name: 'a fork that nobody notices',
     rule: 'committed chains are prefixes of one another',
-    file: 'src/learner/informant.ts',
+    file: 'src/learner/catch-up-responder.ts',
     find: 'invariant(hash === chain.hash,',
     replace: 'invariant(hash.length > 0,',
     killedBy: { file: scenarios, test: '08-catch-up' },
@@ -387,7 +387,7 @@ export const mutants = [
     name: 'catch-up only when there are transfers',
     rule: 'also without transfers: … a background exchange closes gaps',
     file: 'src/consensus.ts',
-    find: '      effects.toAll(this.#linked, this.#informant.status());\n    }\n    this.#voter.wake',
+    find: '      effects.toAll(this.#linked, this.#responder.status());\n    }\n    this.#voter.wake',
     replace: '    }\n    this.#voter.wake',
     killedBy: { file: scenarios, test: '08-catch-up' },
   },

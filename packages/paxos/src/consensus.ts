@@ -7,7 +7,7 @@ import type { Block, Change, Entry } from './block.js';
 import { Backfill } from './learner/backfill.js';
 import { CatchUp } from './learner/catch-up.js';
 import { Chain, type MissingBlocks } from './log/chain.js';
-import { Informant } from './learner/informant.js';
+import { CatchUpResponder } from './learner/catch-up-responder.js';
 import { Learner } from './learner/learner.js';
 import { LocalLog } from './log/local-log.js';
 import type { Member } from './membership/member.js';
@@ -42,7 +42,7 @@ export class Consensus<T> {
   readonly #proposer: Proposer<T>;
   readonly #learner: Learner<T>;
   readonly #voter: Voter<T>;
-  readonly #informant: Informant<T>;
+  readonly #responder: CatchUpResponder<T>;
   readonly #catchUp: CatchUp<T>;
   readonly #backfill: Backfill<T>;
   readonly #membership: Membership<T>;
@@ -86,11 +86,11 @@ export class Consensus<T> {
     };
     const context = { ...this.#lasting, options, limits: this.limits, catchUp: this.#catchUp };
     this.#voter = new Voter(context);
-    this.#informant = new Informant(context);
+    this.#responder = new CatchUpResponder(context);
     this.#learner = new Learner({
       ...context,
       linked: this.#linked,
-      status: () => this.#informant.status(),
+      status: () => this.#responder.status(),
     });
     this.#statusAt = this.#now = now;
   }
@@ -217,7 +217,7 @@ export class Consensus<T> {
     this.#catchUp.linkUp(peer);
     this.#answers.linked(peer);
     this.#registration.introduce([peer], effects);
-    effects.to(peer, this.#informant.status());
+    effects.to(peer, this.#responder.status());
     this.#proposer.linked(peer, effects);
   }
 
@@ -250,9 +250,9 @@ export class Consensus<T> {
       case 'withdraw':
         return this.#proposer.withdrawn(message, effects, now);
       case 'status':
-        return this.#informant.compare(from, message, effects, now);
+        return this.#responder.compare(from, message, effects, now);
       case 'fetch':
-        return this.#informant.answer(from, message, effects);
+        return this.#responder.answer(from, message, effects);
       case 'blocks':
         this.#learner.adopt(message.blocks, effects, now);
         return this.#catchUp.received(from, message, this.#acceptor.promised, effects, now);
@@ -260,7 +260,7 @@ export class Consensus<T> {
         this.#learner.skip(message, effects, now);
         return this.#catchUp.skipped(from);
       case 'backfill':
-        return this.#informant.recall(from, message.height, effects);
+        return this.#responder.recall(from, message.height, effects);
       case 'history':
         return this.#backfill.received(from, message, effects, now);
       case 'introduce':
@@ -275,7 +275,7 @@ export class Consensus<T> {
     if (now >= this.#statusAt) {
       this.#statusAt = now + this.#timing.statusMs;
       this.#registration.introduce(this.#linked, effects);
-      effects.toAll(this.#linked, this.#informant.status());
+      effects.toAll(this.#linked, this.#responder.status());
     }
     this.#voter.wake(effects, now);
     this.#proposer.wake(effects, now);
@@ -312,7 +312,7 @@ export class Consensus<T> {
     const wasReady = this.ready;
     this.#registration.acquainted(from, message, effects);
     if (!this.ready || wasReady) return;
-    effects.toAll(this.#linked, this.#informant.status());
+    effects.toAll(this.#linked, this.#responder.status());
     this.#proposer.startIfIdle(effects, now);
   }
 }

@@ -7,17 +7,17 @@ import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
 import type { Lasting } from '../encoding/recovery.js';
 
 /** What is told, and who asks for what it does not know. */
-interface InformantContext<T> extends Lasting<T> {
+interface CatchUpResponderContext<T> extends Lasting<T> {
   readonly options: Pick<ConsensusOptions<T>, 'application'>;
   readonly limits: Limits;
   readonly catchUp: CatchUp<T>;
 }
 
 /** Tells peers where this server's chain stands and what it holds, and notices who stands elsewhere. */
-export class Informant<T> {
-  readonly #context: InformantContext<T>;
+export class CatchUpResponder<T> {
+  readonly #context: CatchUpResponderContext<T>;
 
-  constructor(context: InformantContext<T>) {
+  constructor(context: CatchUpResponderContext<T>) {
     this.#context = context;
   }
 
