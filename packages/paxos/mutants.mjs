@@ -370,7 +370,7 @@ export const mutants = [
   {
     name: 'a block that does not wait for the connected rest',
     rule: 'then up to 500 ms for the rest that are connected, so that a block gathers every reachable log',
-    file: 'src/proposer/demand.ts',
+    file: 'src/proposer/round-requests.ts',
     find: '[...named, ...attempt.missing(responsive)]',
     replace: 'named',
     killedBy: { file: scenarios, test: '02-gathers-who-is-connected' },
@@ -404,13 +404,13 @@ export const mutants = [
     rule: 'known mistake: a silent minority hanging its clients for ever',
     file: 'src/proposer/proposer.ts',
     find: '    this.#context.answers.asked(members, ballot, now);',
-    replace: '    this.#context.answers.asked(members, ballot, now);\n    this.#demand.heard([], now);',
+    replace: '    this.#context.answers.asked(members, ballot, now);\n    this.#requests.heard([], now);',
     killedBy: { file: bounded, test: 'two of five that beat one another' },
   },
   {
     name: 'patience that starts again with every block of a majority that does not hear us',
     rule: 'known mistake: a silent minority hanging its clients for ever',
-    file: 'src/proposer/demand.ts',
+    file: 'src/proposer/round-requests.ts',
     find: 'if (!this.#want && now !== this.#endedAt) this.#since = now;',
     replace: 'if (!this.#want) this.#since = now;',
     killedBy: { file: bounded, test: 'a server that hears a busy majority which does not hear it' },
@@ -716,7 +716,7 @@ export const mutants = [
   {
     name: 'named servers that are silent because another server leads',
     rule: 'a server that a round must gather from may leave it without an answer for this long',
-    file: 'src/proposer/demand.ts',
+    file: 'src/proposer/round-requests.ts',
     find: '    if (this.gather?.every((node) => gathered.includes(node))) this.#namedSince = now;\n',
     replace: '',
     killedBy: { file: consensus, test: 'counts them as silent no more' },

@@ -145,9 +145,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     }
     if (this.#books.queues.isEmpty) this.#queueRounds.rest();
     else this.#queueRounds.keep(now);
-    if (this.#logRounds.due(this.#consensus.log.length)) this.#consensus.want(undefined, effects, now);
+    if (this.#logRounds.due(this.#consensus.log.length)) this.#consensus.requestRound(undefined, effects, now);
     const isCommitDue = this.#commitTimer.update(this.#consensus.log.length > 0, now);
-    if (isCommitDue && this.#consensus.ready) this.#consensus.want(undefined, effects, now);
+    if (isCommitDue && this.#consensus.ready) this.#consensus.requestRound(undefined, effects, now);
     return effects;
   }
 
@@ -169,10 +169,10 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (end.kind === 'replaced') return this.#shortage.fail(end.error, effects);
     this.#shortage.ended(end, effects, now);
     const hasBlock = end.kind === 'fresh' || end.kind === 'other';
-    if (hasBlock && this.#logRounds.isLong(this.#consensus.log.length)) this.#consensus.want(undefined, effects, now);
+    if (hasBlock && this.#logRounds.isLong(this.#consensus.log.length)) this.#consensus.requestRound(undefined, effects, now);
     // One block may not hold all that an interval has gathered.
     const leftSome = end.kind === 'fresh' && end.more && this.#consensus.log.length > 0;
-    if (leftSome && this.#commitTimer.isOn) this.#consensus.want(undefined, effects, now);
+    if (leftSome && this.#commitTimer.isOn) this.#consensus.requestRound(undefined, effects, now);
   }
 
   #link(peer: NodeId, up: boolean, now: Time): void {

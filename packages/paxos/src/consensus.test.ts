@@ -36,7 +36,7 @@ describe('how a round ends', () => {
     const server = new LoneServer(['S1'], {
       limits: { gatherEntries: 2 },
       onEnd: (end, { consensus, now }, effects) => {
-        if (end.kind === 'fresh' && end.more) consensus.want(undefined, effects, now);
+        if (end.kind === 'fresh' && end.more) consensus.requestRound(undefined, effects, now);
       },
     });
     for (const value of ['a', 'b', 'c', 'd', 'e']) server.append(value);

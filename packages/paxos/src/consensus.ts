@@ -128,7 +128,7 @@ export class Consensus<T> {
 
   /**
    * Somebody begins to wait for a round that begins later, and so sees all that was appended before. Returns a number: the end of
-   * such a round has one at least as high (`Finding.asked`). The round is asked for with `want`.
+   * such a round has one at least as high (`Finding.asked`). The round is asked for with `requestRound`.
    */
   ask(): number {
     return this.#proposer.shared.ask();
@@ -184,8 +184,13 @@ export class Consensus<T> {
    * Asks for one round led by this server; see `Application.ended` for how it ends. `gather`: it must hear these
    * servers before it proposes; otherwise a quorum, and for a bounded time the rest that is connected.
    */
+  requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
+    this.#proposer.requestRound(gather, effects, now);
+  }
+
+  /** @deprecated Use `requestRound`. */
   want(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
-    this.#proposer.want(gather, effects, now);
+    this.requestRound(gather, effects, now);
   }
 
   /**
@@ -195,7 +200,7 @@ export class Consensus<T> {
    */
   replace(change: Change, effects: PaxosEffects<T>, now: Time): Member | undefined {
     const standing = this.#membership.want(change);
-    if (!standing) this.#proposer.want(undefined, effects, now);
+    if (!standing) this.#proposer.requestRound(undefined, effects, now);
     return standing;
   }
 
@@ -227,7 +232,7 @@ export class Consensus<T> {
     if (isAnswer(message)) this.#answers.heard(from, message.ballot, now);
     const { height } = this.#chain;
     this.#take(from, message, effects, now);
-    if (this.ready && this.#isLeftOut(message)) this.#proposer.want(undefined, effects, now);
+    if (this.ready && this.#isLeftOut(message)) this.#proposer.requestRound(undefined, effects, now);
     if (this.#chain.height === height || !this.ready) return;
     this.#voter.opened(effects, now);
     this.#proposer.proposeIfGathered(effects, now);

@@ -168,7 +168,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     const { height } = this.#consensus;
     for (const id of this.#syncs.settled(end)) this.#effects.answer(id, { type: 'synced', height });
     if (this.#waiting.size + this.#unlogged.length + this.#syncs.waiting > 0) {
-      this.#consensus.want(undefined, this.#effects, now);
+      this.#consensus.requestRound(undefined, this.#effects, now);
     }
   }
 
@@ -200,7 +200,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
         this.#unlogged.push({ id, value: command.value });
       }
     }
-    if (!this.#consensus.disk.replaced) this.#consensus.want(undefined, this.#effects, now);
+    if (!this.#consensus.disk.replaced) this.#consensus.requestRound(undefined, this.#effects, now);
   }
 
   #read(from: number): LogProtocol<T>['result'] {

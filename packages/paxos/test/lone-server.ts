@@ -82,7 +82,7 @@ export class LoneServer {
   }
 
   want(gather?: readonly NodeId[]): void {
-    this.step((consensus, effects, now) => consensus.want(gather, effects, now));
+    this.step((consensus, effects, now) => consensus.requestRound(gather, effects, now));
   }
 
   /** Lets time pass, with every wake that is due. */

@@ -66,7 +66,7 @@ export class Shortage {
     const { transfer, short, durability, gather } = command;
     const askers = [{ id: asker, durability }];
     this.undecided.push({ transfer, short, gather, askers, asked: this.#consensus.ask() });
-    if (this.#hasRound(gather)) this.#consensus.want(gather, effects, now);
+    if (this.#hasRound(gather)) this.#consensus.requestRound(gather, effects, now);
     else this.#decide(transfer.from, { kind: 'other' }, effects);
   }
 
@@ -75,19 +75,19 @@ export class Shortage {
     const isWorthARound = this.#books.queues.lengthOf(account) > 0 && this.#hasRound(gather);
     if (!isWorthARound) return this.#answerQueue(attempt, effects);
     this.#attempts.add(attempt);
-    this.#consensus.want(gather, effects, now);
+    this.#consensus.requestRound(gather, effects, now);
   }
 
   /** The queues of this server want a round of their own. */
   attemptQueues(effects: LedgerEffects, now: Time): void {
     this.#queuesAsked = this.#consensus.ask();
-    this.#consensus.want(undefined, effects, now);
+    this.#consensus.requestRound(undefined, effects, now);
   }
 
   /** Answers `asker` when a block holds the executed transfer; a round is started for it. */
   awaitCommit(outcome: Outcome, asker: OperationId, gather: GatherFrom, effects: LedgerEffects, now: Time): void {
     this.#commits.add(outcome, [asker]);
-    this.#consensus.want(this.#hasRound(gather) ? gather : undefined, effects, now);
+    this.#consensus.requestRound(this.#hasRound(gather) ? gather : undefined, effects, now);
   }
 
   /** These entries are committed: somebody may have waited for them. Heads of queues were executed. */
@@ -185,9 +185,9 @@ export class Shortage {
     const heads = this.undecided.accounts().map((account) => this.undecided.first(account)!);
     const waiting = [...heads, ...this.#attempts];
     const strict = waiting.find(({ gather }) => gather !== undefined && this.#hasRound(gather));
-    if (strict) this.#consensus.want(strict.gather, effects, now);
+    if (strict) this.#consensus.requestRound(strict.gather, effects, now);
     const isServedByAny = this.#queuesAsked !== undefined || !this.#commits.isEmpty;
-    if (isServedByAny || waiting.some(({ gather }) => !gather)) this.#consensus.want(undefined, effects, now);
+    if (isServedByAny || waiting.some(({ gather }) => !gather)) this.#consensus.requestRound(undefined, effects, now);
   }
 
   #hasRound(gather: GatherFrom): boolean {

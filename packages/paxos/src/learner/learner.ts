@@ -113,7 +113,7 @@ export class Learner<T> {
     }
     if (end.kind === 'no-quorum') this.#membership.giveUp();
     this.#options.application.ended(end, effects, now);
-    if (this.#membership.wanted) this.#proposer.want(undefined, effects, now);
+    if (this.#membership.wanted) this.#proposer.requestRound(undefined, effects, now);
   }
 
   /** One atomic durable write: the block, what it changes, and exactly its entries out of the local log. */

@@ -1,7 +1,7 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { Answers } from './answers.js';
 import type { Attempt } from './attempt.js';
-import type { Demand } from './demand.js';
+import type { RoundRequests } from './round-requests.js';
 import type { Timing } from '../options.js';
 
 /** How long an attempt waits for promises when a quorum has promised: a block should hold every log in reach. */
@@ -10,20 +10,20 @@ export class Gathering {
   readonly #linked: ReadonlySet<NodeId>;
   readonly #answers: Answers;
   readonly #timing: Timing;
-  readonly #demand: Demand;
+  readonly #requests: RoundRequests;
 
   constructor(context: {
     readonly self: NodeId;
     readonly linked: ReadonlySet<NodeId>;
     readonly answers: Answers;
     readonly timing: Timing;
-    readonly demand: Demand;
+    readonly demand: RoundRequests;
   }) {
     this.#self = context.self;
     this.#linked = context.linked;
     this.#answers = context.answers;
     this.#timing = context.timing;
-    this.#demand = context.demand;
+    this.#requests = context.demand;
   }
 
   get connected(): readonly NodeId[] {
@@ -38,7 +38,7 @@ export class Gathering {
   /** Whether all have promised that should. */
   isComplete(attempt: Attempt<unknown>, now: Time): boolean {
     if (!attempt.heard.reached) return false;
-    if (this.#demand.awaited(attempt, this.responsive(now)).length > 0) {
+    if (this.#requests.awaited(attempt, this.responsive(now)).length > 0) {
       this.limit(attempt, now);
       return false;
     }
@@ -49,7 +49,7 @@ export class Gathering {
 
   /** Whom any round serves does not wait for long. */
   limit(attempt: Attempt<unknown>, now: Time): void {
-    if (attempt.gatheredAt !== undefined || !attempt.heard.reached || this.#demand.isPatient(attempt)) return;
+    if (attempt.gatheredAt !== undefined || !attempt.heard.reached || this.#requests.isPatient(attempt)) return;
     const { gatherMs, noQuorumMs } = this.#timing;
     const timeoutMs = this.#answers.timeoutMs(attempt.missing(this.responsive(now)));
     attempt.quorumAt = now;

@@ -5,7 +5,7 @@ import type { Ballot } from '../ballot.js';
 import { Ballots } from './ballots.js';
 import type { Block, ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';
-import { Demand } from './demand.js';
+import { RoundRequests } from './round-requests.js';
 import { Gathering } from './gathering.js';
 import type { Membership } from '../membership/membership.js';
 import type { Accepted, Commit, Nack, PaxosMessage, Promise, Withdraw } from '../messages.js';
@@ -38,7 +38,7 @@ export interface ProposerContext<T> {
 export class Proposer<T> {
   readonly #context: ProposerContext<T>;
   readonly #roundTimeout: RoundTimeout;
-  readonly #demand: Demand;
+  readonly #requests: RoundRequests;
   readonly #gathering: Gathering;
   readonly #backoff: ProposerBackoff;
   readonly shared: SharedRounds;
@@ -53,15 +53,15 @@ export class Proposer<T> {
     const context = { ...usual, timing: this.#roundTimeout.timing };
     this.#context = context;
     this.ballots = new Ballots(context.self);
-    this.#demand = new Demand(context.answers, context.timing);
+    this.#requests = new RoundRequests(context.answers, context.timing);
     this.#backoff = new ProposerBackoff(context);
-    this.#gathering = new Gathering({ ...context, demand: this.#demand });
-    this.shared = new SharedRounds({ ...context, demand: this.#demand, gathering: this.#gathering });
+    this.#gathering = new Gathering({ ...context, demand: this.#requests });
+    this.shared = new SharedRounds({ ...context, demand: this.#requests, gathering: this.#gathering });
   }
 
   /** Somebody waits for a round that this server leads. */
   get wants(): boolean {
-    return this.#demand.exists;
+    return this.#requests.exists;
   }
 
   get leading(): { readonly ballot: Ballot; readonly phase: 'prepare' | 'accept' } | undefined {
@@ -72,8 +72,8 @@ export class Proposer<T> {
    * Asks for a round, once: after every end, and every block, who still needs one asks again. While an attempt runs
    * nothing starts; its end is the moment to ask.
    */
-  want(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
-    this.#demand.add(gather, now);
+  requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
+    this.#requests.add(gather, now);
     if (this.#attempt?.phase === 'prepare') this.#gathering.limit(this.#attempt, now);
     this.startIfIdle(effects, now);
   }
@@ -119,10 +119,10 @@ export class Proposer<T> {
    */
   advanced(now: Time, message?: Commit): void {
     const { height } = this.#context.chain;
-    this.#demand.ended({ kind: 'other' }, now);
+    this.#requests.ended({ kind: 'other' }, now);
     this.#backoff.advanced(height, now, message);
     if (this.#chosen && this.#chosen.height <= height) this.#chosen = undefined;
-    if (this.#attempt && this.#attempt.height > height) this.#demand.add(undefined, now);
+    if (this.#attempt && this.#attempt.height > height) this.#requests.add(undefined, now);
     else {
       if (this.#attempt) this.#gathering.beaten(this.#attempt, now);
       this.#reset();
@@ -143,7 +143,7 @@ export class Proposer<T> {
   takeTurn({ ballot, height, next }: Commit, effects: PaxosEffects<T>, now: Time): void {
     const { self } = this.#context;
     if (next !== self || this.wants) return;
-    if (ballot.server === self) this.want(undefined, effects, now);
+    if (ballot.server === self) this.requestRound(undefined, effects, now);
     else this.#tellOthers({ type: 'withdraw', ballot, height, survey: undefined }, effects);
   }
 
@@ -174,8 +174,8 @@ export class Proposer<T> {
     this.#chosen = attempt;
     this.#attempt = undefined;
     // Whether its own clients still need named servers this one knows when it has appended the block.
-    if (next !== this.#context.self || this.#demand.gather) return;
-    this.#demand.add(undefined, now);
+    if (next !== this.#context.self || this.#requests.gather) return;
+    this.#requests.add(undefined, now);
     this.#begin(height + 1, effects, now);
   }
 
@@ -215,7 +215,7 @@ export class Proposer<T> {
   wake(effects: PaxosEffects<T>, now: Time): void {
     const attempt = this.#attempt;
     if (!this.wants || this.#chosen) return;
-    const failure = this.#demand.failure(attempt);
+    const failure = this.#requests.failure(attempt);
     if (now >= failure.at) return this.#end(failure.end(now), effects, now);
     if (attempt) return this.#wakeAttempt(attempt, effects, now);
     const { until } = this.#backoff;
@@ -227,17 +227,17 @@ export class Proposer<T> {
   get wakeAt(): Time | undefined {
     if (!this.wants || this.#chosen) return undefined;
     const next = this.#attempt ? this.#attempt.wakeAt : this.#backoff.until;
-    return Math.min(next ?? Number.POSITIVE_INFINITY, this.#demand.failure(this.#attempt).at);
+    return Math.min(next ?? Number.POSITIVE_INFINITY, this.#requests.failure(this.#attempt).at);
   }
 
   #start(effects: PaxosEffects<T>, now: Time): void {
     const { timing, members, chain } = this.#context;
-    const { gather } = this.#demand;
+    const { gather } = this.#requests;
     if (gather && new Set(gather).size < quorumSize(members.length)) {
       return this.#end({ kind: 'no-quorum' }, effects, now);
     }
     if (!this.#context.ready()) return;
-    if (this.#backoff.yields(now, this.#demand.since + timing.roundTimeoutMs)) return;
+    if (this.#backoff.yields(now, this.#requests.since + timing.roundTimeoutMs)) return;
     this.#begin(chain.height + 1, effects, now, gather);
   }
 
@@ -260,7 +260,7 @@ export class Proposer<T> {
 
   #propose(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
     const { chain, codec, members, membership } = this.#context;
-    this.#demand.gathered(attempt, now);
+    this.#requests.gathered(attempt, now);
     this.shared.led(attempt, now);
     if (!attempt.propose({ chain, codec, change: membership.wanted, members }, now)) {
       this.#backoff.won();
@@ -290,11 +290,11 @@ export class Proposer<T> {
     if (attempt && next !== undefined && next !== this.#context.self)
       this.#backoff.giveTurn(attempt.ballot, attempt.height, now);
     this.#ended(end, effects, now);
-    if (next === this.#context.self) this.want(undefined, effects, now);
+    if (next === this.#context.self) this.requestRound(undefined, effects, now);
   }
 
   #ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
-    this.#demand.ended(end, now);
+    this.#requests.ended(end, now);
     this.#context.ended(end, effects, now);
   }
 

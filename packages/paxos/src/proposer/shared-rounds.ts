@@ -1,7 +1,7 @@
 import type { NodeId, Random, Time } from '@synod/kernel';
 import { Asks } from './asks.js';
 import type { Attempt } from './attempt.js';
-import type { Demand } from './demand.js';
+import type { RoundRequests } from './round-requests.js';
 import type { Gathering } from './gathering.js';
 import type { Membership } from '../membership/membership.js';
 import type { Accepted, Promise, Survey } from '../messages.js';
@@ -13,7 +13,7 @@ interface SharingContext {
   readonly members: readonly NodeId[];
   readonly random: Random;
   readonly timing: Pick<Timing, 'roundTimeoutMs'>;
-  readonly demand: Demand;
+  readonly demand: RoundRequests;
   readonly membership: Pick<Membership<never>, 'wanted'>;
   readonly gathering: Gathering;
 }

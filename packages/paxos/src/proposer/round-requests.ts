@@ -22,7 +22,7 @@ interface Want {
  * What waits for a round of this server, and how long it still does. Answers decide, not attempts: a minority whose members beat
  * one another's ballots for ever, or hear servers that do not hear them, ends in the same time as one that is silent.
  */
-export class Demand {
+export class RoundRequests {
   readonly #answers: Answers;
   readonly #timing: Timing;
   #want: Want | undefined;
