@@ -700,7 +700,7 @@ export const mutants = [
   {
     name: 'an asking of a former life that is served',
     rule: 'numbers of a life before count for nothing',
-    file: 'src/proposer/asks.ts',
+    file: 'src/proposer/request-watermarks.ts',
     find: 'number > this.#before && number <= this.#last',
     replace: 'number > 0',
     killedBy: { file: scenarios, test: '29-rounds-for-all' },

@@ -130,8 +130,13 @@ export class Consensus<T> {
    * Somebody begins to wait for a round that begins later, and so sees all that was appended before. Returns a number: the end of
    * such a round has one at least as high (`Finding.asked`). The round is asked for with `requestRound`.
    */
-  ask(): number {
+  nextRequestNumber(): number {
     return this.#proposer.shared.ask();
+  }
+
+  /** @deprecated Use `nextRequestNumber`. */
+  ask(): number {
+    return this.nextRequestNumber();
   }
 
   /** Peers whose links are up. */

@@ -80,7 +80,7 @@ export interface OwnDisk {
 
 /** What a round has looked for: its own server's, or one that another led for this one, too. */
 export interface Finding {
-  /** Of the last who asked before it began, see `Consensus.ask`. */
+  /** Of the last who asked before it began, see `Consensus.nextRequestNumber`. */
   readonly asked: number;
   /** Whose logs it saw. */
   readonly gathered: readonly NodeId[];

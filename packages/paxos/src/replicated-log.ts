@@ -192,7 +192,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
         return result && this.#effects.answer(id, result);
       }
       case 'sync':
-        this.#syncs.ask(id, this.#consensus.ask());
+        this.#syncs.ask(id, this.#consensus.nextRequestNumber());
         break;
       case 'append': {
         const objection = this.#objectionTo(command.value);

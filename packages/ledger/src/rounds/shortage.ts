@@ -65,13 +65,13 @@ export class Shortage {
   add(command: TransferCommand, asker: OperationId, effects: LedgerEffects, now: Time): void {
     const { transfer, short, durability, gather } = command;
     const askers = [{ id: asker, durability }];
-    this.undecided.push({ transfer, short, gather, askers, asked: this.#consensus.ask() });
+    this.undecided.push({ transfer, short, gather, askers, asked: this.#consensus.nextRequestNumber() });
     if (this.#hasRound(gather)) this.#consensus.requestRound(gather, effects, now);
     else this.#decide(transfer.from, { kind: 'other' }, effects);
   }
 
   attemptQueue(account: AccountId, gather: GatherFrom, asker: OperationId, effects: LedgerEffects, now: Time): void {
-    const attempt = { asker, account, gather, executed: [], asked: this.#consensus.ask() };
+    const attempt = { asker, account, gather, executed: [], asked: this.#consensus.nextRequestNumber() };
     const isWorthARound = this.#books.queues.lengthOf(account) > 0 && this.#hasRound(gather);
     if (!isWorthARound) return this.#answerQueue(attempt, effects);
     this.#attempts.add(attempt);
@@ -80,7 +80,7 @@ export class Shortage {
 
   /** The queues of this server want a round of their own. */
   attemptQueues(effects: LedgerEffects, now: Time): void {
-    this.#queuesAsked = this.#consensus.ask();
+    this.#queuesAsked = this.#consensus.nextRequestNumber();
     this.#consensus.requestRound(undefined, effects, now);
   }
 
@@ -95,7 +95,7 @@ export class Shortage {
     for (const { outcome, askers } of this.#commits.committed(entries, this.#self)) {
       this.#replies.decided(askers, outcome, effects);
     }
-    this.#attempts.executed(executed, () => this.#consensus.ask());
+    this.#attempts.executed(executed, () => this.#consensus.nextRequestNumber());
   }
 
   /** A round ended, or a block came: decides what is decided by it, and asks for the next round if somebody needs one. */

@@ -1,5 +1,5 @@
 import type { NodeId, Random, Time } from '@synod/kernel';
-import { Asks } from './asks.js';
+import { RequestWatermarks } from './request-watermarks.js';
 import type { Attempt } from './attempt.js';
 import type { RoundRequests } from './round-requests.js';
 import type { Gathering } from './gathering.js';
@@ -24,7 +24,7 @@ interface SharingContext {
  */
 export class SharedRounds {
   readonly #context: SharingContext;
-  readonly #asks: Asks;
+  readonly #watermarks: RequestWatermarks;
   /** Rounds of others do not gather what somebody here needs. */
   #mustLead = false;
   /** Other servers that say the same. */
@@ -34,17 +34,17 @@ export class SharedRounds {
 
   constructor(context: SharingContext) {
     this.#context = context;
-    this.#asks = new Asks(context.self, context.random);
+    this.#watermarks = new RequestWatermarks(context.self, context.random);
   }
 
   /** Somebody begins to wait here. Returns the number by which the end of a round tells whether it began later. */
   ask(): number {
-    return this.#asks.add();
+    return this.#watermarks.add();
   }
 
   /** What a round that begins now comes after. */
   get asked(): ReadonlyMap<NodeId, number> {
-    return this.#asks.all;
+    return this.#watermarks.all;
   }
 
   /** What this server tells with a promise. */
@@ -61,7 +61,7 @@ export class SharedRounds {
 
   /** Another server has promised, or accepted: perhaps too late for the round, but not for this. */
   heard(from: NodeId, message: Promise<unknown> | Accepted): void {
-    this.#asks.heard(from, message.asked);
+    this.#watermarks.heard(from, message.asked);
     if (message.type !== 'promise') return;
     if (message.wants) this.#mustLeadToo.add(from);
     else this.#mustLeadToo.delete(from);
@@ -84,7 +84,7 @@ export class SharedRounds {
     if (!survey) return undefined;
     const { gathered, more } = survey;
     if (gathered.includes(self)) demand.heard(gathered, now);
-    const asked = this.#asks.in(survey);
+    const asked = this.#watermarks.in(survey);
     if (asked === undefined || !demand.exists) return undefined;
     const lacks = (servers: readonly NodeId[]): boolean => servers.some((server) => !gathered.includes(server));
     // That somebody answers late is known for as long as a round takes: only own rounds can show that it does no more.
@@ -113,15 +113,15 @@ export class SharedRounds {
   /** Whether somebody waits whom an attempt does not serve. */
   #isWantedAfter({ asked, proposal, more, grown }: Attempt<unknown>): boolean {
     const isFresh = proposal === undefined || proposal.fresh;
-    return grown || this.#asks.isAhead(isFresh && !more ? asked : new Map());
+    return grown || this.#watermarks.isAhead(isFresh && !more ? asked : new Map());
   }
 
   get #open(): number {
-    return this.#context.demand.exists ? this.#asks.open : 0;
+    return this.#context.demand.exists ? this.#watermarks.open : 0;
   }
 
   #served(finding: Finding): Finding {
-    if (!finding.more) this.#asks.served(finding.asked);
+    if (!finding.more) this.#watermarks.served(finding.asked);
     return finding;
   }
 }

@@ -7,7 +7,7 @@ import type { Survey } from '../messages.js';
  *
  * The numbers of an incarnation begin at a random place, for answers of the incarnation before may still be on their way.
  */
-export class Asks {
+export class RequestWatermarks {
   readonly #self: NodeId;
   readonly #before: number;
   /** Of the last who asked here, and of the last for whom a round has looked. */
