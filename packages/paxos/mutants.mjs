@@ -403,8 +403,8 @@ export const mutants = [
     name: 'patience that starts again with every attempt of a minority',
     rule: 'known mistake: a silent minority hanging its clients for ever',
     file: 'src/proposer/proposer.ts',
-    find: '    this.#context.answers.asked(members, ballot, now);',
-    replace: '    this.#context.answers.asked(members, ballot, now);\n    this.#requests.heard([], now);',
+    find: '    this.#context.responsiveness.asked(members, ballot, now);',
+    replace: '    this.#context.responsiveness.asked(members, ballot, now);\n    this.#requests.heard([], now);',
     killedBy: { file: bounded, test: 'two of five that beat one another' },
   },
   {
@@ -668,7 +668,7 @@ export const mutants = [
   {
     name: 'a wait for who speaks and does not hear',
     rule: 'a peer that let a round wait in vain is not waited for again until it has answered one in time',
-    file: 'src/proposer/answers.ts',
+    file: 'src/proposer/peer-responsiveness.ts',
     find: 'if (tookMs >= this.#inTimeMs) ',
     replace: '',
     killedBy: { file: consensus, test: 'until that server answers in time' },

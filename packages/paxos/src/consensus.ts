@@ -1,7 +1,7 @@
 import { invariant, type NodeId, type RecordReader, type Time } from '@synod/kernel';
 import { Acceptor } from './acceptor/acceptor.js';
 import { DiskRegistration } from './membership/disk-registration.js';
-import { Answers, isAnswer } from './proposer/answers.js';
+import { PeerResponsiveness, isAnswer } from './proposer/peer-responsiveness.js';
 import type { Ballot } from './ballot.js';
 import type { Block, Change, Entry } from './block.js';
 import { Backfill } from './learner/backfill.js';
@@ -48,7 +48,7 @@ export class Consensus<T> {
   readonly #membership: Membership<T>;
   readonly #registration: DiskRegistration<T>;
   readonly #linked = new Set<NodeId>();
-  readonly #answers: Answers;
+  readonly #responsiveness: PeerResponsiveness;
   readonly #lasting: Lasting<T>;
   #statusAt: Time;
   /** Of the step that runs. */
@@ -65,12 +65,12 @@ export class Consensus<T> {
     this.#backfill = new Backfill(this.#chain, this.#timing, this.limits);
     this.#membership = new Membership(options.self, options.members);
     this.#registration = new DiskRegistration({ ...options, membership: this.#membership });
-    this.#answers = new Answers(options.self, options.members, this.#timing.gatherMs);
+    this.#responsiveness = new PeerResponsiveness(options.self, options.members, this.#timing.gatherMs);
     this.#proposer = new Proposer<T>({
       ...options,
       timing: this.#timing,
       chain: this.#chain,
-      answers: this.#answers,
+      responsiveness: this.#responsiveness,
       membership: this.#membership,
       ready: () => this.ready,
       linked: this.#linked,
@@ -225,7 +225,7 @@ export class Consensus<T> {
     }
     this.#linked.add(peer);
     this.#catchUp.linkUp(peer);
-    this.#answers.linked(peer);
+    this.#responsiveness.linked(peer);
     this.#registration.introduce([peer], effects);
     effects.to(peer, this.#responder.status());
     this.#proposer.linked(peer, effects);
@@ -234,7 +234,7 @@ export class Consensus<T> {
   deliver(from: NodeId, message: PaxosMessage<T>, effects: PaxosEffects<T>, now: Time): void {
     if (!this.#options.members.includes(from) || !this.#registration.hears(from, message)) return;
     this.#proposer.ballots.saw(message.ballot);
-    if (isAnswer(message)) this.#answers.heard(from, message.ballot, now);
+    if (isAnswer(message)) this.#responsiveness.heard(from, message.ballot, now);
     const { height } = this.#chain;
     this.#take(from, message, effects, now);
     if (this.ready && this.#isLeftOut(message)) this.#proposer.requestRound(undefined, effects, now);

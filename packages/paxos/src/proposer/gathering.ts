@@ -1,5 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
-import type { Answers } from './answers.js';
+import type { PeerResponsiveness } from './peer-responsiveness.js';
 import type { Attempt } from './attempt.js';
 import type { RoundRequests } from './round-requests.js';
 import type { Timing } from '../options.js';
@@ -8,20 +8,20 @@ import type { Timing } from '../options.js';
 export class Gathering {
   readonly #self: NodeId;
   readonly #linked: ReadonlySet<NodeId>;
-  readonly #answers: Answers;
+  readonly #responsiveness: PeerResponsiveness;
   readonly #timing: Timing;
   readonly #requests: RoundRequests;
 
   constructor(context: {
     readonly self: NodeId;
     readonly linked: ReadonlySet<NodeId>;
-    readonly answers: Answers;
+    readonly responsiveness: PeerResponsiveness;
     readonly timing: Timing;
     readonly demand: RoundRequests;
   }) {
     this.#self = context.self;
     this.#linked = context.linked;
-    this.#answers = context.answers;
+    this.#responsiveness = context.responsiveness;
     this.#timing = context.timing;
     this.#requests = context.demand;
   }
@@ -32,7 +32,7 @@ export class Gathering {
 
   /** Connected, and likely to answer soon. */
   responsive(now: Time): readonly NodeId[] {
-    return this.connected.filter((node) => !this.#answers.isLate(node, now));
+    return this.connected.filter((node) => !this.#responsiveness.isLate(node, now));
   }
 
   /** Whether all have promised that should. */
@@ -43,7 +43,7 @@ export class Gathering {
       return false;
     }
     // Who was given more time than usual is not waited for again at once: others would wait in each round.
-    if (attempt.quorumAt !== undefined) this.#answers.waitedFor(attempt.gathered.at(-1)!, now - attempt.quorumAt, now);
+    if (attempt.quorumAt !== undefined) this.#responsiveness.waitedFor(attempt.gathered.at(-1)!, now - attempt.quorumAt, now);
     return true;
   }
 
@@ -51,7 +51,7 @@ export class Gathering {
   limit(attempt: Attempt<unknown>, now: Time): void {
     if (attempt.gatheredAt !== undefined || !attempt.heard.reached || this.#requests.isPatient(attempt)) return;
     const { gatherMs, noQuorumMs } = this.#timing;
-    const timeoutMs = this.#answers.timeoutMs(attempt.missing(this.responsive(now)));
+    const timeoutMs = this.#responsiveness.timeoutMs(attempt.missing(this.responsive(now)));
     attempt.quorumAt = now;
     // Well before the round would end for want of answers: there is a quorum.
     attempt.gatheredAt = now + Math.max(gatherMs, Math.min(timeoutMs, noQuorumMs / 2));
@@ -60,13 +60,13 @@ export class Gathering {
   /** Others have beaten it, perhaps for it waited too long. */
   beaten(attempt: Attempt<unknown>, now: Time): void {
     if (attempt.phase !== 'prepare' || !attempt.heard.reached) return;
-    for (const peer of attempt.missing(this.responsive(now))) this.#answers.keptWaiting(peer, now);
+    for (const peer of attempt.missing(this.responsive(now))) this.#responsiveness.keptWaiting(peer, now);
   }
 
   /** Whether it goes on without the rest. */
   isOver(attempt: Attempt<unknown>, now: Time): boolean {
     if (attempt.gatheredAt === undefined || now < attempt.gatheredAt) return false;
-    for (const peer of attempt.missing(this.responsive(now))) this.#answers.missed(peer, now);
+    for (const peer of attempt.missing(this.responsive(now))) this.#responsiveness.missed(peer, now);
     return true;
   }
 }

@@ -1,5 +1,5 @@
 import { quorumSize, type NodeId, type Random, type Time } from '@synod/kernel';
-import type { Answers } from './answers.js';
+import type { PeerResponsiveness } from './peer-responsiveness.js';
 import { Attempt } from './attempt.js';
 import type { Ballot } from '../ballot.js';
 import { Ballots } from './ballots.js';
@@ -22,7 +22,7 @@ export interface ProposerContext<T> {
   readonly random: Random;
   readonly codec: ValueCodec<T>;
   readonly chain: Chain<T>;
-  readonly answers: Answers;
+  readonly responsiveness: PeerResponsiveness;
   readonly membership: Pick<Membership<T>, 'wanted'>;
   /** May vote: a server that others may not know yet leads nothing either. */
   ready(): boolean;
@@ -53,7 +53,7 @@ export class Proposer<T> {
     const context = { ...usual, timing: this.#roundTimeout.timing };
     this.#context = context;
     this.ballots = new Ballots(context.self);
-    this.#requests = new RoundRequests(context.answers, context.timing);
+    this.#requests = new RoundRequests(context.responsiveness, context.timing);
     this.#backoff = new ProposerBackoff(context);
     this.#gathering = new Gathering({ ...context, demand: this.#requests });
     this.shared = new SharedRounds({ ...context, demand: this.#requests, gathering: this.#gathering });
@@ -253,7 +253,7 @@ export class Proposer<T> {
       now,
       resendMs: timing.resendMs,
     });
-    this.#context.answers.asked(members, ballot, now);
+    this.#context.responsiveness.asked(members, ballot, now);
     this.#roundTimeout.asked('promise', ballot, now);
     effects.toAll(members, this.#attempt.request);
   }

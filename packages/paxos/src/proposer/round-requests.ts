@@ -1,5 +1,5 @@
 import type { NodeId, Time } from '@synod/kernel';
-import type { Answers } from './answers.js';
+import type { PeerResponsiveness } from './peer-responsiveness.js';
 import type { Attempt } from './attempt.js';
 import type { RoundEnd, Timing } from '../options.js';
 
@@ -23,7 +23,7 @@ interface Want {
  * one another's ballots for ever, or hear servers that do not hear them, ends in the same time as one that is silent.
  */
 export class RoundRequests {
-  readonly #answers: Answers;
+  readonly #responsiveness: PeerResponsiveness;
   readonly #timing: Timing;
   #want: Want | undefined;
   /** When the running want began, or when its phase 2 did: a quorum had answered then, if long ago. */
@@ -39,8 +39,8 @@ export class RoundRequests {
   /** The last round went on without a server that must answer. */
   #passedOver = false;
 
-  constructor(answers: Answers, timing: Timing) {
-    this.#answers = answers;
+  constructor(responsiveness: PeerResponsiveness, timing: Timing) {
+    this.#responsiveness = responsiveness;
     this.#timing = timing;
   }
 
@@ -71,7 +71,7 @@ export class RoundRequests {
 
   /** The last moment at which a quorum is known to have answered, or at which it was fair to begin to ask. */
   get since(): Time {
-    return Math.max(this.#since, this.#answers.quorum());
+    return Math.max(this.#since, this.#responsiveness.quorum());
   }
 
   add(gather: readonly NodeId[] | undefined, now: Time): void {
@@ -112,7 +112,7 @@ export class RoundRequests {
   isPatient(attempt: Attempt<unknown>): boolean {
     if (!attempt.gather) return false;
     if (!this.#want?.any) return true;
-    return this.#passedOver && attempt.missing(attempt.gather).some((node) => this.#answers.last(node) >= this.#named);
+    return this.#passedOver && attempt.missing(attempt.gather).some((node) => this.#responsiveness.last(node) >= this.#named);
   }
 
   failure(attempt: Attempt<unknown> | undefined): Failure {
@@ -135,7 +135,7 @@ export class RoundRequests {
   }
 
   #silentAt(node: NodeId): Time {
-    return Math.max(this.#named, this.#answers.last(node)) + this.#timing.silentMs;
+    return Math.max(this.#named, this.#responsiveness.last(node)) + this.#timing.silentMs;
   }
 
   get #named(): Time {

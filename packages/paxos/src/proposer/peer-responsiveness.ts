@@ -11,7 +11,7 @@ const mostPatience = 10;
  * How each server answers requests of this one. Only an answer shows that both directions work: a link that is up, or a
  * message that arrives, may be one half of a connection whose other half is dead.
  */
-export class Answers {
+export class PeerResponsiveness {
   readonly #self: NodeId;
   readonly #othersNeeded: number;
   readonly #inTimeMs: number;
