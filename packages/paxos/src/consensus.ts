@@ -128,7 +128,7 @@ export class Consensus<T> {
 
   /**
    * Somebody begins to wait for a round that begins later, and so sees all that was appended before. Returns a number: the end of
-   * such a round has one at least as high (`Finding.asked`). The round is asked for with `requestRound`.
+   * such a round has one at least as high (`LocalCoverage.asked`). The round is asked for with `requestRound`.
    */
   nextRequestNumber(): number {
     return this.#proposer.shared.ask();

@@ -3,3 +3,11 @@ export {
   /** @deprecated Use `MemberState`. */
   type MemberState as DiskStanding,
 } from './encoding/records.js';
+export {
+  /** @deprecated Use `RoundCoverage`. */
+  type RoundCoverage as Survey,
+} from './messages.js';
+export {
+  /** @deprecated Use `LocalCoverage`. */
+  type LocalCoverage as Finding,
+} from './options.js';

@@ -86,7 +86,7 @@ export interface Accepted {
  * What the round that ends was for: it gathered the logs of all that are named here, and began after all that had been asked up to
  * these numbers. So it tells those who asked what a round of their own would.
  */
-export interface Survey {
+export interface RoundCoverage {
   readonly gathered: readonly NodeId[];
   /** Some log held more than it could send. */
   readonly more: boolean;
@@ -104,7 +104,7 @@ export interface Commit {
   readonly hash: string;
   readonly next: NodeId | undefined;
   /** Undefined if the block was taken over from an earlier ballot. */
-  readonly survey: Survey | undefined;
+  readonly survey: RoundCoverage | undefined;
 }
 
 /** The proposer of `ballot` ends without a block: nobody needs to wait for it. */
@@ -113,7 +113,7 @@ export interface Withdraw {
   readonly ballot: Ballot;
   readonly height: number;
   /** If no log held anything. */
-  readonly survey: Survey | undefined;
+  readonly survey: RoundCoverage | undefined;
 }
 
 /** Background exchange: where a server stands. Who is behind is decided by height and hash alone. */

@@ -79,7 +79,7 @@ export interface OwnDisk {
 }
 
 /** What a round has looked for: its own server's, or one that another led for this one, too. */
-export interface Finding {
+export interface LocalCoverage {
   /** Of the last who asked before it began, see `Consensus.nextRequestNumber`. */
   readonly asked: number;
   /** Whose logs it saw. */
@@ -91,9 +91,9 @@ export interface Finding {
 /** How a round ended, or what came instead of it. */
 export type RoundEnd =
   /** A block made of fresh logs is committed. */
-  | (Finding & { readonly kind: 'fresh' })
+  | (LocalCoverage & { readonly kind: 'fresh' })
   /** Nobody has anything in its log. */
-  | (Finding & { readonly kind: 'empty' })
+  | (LocalCoverage & { readonly kind: 'empty' })
   /** A block is committed that shows nothing more. */
   | { readonly kind: 'other' }
   /** No majority answered in time, or fewer servers than a majority were to be gathered from. The block may be chosen yet. */

@@ -2,7 +2,7 @@ import { invariant } from '@synod/kernel';
 import { noBallot, showBallot, type Ballot } from '../src/ballot.js';
 import { makeBlock, type Block, type Entry } from '../src/block.js';
 import type { Member } from '../src/membership/member.js';
-import type { PaxosMessage, Survey } from '../src/messages.js';
+import type { PaxosMessage, RoundCoverage } from '../src/messages.js';
 import { entriesOf, type PaxosRecord } from '../src/encoding/records.js';
 import { genesis, textCodec } from './text-codec.js';
 
@@ -116,11 +116,11 @@ export class Notation {
       case 'accept':
         return `${head} ${this.#show(message.block)}`;
       case 'commit':
-        return `${head} ${this.#nameOf(message.hash)}${showSurvey(message.survey)}${message.next === undefined ? '' : ` next ${message.next}`}`;
+        return `${head} ${this.#nameOf(message.hash)}${showCoverage(message.survey)}${message.next === undefined ? '' : ` next ${message.next}`}`;
       case 'accepted':
         return `${head}${showAsked(message.asked)}${message.more ? ' more' : ''}`;
       case 'withdraw':
-        return head + showSurvey(message.survey);
+        return head + showCoverage(message.survey);
       case 'status':
         return `${head} ${this.#nameOf(message.hash)}`;
       case 'fetch':
@@ -187,7 +187,7 @@ export class Notation {
   }
 
   /** `of S1 S2 more for S1/1`: gathered from these, after the first asking of S1. */
-  #survey(text: Words): Survey | undefined {
+  #survey(text: Words): RoundCoverage | undefined {
     if (!text.accept('of')) return undefined;
     const gathered = text.servers();
     const more = text.accept('more');
@@ -224,7 +224,7 @@ function showAsked(asked: number): string {
   return asked === 0 ? '' : ` asked ${asked - firstAsk}`;
 }
 
-function showSurvey(survey: Survey | undefined): string {
+function showCoverage(survey: RoundCoverage | undefined): string {
   if (!survey) return '';
   const { gathered, more, asked } = survey;
   const after = asked.map(([server, number]) => ` ${server}/${number - firstAsk}`).join('');

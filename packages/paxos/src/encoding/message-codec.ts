@@ -9,7 +9,7 @@ import {
   type Block,
   type ValueCodec,
 } from '../block.js';
-import type { PaxosMessage, Survey } from '../messages.js';
+import type { PaxosMessage, RoundCoverage } from '../messages.js';
 
 type Type = PaxosMessage<unknown>['type'];
 
@@ -69,7 +69,7 @@ function writeContent<T>(writer: ByteWriter, message: PaxosMessage<T>, values: V
     case 'accepted':
       return void writer.number(message.asked).boolean(message.more);
     case 'withdraw':
-      return writeSurvey(writer, message.survey);
+      return writeCoverage(writer, message.survey);
     case 'promise': {
       const { accepted, log, more, wants, asked } = message;
       writer.boolean(accepted !== undefined);
@@ -88,7 +88,7 @@ function writeContent<T>(writer: ByteWriter, message: PaxosMessage<T>, values: V
       return writeBlock(writer, message.block, values);
     case 'commit':
       writer.text(message.hash).text(message.next ?? '');
-      return writeSurvey(writer, message.survey);
+      return writeCoverage(writer, message.survey);
     case 'status':
       return void writer.text(message.hash);
     case 'fetch':
@@ -121,7 +121,7 @@ function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage
     case 'accepted':
       return { type, ...named, asked: reader.number(), more: reader.boolean() };
     case 'withdraw':
-      return { type, ...named, survey: readSurvey(reader) };
+      return { type, ...named, survey: readCoverage(reader) };
     case 'promise':
       return {
         type,
@@ -144,7 +144,7 @@ function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage
     case 'accept':
       return { type, ...named, block: readBlock(reader, values) };
     case 'commit':
-      return { type, ...named, hash: reader.text(), next: reader.text() || undefined, survey: readSurvey(reader) };
+      return { type, ...named, hash: reader.text(), next: reader.text() || undefined, survey: readCoverage(reader) };
     case 'status':
       return { type, ...named, hash: reader.text() };
     case 'fetch':
@@ -172,14 +172,14 @@ function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage
   }
 }
 
-function writeSurvey(writer: ByteWriter, survey: Survey | undefined): void {
+function writeCoverage(writer: ByteWriter, survey: RoundCoverage | undefined): void {
   writer.boolean(survey !== undefined);
   if (!survey) return;
   writeAll(writer, survey.gathered, (server) => writer.text(server));
   writeAll(writer.boolean(survey.more), survey.asked, ([server, number]) => writer.text(server).number(number));
 }
 
-function readSurvey(reader: ByteReader): Survey | undefined {
+function readCoverage(reader: ByteReader): RoundCoverage | undefined {
   if (!reader.boolean()) return undefined;
   return {
     gathered: readAll(reader, () => reader.text()),

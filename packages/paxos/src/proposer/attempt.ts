@@ -2,7 +2,7 @@ import { invariant, Quorum, type NodeId, type Time } from '@synod/kernel';
 import { compareBallots, sameBallot, type Ballot } from '../ballot.js';
 import { makeBlock, type Block, type Change, type Entry, type ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';
-import type { Accept, Prepare, Promise, Survey } from '../messages.js';
+import type { Accept, Prepare, Promise, RoundCoverage } from '../messages.js';
 
 /** So often the time until a phase is sent again doubles. */
 const mostDoublings = 3;
@@ -63,7 +63,7 @@ export class Attempt<T> {
   }
 
   /** What it tells those who asked before it began. */
-  get survey(): Survey {
+  get survey(): RoundCoverage {
     const { gathered, more, asked } = this;
     return { gathered, more, asked: [...asked] };
   }

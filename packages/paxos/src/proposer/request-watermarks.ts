@@ -1,5 +1,5 @@
 import type { NodeId, Random } from '@synod/kernel';
-import type { Survey } from '../messages.js';
+import type { RoundCoverage } from '../messages.js';
 
 /**
  * Who waits, here and elsewhere, for a round that begins later: only such a one has looked for what they need. Each server
@@ -54,7 +54,7 @@ export class RequestWatermarks {
   }
 
   /** Up to which number another server's round came after those who asked here; undefined: after none of this incarnation. */
-  in({ asked }: Survey): number | undefined {
+  in({ asked }: RoundCoverage): number | undefined {
     const number = asked.find(([server]) => server === this.#self)?.[1] ?? 0;
     return number > this.#before && number <= this.#last ? number : undefined;
   }

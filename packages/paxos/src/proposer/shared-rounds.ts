@@ -4,8 +4,8 @@ import type { Attempt } from './attempt.js';
 import type { RoundRequests } from './round-requests.js';
 import type { Gathering } from './gathering.js';
 import type { Membership } from '../membership/membership.js';
-import type { Accepted, Promise, Survey } from '../messages.js';
-import type { Finding, Timing } from '../options.js';
+import type { Accepted, Promise, RoundCoverage } from '../messages.js';
+import type { LocalCoverage, Timing } from '../options.js';
 
 /** What sharing needs of the proposer it is part of. */
 interface SharingContext {
@@ -74,12 +74,12 @@ export class SharedRounds {
   }
 
   /** What an own round has found. */
-  found({ gathered, more, asked }: Attempt<unknown>): Finding {
+  found({ gathered, more, asked }: Attempt<unknown>): LocalCoverage {
     return this.#served({ asked: asked.get(this.#context.self) ?? 0, gathered, more });
   }
 
   /** What a round of another server has found for those who asked here before it began; undefined: nothing. */
-  foundBy(survey: Survey | undefined, now: Time): Finding | undefined {
+  foundBy(survey: RoundCoverage | undefined, now: Time): LocalCoverage | undefined {
     const { self, demand, gathering, timing } = this.#context;
     if (!survey) return undefined;
     const { gathered, more } = survey;
@@ -120,7 +120,7 @@ export class SharedRounds {
     return this.#context.demand.exists ? this.#watermarks.open : 0;
   }
 
-  #served(finding: Finding): Finding {
+  #served(finding: LocalCoverage): LocalCoverage {
     if (!finding.more) this.#watermarks.served(finding.asked);
     return finding;
   }

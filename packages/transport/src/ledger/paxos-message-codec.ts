@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { Transfer } from '@synod/ledger';
-import type { Member, PaxosMessage, Survey } from '@synod/paxos';
+import type { Member, PaxosMessage, RoundCoverage } from '@synod/paxos';
 import type * as ledger from '@synod/rpc/internal/gen/synod/ledger/v1/types';
 import * as wire from '@synod/rpc/internal/gen/synod/paxos/v1/messages';
 import { asBuffer } from '@synod/rpc/internal/encoding/as-buffer';
@@ -30,7 +30,7 @@ function toContent(message: PaxosMessage<Transfer>): Content {
     case 'accepted':
       return { $case: type, value: { ballot, height, asked: message.asked, more: message.more } };
     case 'withdraw':
-      return { $case: type, value: { ballot, height, survey: writeSurvey(message.survey) } };
+      return { $case: type, value: { ballot, height, survey: writeCoverage(message.survey) } };
     case 'fetch':
       return { $case: type, value: { ballot, height, entries: message.entries, whole: message.whole } };
     case 'promise': {
@@ -52,7 +52,7 @@ function toContent(message: PaxosMessage<Transfer>): Content {
       return { $case: type, value: { ballot, height, block: packBlock(message.block) } };
     case 'commit': {
       const { hash, next = '' } = message;
-      const survey = writeSurvey(message.survey);
+      const survey = writeCoverage(message.survey);
       return { $case: type, value: { ballot, height, hash: unhex(hash, hashLength), next, survey } };
     }
     case 'status':
@@ -86,7 +86,7 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
     case 'accepted':
       return { type, ballot, height, asked: value.asked, more: value.more };
     case 'withdraw':
-      return { type, ballot, height, survey: readSurvey(value.survey) };
+      return { type, ballot, height, survey: readCoverage(value.survey) };
     case 'promise': {
       const { accepted, log, more, wants, asked } = value;
       return {
@@ -125,7 +125,7 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
         height,
         hash: hex(hash, hashLength, 'hash'),
         next: next || undefined,
-        survey: readSurvey(value.survey),
+        survey: readCoverage(value.survey),
       };
     }
     case 'status':
@@ -170,13 +170,13 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
   }
 }
 
-function writeSurvey(survey: Survey | undefined): wire.Survey | undefined {
+function writeCoverage(survey: RoundCoverage | undefined): wire.Survey | undefined {
   if (!survey) return undefined;
   const { gathered, more, asked } = survey;
   return { gathered: [...gathered], more, asked: asked.map(([server, number]) => ({ server, number })) };
 }
 
-function readSurvey(survey: wire.Survey | undefined): Survey | undefined {
+function readCoverage(survey: wire.Survey | undefined): RoundCoverage | undefined {
   if (!survey) return undefined;
   const { gathered, more, asked } = survey;
   return { gathered, more, asked: asked.map(({ server, number }) => [server, number] as const) };
