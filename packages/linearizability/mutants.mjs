@@ -35,7 +35,7 @@ export const mutants = [
   {
     name: 'a read from the future acquitted in the first pass',
     rule: 'no read ends before its write begins',
-    file: 'src/survey.ts',
+    file: 'src/fast-check.ts',
     find: 'this.#writeStart[value]! <= this.#firstEnd[value]!',
     replace: '!Number.isNaN(this.#writeStart[value])',
     killedBy: { file: check, test: 'a value from the future' },
@@ -165,7 +165,7 @@ export const mutants = [
   {
     name: 'the zones of one key left for the next',
     rule: 'every key is a register of its own',
-    file: 'src/survey.ts',
+    file: 'src/fast-check.ts',
     find: 'this.#firstEnd[value] = NaN;',
     replace: '',
     killedBy: { file: packed, test: 'keys that hold the same values' },
@@ -173,7 +173,7 @@ export const mutants = [
   {
     name: 'a write acquitted that began after a read of its tag had ended',
     rule: 'what begins after another operation has ended carries no smaller tag, and a write a greater one',
-    file: 'src/tag-survey.ts',
+    file: 'src/fast-tag-check.ts',
     find: 'if (isWrite) binding = lastStart;',
     replace: '',
     killedBy: { file: packed, test: 'tags are acquitted exactly if' },

@@ -6,7 +6,7 @@ import { checkUniqueWrites } from './check-unique-writes.js';
 import { checkHistory } from './index.js';
 import { precedes, type Operation } from './operation.js';
 import { PackedHistory } from './packed-history.js';
-import { Survey } from './survey.js';
+import { FastCheck } from './fast-check.js';
 import { bruteForce } from '../test/brute-force.js';
 import { arbitrary, linearizable } from '../test/random-history.js';
 import { decisive, groupByValue, operationsOf } from './value-groups.js';
@@ -31,9 +31,9 @@ function byZones(operations: readonly Operation[]): boolean {
   return searched(operations).written && checkUniqueWrites(groups, null) === undefined;
 }
 
-function bySurvey(operations: readonly Operation[]): boolean {
+function byFastCheck(operations: readonly Operation[]): boolean {
   const packed = PackedHistory.of(operations);
-  return new Survey(packed, null).acquits(packed.byKey[0]!.rows);
+  return new FastCheck(packed, null).passes(packed.byKey[0]!.rows);
 }
 
 describe('on small histories of any kind', () => {
@@ -47,7 +47,7 @@ describe('on small histories of any kind', () => {
         const expected = bruteForce(operations, null);
         assert.equal(checkHistory(operations).verdict, expected ? 'linearizable' : 'violated');
         assert.equal(bySearch(operations), expected);
-        if (uniqueWrites) assert.deepEqual([bySurvey(operations), byZones(operations)], [expected, expected]);
+        if (uniqueWrites) assert.deepEqual([byFastCheck(operations), byZones(operations)], [expected, expected]);
         if (!expected) violated++;
       }),
       { seed, numRuns },

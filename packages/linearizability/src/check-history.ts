@@ -5,7 +5,7 @@ import { explain, nameOf, type Counterexample } from './counterexample.js';
 import type { SearchLimits, Verdict } from './model.js';
 import { compareInstants, type History, type Operation, type Value } from './operation.js';
 import { PackedHistory } from './packed-history.js';
-import { Survey } from './survey.js';
+import { FastCheck } from './fast-check.js';
 import { show } from './timeline.js';
 import { decisive, groupByValue, operationsOf, type ValueGroup } from './value-groups.js';
 
@@ -44,9 +44,9 @@ export interface KeyResult {
  */
 export function checkHistory(history: History | PackedHistory, options: CheckOptions = {}): HistoryResult {
   const packed = PackedHistory.of(history);
-  const survey = new Survey(packed, options.initial ?? null);
+  const fastCheck = new FastCheck(packed, options.initial ?? null);
   const keys = packed.byKey.map(({ key, rows }): KeyResult => {
-    if (!survey.acquits(rows)) return checkKey(key, packed.operations(rows), options);
+    if (!fastCheck.passes(rows)) return checkKey(key, packed.operations(rows), options);
     return { key, verdict: 'linearizable', operations: rows.length, counterexample: undefined, explanation: '' };
   });
   keys.sort((a, b) => compareNatural(a.key, b.key));

@@ -1,7 +1,7 @@
 import { compareNatural } from '@synod/kernel';
 import { compareInstants, endOf, precedes, type History, type Operation, type Tag } from './operation.js';
 import { PackedHistory } from './packed-history.js';
-import { acquitsTags } from './tag-survey.js';
+import { passesTags } from './fast-tag-check.js';
 import { drawTimeline } from './timeline.js';
 
 export interface TagsResult {
@@ -34,7 +34,7 @@ export function checkTags(history: History | PackedHistory): TagsResult {
   let tagged = 0;
   const violations = packed.byKey.flatMap(({ key, tagged: rows }) => {
     tagged += rows.length;
-    const found = acquitsTags(packed, rows) ? undefined : findViolation(packed.operations(rows) as Tagged[]);
+    const found = passesTags(packed, rows) ? undefined : findViolation(packed.operations(rows) as Tagged[]);
     return found ? [{ key, ...found, explanation: `${found.reason}\n${drawTimeline(found.operations)}` }] : [];
   });
   return { tagged, violations: violations.sort((a, b) => compareNatural(a.key, b.key)) };

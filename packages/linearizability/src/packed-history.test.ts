@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { findViolation, type Tagged } from './check-tags.js';
 import { checkHistory, checkTags, HistoryReader, type Operation } from './index.js';
 import { PackedHistory } from './packed-history.js';
-import { acquitsTags } from './tag-survey.js';
+import { passesTags } from './fast-tag-check.js';
 import { arbitrary } from '../test/random-history.js';
 
 const seed = 1997;
@@ -57,7 +57,7 @@ test('tags are acquitted exactly if no violation can be shown', () => {
     start: fc.nat(9),
     duration: fc.nat(6),
   });
-  let acquitted = 0;
+  let passed = 0;
   const numRuns = 6000;
   const property = fc.property(fc.array(operation, { minLength: 2, maxLength: 5 }), (drawn) => {
     const operations = drawn.map(({ f, tag, isConfused, start, duration }, process): Tagged => {
@@ -65,11 +65,11 @@ test('tags are acquitted exactly if no violation can be shown', () => {
       return { process, f, key: 'x', value, outcome: 'ok', start, end: start + duration, tag };
     });
     const packed = PackedHistory.of(operations);
-    const isAcquitted = acquitsTags(packed, packed.byKey[0]!.tagged);
-    assert.equal(isAcquitted, findViolation(operations) === undefined);
-    if (isAcquitted) acquitted++;
+    const hasPassed = passesTags(packed, packed.byKey[0]!.tagged);
+    assert.equal(hasPassed, findViolation(operations) === undefined);
+    if (hasPassed) passed++;
   });
   fc.assert(property, { seed, numRuns });
-  expect(acquitted).toBeGreaterThan(numRuns / 10);
-  expect(acquitted).toBeLessThan(numRuns * 0.9);
+  expect(passed).toBeGreaterThan(numRuns / 10);
+  expect(passed).toBeLessThan(numRuns * 0.9);
 });

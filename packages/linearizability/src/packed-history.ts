@@ -22,7 +22,7 @@ const width = 8;
 export const kinds = { write: 1, fail: 2, info: 4 } as const;
 
 /**
- * A history as numbers, 64 bytes an operation and each word once. That is enough to acquit a register; its operations become objects only
+ * A history as numbers, 64 bytes an operation and each word once. That is enough to pass a register; its operations become objects only
  * where something is to be searched or shown. `checkHistory` and `checkTags` take it in place of a list.
  */
 export class PackedHistory {

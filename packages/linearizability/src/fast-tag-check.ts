@@ -7,7 +7,7 @@ import { field, kinds, type PackedHistory, type Row } from './packed-history.js'
  * In the order of their tags, a write before its reads, no operation may have ended before one began that stands before it: but for the
  * reads of one tag, which may come in any order.
  */
-export function acquitsTags(history: PackedHistory, tagged: readonly Row[]): boolean {
+export function passesTags(history: PackedHistory, tagged: readonly Row[]): boolean {
   if (!history.isExact) return false;
   const { numbers, words } = history;
   const differ = (a: Row, b: Row, place: number): number => numbers[a + place]! - numbers[b + place]!;

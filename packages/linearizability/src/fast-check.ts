@@ -7,10 +7,10 @@ import { ZoneEnds } from './zone-ends.js';
 const beforeAll = -1;
 
 /**
- * Acquits registers with unique writes, as nearly all are, by the zones of their values alone (zones.ts). Operations are needed only to show a
+ * Passes registers with unique writes, as nearly all are, by the zones of their values alone (zones.ts). Operations are needed only to show a
  * violation, or to search.
  */
-export class Survey {
+export class FastCheck {
   readonly #history: PackedHistory;
   readonly #initial: Word;
   /** By value, of the key that is looked at; NaN: nothing of the kind was met. */
@@ -30,7 +30,7 @@ export class Survey {
   }
 
   /** True: the register of these operations is linearizable. False: it is not, a value was written twice, or numbers are rounded. */
-  acquits(rows: readonly Row[]): boolean {
+  passes(rows: readonly Row[]): boolean {
     if (!this.#history.isExact) return false;
     const values = [this.#initial];
     this.#firstEnd[this.#initial] = this.#lastStart[this.#initial] = this.#writeStart[this.#initial] = beforeAll;
