@@ -1,7 +1,7 @@
 import { hash as digest } from 'node:crypto';
 import { messageCodec, replicatedLog, type ValueCodec } from '@synod/paxos';
 import { RequestGate, systemRandom, type Application, type Instruments } from '@synod/server/embed';
-import type { Follower } from './follower.js';
+import type { Applier } from './applier.js';
 import type { ReplicaOptions } from './options.js';
 import type { Log, OutcomeRecords } from './outcome-records.js';
 
@@ -15,11 +15,11 @@ interface LogOptions extends Pick<ReplicaOptions<never, never>, 'cluster' | 'ser
   readonly quorumTimeoutMs: number;
 }
 
-/** All that makes a server one of a replicated log. `follower` gets what is committed while it runs. */
+/** All that makes a server one of a replicated log. `applier` gets what is committed while it runs. */
 export function logApplication(
   { cluster, servers, id, replacement, quorumTimeoutMs }: LogOptions,
   { members, ...instruments }: Instruments,
-  follower: Pick<Follower<never, never>, 'arrive' | 'applyArrived'>,
+  applier: Pick<Applier<never, never>, 'arrive' | 'applyArrived'>,
   records: OutcomeRecords,
 ): Application<Log> {
   const names = servers.map((server) => server.id);
@@ -33,7 +33,7 @@ export function logApplication(
     random: systemRandom,
     timing: { noQuorumMs: quorumTimeoutMs },
     replacement,
-    onBlock: (block) => follower.arrive(block),
+    onBlock: (block) => applier.arrive(block),
     onDisk: (disk) => members.setDisk(disk),
     onMember: (server, { height, disk, address }) => members.setMember(server, { since: height, disk, address }),
   });
@@ -47,7 +47,7 @@ export function logApplication(
         'Restore the data directory as it was when the server last ran, or replace the server: it does not start with ' +
         'an empty one.',
     },
-    definition: records.attach(log, () => follower.applyArrived()),
+    definition: records.attach(log, () => applier.applyArrived()),
     codec: messageCodec(textCodec),
     subjectOf: ({ height }) => `height ${height}`,
     failpointTypes: [],

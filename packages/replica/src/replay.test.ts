@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LevelStorage } from '@synod/storage';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Follower } from './follower.js';
+import { Applier } from './applier.js';
 import { WordCluster } from '../test/words.js';
 
 let cluster: WordCluster;
@@ -85,17 +85,17 @@ test('a block that is committed during the start is no replay, and is applied on
   const applied: string[] = [];
   const records = new Map();
   const log = { tell() {}, unverified() {}, changed() {} };
-  const follower = new Follower({ id: 'S1', apply: (word: string) => applied.push(word) }, records, log);
+  const applier = new Applier({ id: 'S1', apply: (word: string) => applied.push(word) }, records, log);
   const [stored, arriving] = ['stored', 'arriving'].map(
     (word, i) => ({ height: i + 1, entries: [{ owner: 'S2', sequence: i + 1, value: `"${word}"` }] }) as never,
   );
-  follower.arrive(arriving!);
-  expect([follower.isReplay(stored!), follower.isReplay(arriving!)]).toEqual([true, false]);
-  follower.replay(stored!);
-  follower.applyArrived();
+  applier.arrive(arriving!);
+  expect([applier.isReplay(stored!), applier.isReplay(arriving!)]).toEqual([true, false]);
+  applier.replay(stored!);
+  applier.applyArrived();
   expect(applied).toEqual(['stored']);
-  follower.caughtUp();
-  follower.applyArrived();
+  applier.caughtUp();
+  applier.applyArrived();
   expect([applied, [...records.keys()]]).toEqual([
     ['stored', 'arriving'],
     [1, 2],

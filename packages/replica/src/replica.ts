@@ -1,12 +1,12 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { RequestGate, RunningServer } from '@synod/server/embed';
-import type { Follower } from './follower.js';
+import type { Applier } from './applier.js';
 import type { Log } from './outcome-records.js';
 
 export interface ReplicaParts<Command, Result> {
   readonly server: RunningServer;
   readonly door: RequestGate<Log>;
-  readonly follower: Follower<Command, Result>;
+  readonly applier: Applier<Command, Result>;
   /** What to do while too few of the others know this server, and what is known of why. */
   readonly advice: () => string;
 }
@@ -56,10 +56,10 @@ export class Replica<Command, Result> {
    */
   async submit(command: Command): Promise<Result> {
     const value = toJson(command);
-    const { door, follower } = this.#parts;
+    const { door, applier } = this.#parts;
     const { height, sequence } = await door.ask({ type: 'append', value }, 'appended').catch(this.#advise);
-    follower.mustReach(height - 1);
-    return follower.resultOf(sequence);
+    applier.mustReach(height - 1);
+    return applier.resultOf(sequence);
   }
 
   /**
@@ -69,9 +69,9 @@ export class Replica<Command, Result> {
    * @throws {@link SynodError} if no majority answers in time, or if the replica has stopped.
    */
   async sync(): Promise<void> {
-    const { door, follower } = this.#parts;
+    const { door, applier } = this.#parts;
     const { height } = await door.ask({ type: 'sync' }, 'synced').catch(this.#advise);
-    follower.mustReach(height);
+    applier.mustReach(height);
   }
 
   /** Gives requests in flight a few seconds to finish, then closes the connections and the store. */

@@ -1,7 +1,7 @@
 import { checkCluster } from '@synod/cluster/check';
 import { SynodError, unknownOptionCheck, type OptionNames, type ServerEvent } from '@synod/kernel';
 import { startServer, type RequestGate, type Instruments, type RunOptions } from '@synod/server/embed';
-import { Follower } from './follower.js';
+import { Applier } from './applier.js';
 import { logApplication } from './log-application.js';
 import type { ReplicaOptions } from './options.js';
 import { OutcomeRecords, type Log } from './outcome-records.js';
@@ -90,12 +90,12 @@ export async function startReplica<Command, Result>(
   let door!: RequestGate<Log>;
   let events!: Instruments['events'];
   const records = new OutcomeRecords();
-  const follower = new Follower(options, records, new Thrown(() => events));
+  const applier = new Applier(options, records, new Thrown(() => events));
   const server = await startServer({ ...options, cluster }, (instruments) => {
     const application = logApplication(
       { ...options, servers: cluster.servers, quorumTimeoutMs },
       instruments,
-      follower,
+      applier,
       records,
     );
     door = application.door;
@@ -104,7 +104,7 @@ export async function startReplica<Command, Result>(
   });
   try {
     if (server.failed) throw (await server.ended)!;
-    await readBack(door, follower);
+    await readBack(door, applier);
   } catch (error) {
     await server.stop();
     throw error;
@@ -113,21 +113,21 @@ export async function startReplica<Command, Result>(
     ? 'give it its place with `synod cluster replace`'
     : 'start the others too: the servers of a new cluster must meet once';
   const advice = () => [whenUnknown, ...refusalsIn(events.last(refusalsAmong))].join('; ');
-  return new Replica({ server, door, follower, advice });
+  return new Replica({ server, door, applier, advice });
 }
 
 /** Replays the blocks that were on disk at the start. Each read also writes the outcomes recorded since the one before. */
 async function readBack(
   door: RequestGate<Log>,
-  follower: Pick<Follower<never, never>, 'height' | 'isReplay' | 'replay' | 'caughtUp'>,
+  applier: Pick<Applier<never, never>, 'height' | 'isReplay' | 'replay' | 'caughtUp'>,
 ): Promise<void> {
   for (;;) {
-    const { blocks } = await door.ask({ type: 'read', from: follower.height + 1 }, 'blocks');
-    const stored = blocks.filter((block) => follower.isReplay(block));
+    const { blocks } = await door.ask({ type: 'read', from: applier.height + 1 }, 'blocks');
+    const stored = blocks.filter((block) => applier.isReplay(block));
     if (stored.length === 0) break;
-    for (const block of stored) follower.replay(block);
+    for (const block of stored) applier.replay(block);
   }
-  follower.caughtUp();
+  applier.caughtUp();
   // Any step applies the blocks that arrived meanwhile. This one comes in a later turn, after the start has resolved.
   door.invoke({ type: 'status' }, () => {});
 }

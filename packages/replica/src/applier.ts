@@ -19,7 +19,7 @@ const storedMessageLength = 200;
  * Applies the commands of committed blocks, each once and in order: first those that were on disk at the start, which
  * must end as they did the first time, then those that arrive.
  */
-export class Follower<Command, Result> {
+export class Applier<Command, Result> {
   readonly #self: NodeId;
   readonly #apply: (command: Command, position: Position) => Result;
   readonly #after: number;
