@@ -4,7 +4,7 @@
 
 const atomicity = 'src/atomicity.test.ts';
 const confirmed = 'src/confirmed.test.ts';
-const consultation = 'src/coordinator/consultation.test.ts';
+const votes = 'src/coordinator/quorum-read-votes.test.ts';
 const machine = 'src/machine.test.ts';
 const replacement = 'src/replacement.test.ts';
 const returningDisk = 'src/returning-disk.test.ts';
@@ -622,15 +622,15 @@ export const mutants = [
   {
     name: 'a client that believes the first of replies that differ',
     rule: 'who reads from the replicas needs a majority that agrees',
-    file: 'src/coordinator/consultation.ts',
+    file: 'src/coordinator/quorum-read-votes.ts',
     find: 'return compareTimestamps(one.timestamp, other.timestamp) === 0;',
     replace: 'return true;',
-    killedBy: { file: consultation, test: 'does not agree' },
+    killedBy: { file: votes, test: 'does not agree' },
   },
   {
     name: 'a client that believes the first of replies that differ, among others',
     rule: 'who reads from the replicas needs a majority that agrees',
-    file: 'src/coordinator/consultation.ts',
+    file: 'src/coordinator/quorum-read-votes.ts',
     find: 'return compareTimestamps(one.timestamp, other.timestamp) === 0;',
     replace: 'return true;',
     soak: true,
@@ -639,18 +639,18 @@ export const mutants = [
   {
     name: 'a client that counts replies of different configurations together',
     rule: 'who reads from the replicas needs a majority of one configuration',
-    file: 'src/coordinator/consultation.ts',
+    file: 'src/coordinator/quorum-read-votes.ts',
     find: 'one.basis !== other.basis || ',
     replace: '',
-    killedBy: { file: consultation, test: 'does not agree' },
+    killedBy: { file: votes, test: 'does not agree' },
   },
   {
     name: 'a client for which half of the replicas do',
     rule: 'who reads from the replicas needs a majority that agrees',
-    file: 'src/coordinator/consultation.ts',
+    file: 'src/coordinator/quorum-read-votes.ts',
     find: 'this.#heard.length >= quorumSize(this.#first.replicas)',
     replace: 'this.#heard.length >= this.#first.replicas / 2',
-    killedBy: { file: consultation, test: 'make a majority' },
+    killedBy: { file: votes, test: 'make a majority' },
   },
   {
     name: 'a reply to a client that does not say of which disks',

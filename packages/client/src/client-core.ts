@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { SynodError, thisMoment, type NodeId } from '@synod/kernel';
 import { Deadline } from './calls/deadline.js';
 import { Hedging } from './calls/hedging.js';
-import { Inquiries } from './register/inquiries.js';
+import { QuorumReadBatches } from './register/quorum-read-batches.js';
 import { Layout } from './routing/layout.js';
 import { readSources, type CallOptions, type ConnectOptions } from './options.js';
 import { Servers } from './routing/servers.js';
@@ -16,7 +16,7 @@ export class ClientCore {
   readonly hedging: Hedging;
   /** Everything that is under way waits in it for something: an answer, its deadline, its next try. */
   readonly wheel = new TimerWheel();
-  readonly inquiries: Inquiries;
+  readonly batches: QuorumReadBatches;
   /** Reads of registers ask a majority of the replicas, not one server. */
   readonly readsFromReplicas: boolean;
   readonly #timeoutMs: number;
@@ -38,7 +38,7 @@ export class ClientCore {
     this.servers = new Servers(options);
     this.layout = new Layout(this.servers);
     this.hedging = new Hedging(hedgeMs === 0 ? Infinity : hedgeMs);
-    this.inquiries = new Inquiries(this.servers, this.wheel, this.hedging);
+    this.batches = new QuorumReadBatches(this.servers, this.wheel, this.hedging);
     this.#timeoutMs = timeoutMs;
     this.#prefer = options.prefer;
     // Every call that waits for a server listens.

@@ -3,3 +3,7 @@ export {
   /** @deprecated Use `MemberState`. */
   type MemberState as NodeStanding,
 } from './replica/records.js';
+export {
+  /** @deprecated Use `QuorumReadVotes`. */
+  QuorumReadVotes as Consultation,
+} from './coordinator/quorum-read-votes.js';

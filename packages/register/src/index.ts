@@ -6,7 +6,7 @@
 export type { Basis } from './membership/basis.js';
 export type { Cell, KeyedCell } from './replica/cell.js';
 export { noMark, type Mark, type Replacement } from './membership/configuration.js';
-export { Consultation } from './coordinator/consultation.js';
+export { QuorumReadVotes } from './coordinator/quorum-read-votes.js';
 export type { Incarnation } from './membership/incarnation.js';
 export { replicationByPattern, type KeyPattern } from './key-patterns.js';
 export { registerMachine } from './machine.js';

@@ -33,7 +33,7 @@ export type KeyCommand =
   /** The cell that this node itself holds, which may be old. */
   | { readonly type: 'inspect'; readonly key: string };
 
-/** What this replica answers in the read phases of somebody who is none: see `Consultation`. */
+/** What this replica answers in the read phases of somebody who is none: see `QuorumReadVotes`. */
 export interface ConsultCommand {
   readonly type: 'consult';
   /** Of the registers that are read. */

@@ -3,6 +3,6 @@
  *
  * @packageDocumentation
  */
-export { Consultation } from './coordinator/consultation.js';
+export { QuorumReadVotes } from './coordinator/quorum-read-votes.js';
 export { isLaterTag, tagOf } from './timestamp.js';
 export { replicationByPattern } from './key-patterns.js';

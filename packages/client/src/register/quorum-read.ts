@@ -1,8 +1,8 @@
 import { SynodError } from '@synod/kernel';
-import { Consultation, tagOf } from '@synod/register/vocabulary';
+import { QuorumReadVotes, tagOf } from '@synod/register/vocabulary';
 import type { ReplicaReply } from '@synod/register';
 import type { KeyOperation, OperationOutcome } from '@synod/transport/client';
-import type { Asked, Inquirer, Inquiry } from './inquiry.js';
+import type { Asked, QuorumReader, QuorumReadBatch } from './quorum-read-batch.js';
 import { Operation } from '../calls/operation.js';
 import { tooLate } from '../calls/too-late.js';
 import type { Circumstances } from '../calls/traffic.js';
@@ -11,13 +11,13 @@ import type { Circumstances } from '../calls/traffic.js';
  * A read that asks a majority of the replicas itself, which takes half as long as a server that asks them. Whatever stands
  * in its way, replies that differ above all, makes it a read as any other, by a replica.
  */
-export class QuorumRead implements Inquirer {
+export class QuorumRead implements QuorumReader {
   readonly #call: Circumstances<KeyOperation, OperationOutcome>;
   readonly #command: KeyOperation;
   readonly #number: number;
-  readonly #consultation = new Consultation();
+  readonly #votes = new QuorumReadVotes();
   /** Of which it is a part. */
-  #inquiry: Inquiry | undefined;
+  #batch: QuorumReadBatch | undefined;
   /** Of the one that was asked for the value. */
   #first: ReplicaReply | undefined;
   #byReplica: Operation<KeyOperation, OperationOutcome> | undefined;
@@ -50,8 +50,8 @@ export class QuorumRead implements Inquirer {
     const nodes = traffic.objection(this.#command)
       ? undefined
       : routes && traffic.access(routes, this.#command)?.readers;
-    this.#inquiry = nodes && core.inquiries.add(this, nodes, core.placeIn(nodes), now);
-    if (!this.#inquiry) this.#leaveToReplica(now);
+    this.#batch = nodes && core.batches.add(this, nodes, core.placeIn(nodes), now);
+    if (!this.#batch) this.#leaveToReplica(now);
   }
 
   /** Ends it with `cancelled`. */
@@ -63,9 +63,9 @@ export class QuorumRead implements Inquirer {
   told({ node, timestampOnly }: Asked, reply: ReplicaReply | undefined, now: number): void {
     if (!reply) return this.#leaveToReplica(now);
     if (!timestampOnly) this.#first = reply;
-    this.#consultation.add(node, reply);
-    if (this.#consultation.agrees && this.#first) this.#settle(valueIn(this.#first));
-    else if (this.#consultation.differs || this.#inquiry?.isComplete) this.#leaveToReplica(now);
+    this.#votes.add(node, reply);
+    if (this.#votes.agrees && this.#first) this.#settle(valueIn(this.#first));
+    else if (this.#votes.differs || this.#batch?.isComplete) this.#leaveToReplica(now);
   }
 
   late(now: number): void {
@@ -89,7 +89,7 @@ export class QuorumRead implements Inquirer {
 
   #leave(): void {
     this.#over = true;
-    this.#inquiry?.leave();
+    this.#batch?.leave();
   }
 }
 

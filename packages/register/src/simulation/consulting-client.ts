@@ -1,6 +1,6 @@
 import { quorumSize, type NodeId } from '@synod/kernel';
 import type { Simulation } from '@synod/simulator';
-import { Consultation } from '../coordinator/consultation.js';
+import { QuorumReadVotes } from '../coordinator/quorum-read-votes.js';
 import type { RegisterProtocol, ReplicaReply } from '../protocol.js';
 import type { Place } from './place.js';
 
@@ -22,7 +22,7 @@ export function readFromReplicas(
   { key, replicas, pauseMs, placeFor }: Reading,
   done: (agreed: ReplicaReply | undefined) => void,
 ): void {
-  const consultation = new Consultation();
+  const votes = new QuorumReadVotes();
   let told: ReplicaReply | undefined;
   let over = false;
   const end = (agreed: ReplicaReply | undefined): void => {
@@ -37,9 +37,9 @@ export function readFromReplicas(
         const reply = result.type === 'consulted' ? result.replies[0] : undefined;
         if (!reply) return end(undefined);
         if (i === 0) told = reply;
-        consultation.add(node, reply);
-        if (consultation.differs) end(undefined);
-        else if (consultation.agrees) end(told);
+        votes.add(node, reply);
+        if (votes.differs) end(undefined);
+        else if (votes.agrees) end(told);
       });
     });
   }

@@ -81,7 +81,7 @@ export const registerSystem: System<RegisterOperation> = {
       seed % 5 === 0 ? { pageCells: 1 } : {},
       drawOperations,
     );
-    return { ...schedule, operations: withConsultations(schedule), faults: withSpares(schedule, options) };
+    return { ...schedule, operations: withQuorumReads(schedule), faults: withSpares(schedule, options) };
   },
   start({ seed, nodes, network, disk, limits, forMs, operations }, probe): RunningSystem<RegisterOperation> {
     const cluster = new RegisterCluster({
@@ -164,7 +164,7 @@ function drawOperations({ random, nodes, scaled, moment }: OperationDraw): Timed
 }
 
 /** Some reads ask the replicas themselves, at one moment or one after the other. */
-function withConsultations({ seed, operations }: Schedule<RegisterOperation>): Timed<RegisterOperation>[] {
+function withQuorumReads({ seed, operations }: Schedule<RegisterOperation>): Timed<RegisterOperation>[] {
   const random = seededRandom(seed, 'consultations');
   return operations.map((operation) => {
     if (operation.type !== 'read' || random() >= consultingShare) return operation;

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { Consultation } from './consultation.js';
+import { QuorumReadVotes } from './quorum-read-votes.js';
 import type { ReplicaReply } from '../protocol.js';
 import { incarnationOf } from '../../test/lone-node.js';
 import { bytes } from '../../test/notation.js';
@@ -8,10 +8,10 @@ const timestamp = { counter: 3, writer: 'S1', incarnation: incarnationOf(1) };
 const reply: ReplicaReply = { timestamp, value: bytes('x'), replicas: 3, basis: incarnationOf(9) };
 const nothing: ReplicaReply = { ...reply, timestamp: undefined, value: undefined };
 
-function consulted(...replies: (readonly [node: string, reply: ReplicaReply])[]): Consultation {
-  const consultation = new Consultation();
-  for (const [node, one] of replies) consultation.add(node, one);
-  return consultation;
+function consulted(...replies: (readonly [node: string, reply: ReplicaReply])[]): QuorumReadVotes {
+  const votes = new QuorumReadVotes();
+  for (const [node, one] of replies) votes.add(node, one);
+  return votes;
 }
 
 test('a majority that holds the same write agrees; less does not', () => {
@@ -44,10 +44,10 @@ test.each<[string, ReplicaReply]>([
   ['the same write, on other disks or of other replicas', { ...reply, basis: incarnationOf(8) }],
   ['the same write, of more replicas', { ...reply, replicas: 5 }],
 ])('who holds %s does not agree, and nobody makes up for it', (_, other) => {
-  const consultation = consulted(['S1', reply], ['S2', other]);
-  expect(consultation).toMatchObject({ agrees: false, differs: true });
-  consultation.add('S3', reply);
-  expect(consultation).toMatchObject({ agrees: false, differs: true });
+  const votes = consulted(['S1', reply], ['S2', other]);
+  expect(votes).toMatchObject({ agrees: false, differs: true });
+  votes.add('S3', reply);
+  expect(votes).toMatchObject({ agrees: false, differs: true });
 });
 
 test('one replica is not two', () => {

@@ -1,17 +1,17 @@
 import { quorumSize, type NodeId } from '@synod/kernel';
 import { maxConsultKeys } from '@synod/transport/client';
 import type { Hedging } from '../calls/hedging.js';
-import { Inquiry, type Asked, type Inquirer } from './inquiry.js';
+import { QuorumReadBatch, type Asked, type QuorumReader } from './quorum-read-batch.js';
 import type { Servers } from '../routing/servers.js';
 import type { TimerWheel } from '../calls/timer-wheel.js';
 
 /** Gathers the reads of one moment that may ask the same replicas. */
-export class Inquiries {
+export class QuorumReadBatches {
   readonly #servers: Servers;
   readonly #wheel: TimerWheel;
   readonly #hedging: Hedging;
   /** By the list of those who may be asked. */
-  readonly #gathered = new Map<readonly NodeId[], Inquiry>();
+  readonly #gathered = new Map<readonly NodeId[], QuorumReadBatch>();
 
   constructor(servers: Servers, wheel: TimerWheel, hedging: Hedging) {
     this.#servers = servers;
@@ -23,25 +23,25 @@ export class Inquiries {
    * Asks a majority of these, from place `first` on, for somebody. Returns what the question has become a part of;
    * undefined: there is no majority against which nothing speaks.
    */
-  add(inquirer: Inquirer, nodes: readonly NodeId[], first: number, now: number): Inquiry | undefined {
-    let inquiry = this.#gathered.get(nodes);
-    if (!inquiry || inquiry.size === maxConsultKeys) {
-      const quorum = this.#quorum(inquirer.key, nodes, first, now);
+  add(quorumReader: QuorumReader, nodes: readonly NodeId[], first: number, now: number): QuorumReadBatch | undefined {
+    let batch = this.#gathered.get(nodes);
+    if (!batch || batch.size === maxConsultKeys) {
+      const quorum = this.#quorum(quorumReader.key, nodes, first, now);
       if (!quorum) return undefined;
-      inquiry = this.#begin(nodes, quorum);
+      batch = this.#begin(nodes, quorum);
     }
-    inquiry.add(inquirer, now);
-    return inquiry;
+    batch.add(quorumReader, now);
+    return batch;
   }
 
-  #begin(nodes: readonly NodeId[], quorum: readonly Asked[]): Inquiry {
-    const inquiry = new Inquiry(quorum, this.#wheel, this.#hedging);
-    this.#gathered.set(nodes, inquiry);
+  #begin(nodes: readonly NodeId[], quorum: readonly Asked[]): QuorumReadBatch {
+    const batch = new QuorumReadBatch(quorum, this.#wheel, this.#hedging);
+    this.#gathered.set(nodes, batch);
     queueMicrotask(() => {
-      if (this.#gathered.get(nodes) === inquiry) this.#gathered.delete(nodes);
-      inquiry.send();
+      if (this.#gathered.get(nodes) === batch) this.#gathered.delete(nodes);
+      batch.send();
     });
-    return inquiry;
+    return batch;
   }
 
   #quorum(key: string, nodes: readonly NodeId[], first: number, now: number): Asked[] | undefined {

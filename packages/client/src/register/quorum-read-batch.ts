@@ -7,7 +7,7 @@ import type { ServerLink } from '../routing/server-link.js';
 import type { Timed, TimerWheel } from '../calls/timer-wheel.js';
 
 /** Who asks about a register. */
-export interface Inquirer {
+export interface QuorumReader {
   readonly key: string;
   /** When its time is up, as `performance.now()` counts. */
   readonly end: number;
@@ -34,14 +34,14 @@ export interface Asked {
  * What the reads of one moment ask of a majority of the same replicas: each of these once, about all of their registers,
  * and one wait for all of them.
  */
-export class Inquiry implements Timed {
+export class QuorumReadBatch implements Timed {
   due = 0;
   before: Timed | undefined;
   after: Timed | undefined;
   readonly #asked: readonly Asked[];
   readonly #wheel: TimerWheel;
   readonly #hedging: Hedging;
-  readonly #inquirers: Inquirer[] = [];
+  readonly #inquirers: QuorumReader[] = [];
   #waiting = 0;
   #missing: number;
   #sentAt = 0;
@@ -64,10 +64,10 @@ export class Inquiry implements Timed {
     return this.#missing === 0;
   }
 
-  add(inquirer: Inquirer, now: number): void {
-    this.#inquirers.push(inquirer);
+  add(quorumReader: QuorumReader, now: number): void {
+    this.#inquirers.push(quorumReader);
     this.#waiting++;
-    if (this.#waiting === 1 || inquirer.end < this.#at) this.#arm(inquirer.end, now);
+    if (this.#waiting === 1 || quorumReader.end < this.#at) this.#arm(quorumReader.end, now);
   }
 
   /** One of them does not wait any more: when none does, nothing is kept for an answer that may never come. */
@@ -100,13 +100,13 @@ export class Inquiry implements Timed {
     const waiting = this.#inquirers.filter(({ waits }) => waits);
     const leaving = hedged ? waiting : waiting.filter(({ end }) => now >= end);
     if (leaving.length > 0) for (const { answered, link } of this.#asked) if (!answered) link.health.failed(now);
-    for (const inquirer of leaving) inquirer.late(now);
+    for (const quorumReader of leaving) quorumReader.late(now);
     const ends = waiting.filter(({ waits }) => waits).map(({ end }) => end);
     if (ends.length > 0) this.#arm(Math.min(...ends), now);
   }
 
   giveUp(why: string): void {
-    for (const inquirer of this.#inquirers) if (inquirer.waits) inquirer.giveUp(why);
+    for (const quorumReader of this.#inquirers) if (quorumReader.waits) quorumReader.giveUp(why);
   }
 
   #answered(from: Asked, result: OperationOutcome | SynodError): void {
@@ -116,9 +116,9 @@ export class Inquiry implements Timed {
     if (isOfServer(result)) from.link.health.answered(now, this.#sentAt);
     const replies = result instanceof SynodError || result.type !== 'consulted' ? [] : result.replies;
     let place = 0;
-    for (const inquirer of this.#inquirers) {
+    for (const quorumReader of this.#inquirers) {
       const reply = replies[place++];
-      if (inquirer.waits) inquirer.told(from, reply, now);
+      if (quorumReader.waits) quorumReader.told(from, reply, now);
     }
   }
 

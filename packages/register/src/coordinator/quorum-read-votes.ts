@@ -10,7 +10,7 @@ import { compareTimestamps } from '../timestamp.js';
  *
  * Each consultation is for one read and takes the replies to its own questions only: asked after the read began.
  */
-export class Consultation {
+export class QuorumReadVotes {
   readonly #heard: NodeId[] = [];
   #first: ReplicaReply | undefined;
   #differs = false;
