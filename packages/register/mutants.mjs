@@ -655,7 +655,7 @@ export const mutants = [
   {
     name: 'a reply to a client that does not say of which disks',
     rule: 'who reads from the replicas needs a majority of one configuration',
-    file: 'src/membership/basis.ts',
+    file: 'src/membership/quorum-id.ts',
     find: 'JSON.stringify([mark, replicas, identities])',
     replace: 'JSON.stringify([replicas, identities])',
     killedBy: { file: machine, test: 'of which replicas and disks' },

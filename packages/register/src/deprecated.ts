@@ -7,3 +7,13 @@ export {
   /** @deprecated Use `QuorumReadVotes`. */
   QuorumReadVotes as Consultation,
 } from './coordinator/quorum-read-votes.js';
+export {
+  /** @deprecated Use `ConfigId`. */
+  type ConfigId as Mark,
+  /** @deprecated Use `initialConfigId`. */
+  initialConfigId as noMark,
+} from './membership/configuration.js';
+export {
+  /** @deprecated Use `QuorumId`. */
+  type QuorumId as Basis,
+} from './membership/quorum-id.js';

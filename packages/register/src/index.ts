@@ -3,9 +3,9 @@
  *
  * @packageDocumentation
  */
-export type { Basis } from './membership/basis.js';
+export type { QuorumId } from './membership/quorum-id.js';
 export type { Cell, KeyedCell } from './replica/cell.js';
-export { noMark, type Mark, type Replacement } from './membership/configuration.js';
+export { initialConfigId, type ConfigId, type Replacement } from './membership/configuration.js';
 export { QuorumReadVotes } from './coordinator/quorum-read-votes.js';
 export type { Incarnation } from './membership/incarnation.js';
 export { replicationByPattern, type KeyPattern } from './key-patterns.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { noMark } from './membership/configuration.js';
+import { initialConfigId } from './membership/configuration.js';
 import { registerMachine } from './machine.js';
 import type { RegisterMessage } from './messages.js';
 import type { RegisterOptions, Replication } from './options.js';
@@ -21,7 +21,7 @@ function ask(lone: LoneNode, command: RegisterCommand): RegisterResult | undefin
 /** S2 writes a cell here. */
 function receive(lone: LoneNode, key: string, value: string, counter = 1): void {
   const cell = { counter, writer: 'S2', incarnation: incarnationOf(2), value: bytes(value) };
-  lone.deliver('S2', { type: 'write', incarnation: incarnationOf(2), mark: noMark, items: [{ number: 1, key, cell }] });
+  lone.deliver('S2', { type: 'write', incarnation: incarnationOf(2), mark: initialConfigId, items: [{ number: 1, key, cell }] });
 }
 
 /** S2 holds nothing of what was asked last. */
@@ -132,7 +132,7 @@ test('who is about to write is told timestamps, and no values', () => {
   const lone = node();
   receive(lone, 'a', 'x', 7);
   const items = [{ number: 1, key: 'a' }];
-  lone.deliver('S2', { type: 'read', incarnation: incarnationOf(2), mark: noMark, timestampOnly: true, items });
+  lone.deliver('S2', { type: 'read', incarnation: incarnationOf(2), mark: initialConfigId, timestampOnly: true, items });
   expect(lone.last('value').items).toEqual([
     { number: 1, key: 'a', cell: { counter: 7, writer: 'S2', incarnation: incarnationOf(2), value: undefined } },
   ]);
@@ -235,7 +235,7 @@ describe('a list is as long as a message may be', () => {
     const lone = node({ limits });
     for (const [i, length] of [4, 6, 1, 25, 2].entries()) receive(lone, keys[i]!, 'x'.repeat(length));
     const items = keys.map((key, i) => ({ number: i + 1, key }));
-    lone.deliver('S2', { type: 'read', incarnation: incarnationOf(2), mark: noMark, timestampOnly: false, items });
+    lone.deliver('S2', { type: 'read', incarnation: incarnationOf(2), mark: initialConfigId, timestampOnly: false, items });
     expect(itemsTo(lone, 'S2', 'value')).toEqual(['a b', 'c', 'd', 'e']);
     lone.turn(reads);
     holdNothing(lone);

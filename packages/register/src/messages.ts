@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { Cell, KeyedCell } from './replica/cell.js';
-import type { Mark, Replacement } from './membership/configuration.js';
+import type { ConfigId, Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
 
 /**
@@ -46,7 +46,7 @@ export interface WriteItem extends Item {
 export interface ReadMessage extends List<Item> {
   readonly type: 'read';
   /** Of the sender's configuration: only who has the same one answers. */
-  readonly mark: Mark;
+  readonly mark: ConfigId;
   /** The replies are to be without values: who is about to write needs none. */
   readonly timestampOnly: boolean;
 }
@@ -60,7 +60,7 @@ export interface ValueMessage extends List<ValueItem> {
 export interface WriteMessage extends List<WriteItem> {
   readonly type: 'write';
   /** Of the sender's configuration: only who has the same one acknowledges. */
-  readonly mark: Mark;
+  readonly mark: ConfigId;
 }
 
 /** Write phase, reply: these cells, or newer ones, are durable. */
@@ -88,7 +88,7 @@ export interface Copy {
   readonly type: 'copy';
   readonly request: RequestId;
   /** Of the sender's configuration: only who has the same one answers. */
-  readonly mark: Mark;
+  readonly mark: ConfigId;
   /** Position in the peer's own order, from 0. */
   readonly from: number;
   /** All nodes that share a register with the sender. */

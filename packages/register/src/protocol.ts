@@ -1,5 +1,5 @@
 import type { NodeId, SynodError } from '@synod/kernel';
-import type { Basis } from './membership/basis.js';
+import type { QuorumId } from './membership/quorum-id.js';
 import type { Cell, KeyedCell } from './replica/cell.js';
 import type { Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
@@ -97,7 +97,7 @@ export interface ReplicaReply {
   readonly value: Uint8Array | undefined;
   /** How many there are of this register. */
   readonly replicas: number;
-  readonly basis: Basis;
+  readonly basis: QuorumId;
 }
 
 export interface RegisterStatus {

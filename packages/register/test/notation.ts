@@ -1,6 +1,6 @@
 import { invariant } from '@synod/kernel';
 import type { Cell, KeyedCell } from '../src/replica/cell.js';
-import { noMark, type Mark, type Replacement } from '../src/membership/configuration.js';
+import { initialConfigId, type ConfigId, type Replacement } from '../src/membership/configuration.js';
 import type { Incarnation } from '../src/membership/incarnation.js';
 import type { Item, Peer, RegisterMessage, RequestId, ValueItem } from '../src/messages.js';
 import type { RegisterRecord } from '../src/replica/records.js';
@@ -113,23 +113,23 @@ export function showReplacement({ node, version, disk, address, done }: Replacem
   return `${node} v${version} ${showIncarnation(disk)} at ${address}${done ? ' done' : ''}`;
 }
 
-function showQuestion(question: { readonly request: RequestId; readonly mark: Mark }): string {
-  return `${showRequest(question.request)}${showMark(question)}`;
+function showQuestion(question: { readonly request: RequestId; readonly mark: ConfigId }): string {
+  return `${showRequest(question.request)}${showConfigId(question)}`;
 }
 
-function showMark({ mark }: { readonly mark: Mark }): string {
-  return mark === noMark ? '' : ` @${showIncarnation(mark)}`;
+function showConfigId({ mark }: { readonly mark: ConfigId }): string {
+  return mark === initialConfigId ? '' : ` @${showIncarnation(mark)}`;
 }
 
 /** The mark stands behind the number of the first. */
 function showList<I extends Item>(
-  message: { readonly incarnation: Incarnation; readonly mark?: Mark; readonly items: readonly I[] },
+  message: { readonly incarnation: Incarnation; readonly mark?: ConfigId; readonly items: readonly I[] },
   showCellOf: (item: I) => string = () => '',
 ): string {
-  const { incarnation, mark = noMark, items } = message;
+  const { incarnation, mark = initialConfigId, items } = message;
   const [first, ...others] = items.map((item) => [`#${item.number}`, `${item.key}${showCellOf(item)}`]);
   const [number, rest] = first!;
-  const head = `${showIncarnation(incarnation)}${number}${showMark({ mark })} ${rest}`;
+  const head = `${showIncarnation(incarnation)}${number}${showConfigId({ mark })} ${rest}`;
   return [head, ...others.map((words) => words.join(' '))].join(' + ');
 }
 
@@ -184,9 +184,9 @@ class Words {
     return Number(this.take(/^#(\d+)/)[1]);
   }
 
-  question(): { readonly request: RequestId; readonly mark: Mark } {
+  question(): { readonly request: RequestId; readonly mark: ConfigId } {
     const request = this.request();
-    if (!this.#rest.startsWith('@')) return { request, mark: noMark };
+    if (!this.#rest.startsWith('@')) return { request, mark: initialConfigId };
     this.take(/^@/);
     return { request, mark: this.incarnationOf() };
   }
@@ -203,7 +203,7 @@ class Words {
   /** `tail`: of an item, behind its key. */
   list<T extends object>(tail: () => T): { readonly incarnation: Incarnation; readonly items: (Item & T)[] } {
     const { mark, ...list } = this.questions(tail);
-    invariant(mark === noMark, 'a reply has no mark');
+    invariant(mark === initialConfigId, 'a reply has no mark');
     return list;
   }
 
@@ -212,7 +212,7 @@ class Words {
     tail: () => T,
   ): {
     readonly incarnation: Incarnation;
-    readonly mark: Mark;
+    readonly mark: ConfigId;
     readonly items: (Item & T)[];
   } {
     const { request, mark } = this.question();

@@ -1,5 +1,5 @@
 import { PassingMap, type Effects, type NodeId } from '@synod/kernel';
-import type { Mark } from '../membership/configuration.js';
+import type { ConfigId } from '../membership/configuration.js';
 import type { Incarnation } from '../membership/incarnation.js';
 import { Lists } from '../lists.js';
 import type { Item, WriteItem } from '../messages.js';
@@ -45,7 +45,7 @@ export class Questions {
    * In the configuration of this moment: phases that began in another one have begun again. This node itself, which may
    * stand among the asked, is sent nothing: whoever leads a round counts what it holds.
    */
-  ask(mark: Mark, effects: Effects<RegisterProtocol>): void {
+  ask(mark: ConfigId, effects: Effects<RegisterProtocol>): void {
     const incarnation = this.#incarnation;
     this.#askReads(this.#reads, mark, effects);
     this.#askReads(this.#timestamps, mark, effects);
@@ -62,7 +62,7 @@ export class Questions {
     return group;
   }
 
-  #askReads(reads: PassingMap<Asked, Lists<Item>>, mark: Mark, effects: Effects<RegisterProtocol>): void {
+  #askReads(reads: PassingMap<Asked, Lists<Item>>, mark: ConfigId, effects: Effects<RegisterProtocol>): void {
     if (reads.size === 0) return;
     const incarnation = this.#incarnation;
     const timestampOnly = reads === this.#timestamps;

@@ -15,10 +15,10 @@ export interface Replacement {
 }
 
 /** Names which disks make up the quorums: two configurations of the same disks have the same mark, no others have. */
-export type Mark = string;
+export type ConfigId = string;
 
 /** The mark of a cluster in which nobody was replaced. */
-export const noMark: Mark = '0'.repeat(16);
+export const initialConfigId: ConfigId = '0'.repeat(16);
 
 /**
  * Which disks are the nodes': the latest replacement of each. Configurations only grow, each node's by itself, so that
@@ -26,9 +26,9 @@ export const noMark: Mark = '0'.repeat(16);
  */
 export class Configuration {
   readonly #latest = new Map<NodeId, Replacement>();
-  #mark: Mark = noMark;
+  #mark: ConfigId = initialConfigId;
 
-  get mark(): Mark {
+  get mark(): ConfigId {
     return this.#mark;
   }
 
@@ -51,7 +51,7 @@ export class Configuration {
       this.#latest.set(node, merged);
       return [merged];
     });
-    if (changed.length > 0) this.#mark = markOf(this.#latest.values());
+    if (changed.length > 0) this.#mark = configIdOf(this.#latest.values());
     return changed;
   }
 
@@ -79,7 +79,7 @@ function compare(a: string, b: string): number {
  * Disks are named by random numbers: sums of them tell sets of them apart as well as the numbers tell disks apart. A disk
  * that is given to its node again, after another one, is not the same.
  */
-function markOf(replacements: Iterable<Replacement>): Mark {
+function configIdOf(replacements: Iterable<Replacement>): ConfigId {
   let sum = 0n;
   for (const { disk, version } of replacements) sum += BigInt(`0x${disk}`) * BigInt(version);
   return BigInt.asUintN(64, sum).toString(16).padStart(16, '0');

@@ -1,7 +1,7 @@
 import { SynodError, type Admission, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import { DiskRegistration } from './disk-registration.js';
 import { copiesNeeded } from './copies-needed.js';
-import { Configuration, noMark, type Mark, type Replacement } from './configuration.js';
+import { Configuration, initialConfigId, type ConfigId, type Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page, RequestId } from '../messages.js';
 import type { Limits, RegisterOptions, Timing } from '../options.js';
@@ -85,7 +85,7 @@ export class Membership {
     this.registration.renew(this.#configuration.replacements, this.#otherReplicas, effects);
   }
 
-  get mark(): Mark {
+  get mark(): ConfigId {
     return this.#configuration.mark;
   }
 
@@ -143,7 +143,7 @@ export class Membership {
    * Whether a question comes from the same configuration, so that the answer counts for what the sender takes it for.
    * Otherwise one of the two is told what it does not know.
    */
-  agrees(from: NodeId, mark: Mark, effects: Effects<RegisterProtocol>): boolean {
+  agrees(from: NodeId, mark: ConfigId, effects: Effects<RegisterProtocol>): boolean {
     if (mark === this.#configuration.mark) return true;
     if (from !== this.#self) this.#replacements.tell(from, effects);
     return false;
@@ -159,7 +159,7 @@ export class Membership {
     if (!this.registration.linked.has(peer)) return;
     this.#recovery.linked(peer);
     if (this.#state !== 'waiting') this.registration.introduceTo(peer, effects);
-    if (this.mark !== noMark) this.#replacements.tell(peer, effects);
+    if (this.mark !== initialConfigId) this.#replacements.tell(peer, effects);
   }
 
   tick(effects: Effects<RegisterProtocol>, now: Time): void {

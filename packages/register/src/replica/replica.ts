@@ -1,5 +1,5 @@
 import type { Effects, NodeId } from '@synod/kernel';
-import { Bases } from '../membership/basis.js';
+import { QuorumIds } from '../membership/quorum-id.js';
 import type { Cell } from './cell.js';
 import { objectionToKey } from '../checks.js';
 import type { Membership } from '../membership/membership.js';
@@ -26,7 +26,7 @@ export class Replica {
   readonly #registers: Registers;
   readonly #membership: Membership;
   readonly #limits: Limits;
-  readonly #bases = new Bases();
+  readonly #quorumIds = new QuorumIds();
 
   constructor(self: NodeId, registers: Registers, membership: Membership, limits: Limits) {
     this.#self = self;
@@ -63,7 +63,7 @@ export class Replica {
       // A client cannot tell that this disk is a backup. Only peers can.
       if (!this.#membership.registration.hasMetMajority(set.others)) return undefined;
       const { length: replicas } = set.replicas;
-      const basis = this.#bases.of(this.#membership, set.replicas);
+      const basis = this.#quorumIds.of(this.#membership, set.replicas);
       if (timestampOnly) return { timestamp: this.#registers.timestamp(key), value: undefined, replicas, basis };
       const isFirst = bytes === 0;
       const cell = this.#registers.cell(key);

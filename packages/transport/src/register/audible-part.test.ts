@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { noMark, type RegisterMessage } from '@synod/register';
+import { initialConfigId, type RegisterMessage } from '@synod/register';
 import { wholeServer, type Topic } from '@synod/rpc/internal/silence/topic';
 import { audiblePart } from './audible-part.js';
 
@@ -18,9 +18,9 @@ function topicsOf(message: RegisterMessage): Topic[] {
 }
 
 const lists: readonly RegisterMessage[] = [
-  { type: 'read', incarnation, mark: noMark, timestampOnly: false, items: [a!, b!] },
+  { type: 'read', incarnation, mark: initialConfigId, timestampOnly: false, items: [a!, b!] },
   { type: 'value', incarnation, items: [cellOfA!, cellOfB!] },
-  { type: 'write', incarnation, mark: noMark, items: [cellOfA!, cellOfB!] },
+  { type: 'write', incarnation, mark: initialConfigId, items: [cellOfA!, cellOfB!] },
   { type: 'ack', incarnation, items: [a!, b!] },
 ];
 const about = (keys: readonly string[]) => (topic: Topic) => topic.keys.some((key) => keys.includes(key));
@@ -51,7 +51,7 @@ test.each<RegisterMessage>([
   { type: 'introduce', identity: incarnation, replaces: undefined },
   { type: 'acquainted', identity: incarnation },
   { type: 'configuration', replacements: [] },
-  { type: 'copy', request, mark: noMark, from: 0, members: ['S1'] },
+  { type: 'copy', request, mark: initialConfigId, from: 0, members: ['S1'] },
 ])('a $type that names no register is about the server as such', (message) => {
   expect(topicsOf(message)).toEqual([wholeServer]);
   expect(audiblePart(message, () => true)).toBeUndefined();

@@ -1,11 +1,11 @@
 import { SynodError } from '@synod/kernel';
 import {
-  noMark,
+  initialConfigId,
   type AckMessage,
   type Cell,
   type Incarnation,
   type Item,
-  type Mark,
+  type ConfigId,
   type ReadMessage,
   type ValueItem,
   type ValueMessage,
@@ -43,7 +43,7 @@ export function packMessage(message: PackedMessage): Buffer {
   writer.raw(incarnations.bytesOf(message.incarnation));
   switch (message.type) {
     case 'read':
-      writeMark(message.mark);
+      writeConfigId(message.mark);
       writer.number(message.items.length);
       for (const item of message.items) writeItem(item);
       break;
@@ -52,7 +52,7 @@ export function packMessage(message: PackedMessage): Buffer {
       writeCells(message.items);
       break;
     case 'write':
-      writeMark(message.mark);
+      writeConfigId(message.mark);
       writer.number(message.items.length);
       writeCells(message.items);
       break;
@@ -86,7 +86,7 @@ function readRest(type: number, incarnation: Incarnation, reader: PackedReader, 
       return {
         type: 'read',
         incarnation,
-        mark: readMark(reader, bytes),
+        mark: readConfigId(reader, bytes),
         timestampOnly: type === types.timestamp,
         items: readItems(reader, readItem),
       };
@@ -96,7 +96,7 @@ function readRest(type: number, incarnation: Incarnation, reader: PackedReader, 
       return {
         type: 'write',
         incarnation,
-        mark: readMark(reader, bytes),
+        mark: readConfigId(reader, bytes),
         items: readItems(reader, readingWrites(bytes)),
       };
     case types.ack:
@@ -201,13 +201,13 @@ function readLife(reader: PackedReader, bytes: Buffer): Pick<Cell, 'writer' | 'i
 }
 
 /** Hardly ever anything but none. */
-function writeMark(mark: Mark): void {
-  writer.byte(mark === noMark ? 0 : 1);
-  if (mark !== noMark) writer.raw(incarnations.bytesOf(mark));
+function writeConfigId(mark: ConfigId): void {
+  writer.byte(mark === initialConfigId ? 0 : 1);
+  if (mark !== initialConfigId) writer.raw(incarnations.bytesOf(mark));
 }
 
-function readMark(reader: PackedReader, bytes: Buffer): Mark {
+function readConfigId(reader: PackedReader, bytes: Buffer): ConfigId {
   const flag = reader.byte();
   if (flag > 1) reject('mark', `is neither there nor absent: ${flag}`);
-  return flag === 1 ? incarnations.read(bytes, reader.skip(8)) : noMark;
+  return flag === 1 ? incarnations.read(bytes, reader.skip(8)) : initialConfigId;
 }

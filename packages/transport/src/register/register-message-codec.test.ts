@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { noMark, type Cell, type RegisterMessage, type WriteItem } from '@synod/register';
+import { initialConfigId, type Cell, type RegisterMessage, type WriteItem } from '@synod/register';
 import fc from 'fast-check';
 import { Message } from '@synod/rpc/internal/gen/synod/register/v1/messages';
 import { registerMessageCodec } from './register-message-codec.js';
@@ -129,7 +129,7 @@ const aWrite: WriteItem = { number: 1, key: 'a', cell: aCell };
 const write = (change: Partial<WriteItem>, type: 'write' | 'value' = 'write'): RegisterMessage => ({
   type,
   incarnation: aLife,
-  mark: noMark,
+  mark: initialConfigId,
   items: [{ ...aWrite, ...change }],
 });
 

@@ -1,4 +1,4 @@
-import { noMark, type Mark, type RegisterMessage, type Replacement, type RequestId } from '@synod/register';
+import { initialConfigId, type ConfigId, type RegisterMessage, type Replacement, type RequestId } from '@synod/register';
 import * as wire from '@synod/rpc/internal/gen/synod/register/v1/messages';
 import type { MessageCodec } from '@synod/rpc/internal/encoding/message-codec';
 import { parseMessage } from '@synod/rpc/internal/encoding/parse-message';
@@ -39,7 +39,7 @@ function toContent(message: Exclude<RegisterMessage, PackedMessage>): Content {
       return { $case: type, value: { identity: writeIncarnation(message.identity) } };
     case 'copy': {
       const { request, from, members, mark } = message;
-      const value = { request: writeRequest(request), from, members: [...members], mark: writeMark(mark) };
+      const value = { request: writeRequest(request), from, members: [...members], mark: writeConfigId(mark) };
       return { $case: type, value };
     }
     case 'page': {
@@ -96,8 +96,8 @@ function fromContent({ $case: type, value }: Content): RegisterMessage {
 }
 
 /** Hardly ever anything but none. */
-function writeMark(mark: Mark): bigint {
-  return mark === noMark ? 0n : writeIncarnation(mark);
+function writeConfigId(mark: ConfigId): bigint {
+  return mark === initialConfigId ? 0n : writeIncarnation(mark);
 }
 
 function writeReplacement({ node, version, disk, address, done }: Replacement): wire.Replacement {

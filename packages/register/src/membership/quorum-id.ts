@@ -1,26 +1,26 @@
 import { hash } from 'node:crypto';
 import type { NodeId } from '@synod/kernel';
-import type { Mark } from './configuration.js';
+import type { ConfigId } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 
 /**
  * Names what a quorum is a majority of: these replicas, with the disks of this configuration. 16 hexadecimal digits; what
  * differs has another name (64 bits of SHA-256).
  */
-export type Basis = string;
+export type QuorumId = string;
 
 /** Which disks the nodes have, as far as one of them knows. */
 interface Disks {
-  readonly mark: Mark;
+  readonly mark: ConfigId;
   diskOf(node: NodeId): Incarnation | undefined;
 }
 
 /** The bases of one node's replica sets: worked out again only when a disk has changed. */
-export class Bases {
-  readonly #known = new Map<readonly NodeId[], { mark: Mark; identities: (Incarnation | undefined)[]; basis: Basis }>();
+export class QuorumIds {
+  readonly #known = new Map<readonly NodeId[], { mark: ConfigId; identities: (Incarnation | undefined)[]; basis: QuorumId }>();
 
   /** `replicas`: the same array for the same nodes. */
-  of(disks: Disks, replicas: readonly NodeId[]): Basis {
+  of(disks: Disks, replicas: readonly NodeId[]): QuorumId {
     const { mark } = disks;
     const known = this.#known.get(replicas);
     if (known?.mark === mark && replicas.every((node, i) => disks.diskOf(node) === known.identities[i]))
