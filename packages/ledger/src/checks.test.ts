@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { Accounts } from './state/accounts.js';
-import { isMinority, isName, maxAmount, objectionTo, objectionToGather } from './checks.js';
+import { isMinority, isName, maxAmount, validate, validateGather } from './checks.js';
 import { transfer } from '../test/lone-home.js';
 
 const accounts = new Accounts(
@@ -21,21 +21,21 @@ describe('what is refused and never logged', () => {
     [{ amount: 2n ** 64n }, 'invalid_argument', 'amount: at most 2^64-1, not 18446744073709551616'],
     [{ from: 'S2', to: 'S1' }, 'wrong_home', "S2's transfers are executed by S2, not by S1"],
   ])('%j is %s', (change, code, message) => {
-    expect(objectionTo({ ...good, ...change }, accounts, 'S1')).toMatchObject({ code, message, definite: true });
+    expect(validate({ ...good, ...change }, accounts, 'S1')).toMatchObject({ code, message, definite: true });
   });
 
   test('the sum of all balances may move, and not one more', () => {
-    expect(objectionTo({ ...good, amount: maxAmount }, accounts, 'S1')).toBeUndefined();
+    expect(validate({ ...good, amount: maxAmount }, accounts, 'S1')).toBeUndefined();
     const poor = new Accounts(['S1', 'S2'].map((id) => ({ id, home: id, initial: 100n })));
-    expect(objectionTo({ ...good, amount: 200n }, poor, 'S1')).toBeUndefined();
-    expect(objectionTo({ ...good, amount: 201n }, poor, 'S1')?.message).toBe(
+    expect(validate({ ...good, amount: 200n }, poor, 'S1')).toBeUndefined();
+    expect(validate({ ...good, amount: 201n }, poor, 'S1')?.message).toBe(
       'amount: 201 is more than all accounts hold together, 200',
     );
   });
 
   test('the longest id, and any script, is accepted', () => {
     for (const id of ['x'.repeat(128), '交易-1', '💶', ' ']) {
-      expect(objectionTo({ ...good, id }, accounts, 'S1')).toBeUndefined();
+      expect(validate({ ...good, id }, accounts, 'S1')).toBeUndefined();
     }
   });
 });
@@ -53,9 +53,9 @@ describe('servers to gather from', () => {
   });
 
   test('are members', () => {
-    expect(objectionToGather(['S4', 'S1'], members)).toBeUndefined();
-    expect(objectionToGather(undefined, members)).toBeUndefined();
-    expect(objectionToGather(['S1', 'S5'], members)).toMatchObject({ code: 'unknown_server' });
+    expect(validateGather(['S4', 'S1'], members)).toBeUndefined();
+    expect(validateGather(undefined, members)).toBeUndefined();
+    expect(validateGather(['S1', 'S5'], members)).toMatchObject({ code: 'unknown_server' });
   });
 });
 

@@ -13,7 +13,7 @@ export const maxAmount = 0xffff_ffff_ffff_ffffn;
  * What is refused and never logged: a transfer that could not be executed whatever the balances become.
  * Returns undefined if there is nothing to object to.
  */
-export function objectionTo(transfer: Transfer, accounts: Accounts, self: NodeId): SynodError | undefined {
+export function validate(transfer: Transfer, accounts: Accounts, self: NodeId): SynodError | undefined {
   const { id, from, to, amount } = transfer;
   if (id.length === 0 || id.length > maxIdLength)
     return invalid(`id: 1 to ${maxIdLength} characters, not ${id.length}`);
@@ -30,7 +30,7 @@ export function objectionTo(transfer: Transfer, accounts: Accounts, self: NodeId
 }
 
 /** A round can gather from members only: waiting for a stranger would fail after all others have answered. */
-export function objectionToGather(gather: GatherFrom, members: readonly NodeId[]): SynodError | undefined {
+export function validateGather(gather: GatherFrom, members: readonly NodeId[]): SynodError | undefined {
   const stranger = gather?.find((server) => !members.includes(server));
   if (stranger === undefined) return undefined;
   return new SynodError('unknown_server', `gather: there is no server ${JSON.stringify(stranger)}`);

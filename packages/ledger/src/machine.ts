@@ -19,8 +19,8 @@ import {
   notDecided,
   notPending,
   notReady,
-  objectionTo,
-  objectionToGather,
+  validate,
+  validateGather,
   tooManyPending,
   unknownAccount,
   wrongHome,
@@ -188,8 +188,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       case 'transfer':
         return this.#transfer(id, command, now);
       case 'attempt-queue': {
-        const objection = this.#objectionToOwner(command.account) ?? objectionToGather(command.gather, this.#members);
-        if (objection) return this.#refuse(id, objection);
+        const rejection = this.#validateOwner(command.account) ?? validateGather(command.gather, this.#members);
+        if (rejection) return this.#refuse(id, rejection);
         return this.#shortage.attemptQueue(command.account, command.gather, id, effects, now);
       }
       case 'withdraw':
@@ -223,9 +223,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   /** Decides at most once by id, in order of arrival, and locally as long as the money suffices. */
   #transfer(id: OperationId, command: TransferCommand, now: Time): void {
     const { transfer } = command;
-    const objection =
-      objectionTo(transfer, this.#books.accounts, this.#self) ?? objectionToGather(command.gather, this.#members);
-    if (objection) return this.#refuse(id, objection);
+    const rejection =
+      validate(transfer, this.#books.accounts, this.#self) ?? validateGather(command.gather, this.#members);
+    if (rejection) return this.#refuse(id, rejection);
     if (this.#unready) return this.#refuse(id, this.#unready);
     if (this.#repeat(id, command, now)) return;
 
@@ -253,8 +253,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
 
   #withdraw(id: OperationId, account: AccountId, transfer: string): void {
     const effects = this.#effects;
-    const objection = this.#objectionToOwner(account) ?? (isName(transfer) ? undefined : notPending(account, transfer));
-    if (objection) return this.#refuse(id, objection);
+    const rejection = this.#validateOwner(account) ?? (isName(transfer) ? undefined : notPending(account, transfer));
+    if (rejection) return this.#refuse(id, rejection);
     if (this.#unready) return this.#refuse(id, this.#unready);
     const withdrawn = this.#books.withdraw(account, transfer, effects);
     const outcome = withdrawn ?? this.#books.outcomes.find(account, transfer);
@@ -265,7 +265,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   }
 
   /** Why this is not an account whose transfers are decided here. */
-  #objectionToOwner(id: AccountId): SynodError | undefined {
+  #validateOwner(id: AccountId): SynodError | undefined {
     const account = this.#books.accounts.get(id);
     if (!account) return unknownAccount('account', id);
     return account.home === this.#self ? undefined : wrongHome(account, this.#self);

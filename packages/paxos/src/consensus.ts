@@ -155,7 +155,7 @@ export class Consensus<T> {
   }
 
   /** Who was replaced, and why a server can not be. */
-  get membership(): Pick<Membership<T>, 'get' | 'standing' | 'objectionTo'> {
+  get membership(): Pick<Membership<T>, 'get' | 'standing' | 'validate' | 'objectionTo'> {
     return this.#membership;
   }
 
@@ -201,7 +201,7 @@ export class Consensus<T> {
   /**
    * Gives a server another disk and address, by a block: returns what the chain says if it says so already. Otherwise
    * rounds follow until a block holds the change, or another change of that server, or there is no majority: the
-   * application sees it in `membership` when a round ends. The caller has asked `membership.objectionTo`.
+   * application sees it in `membership` when a round ends. The caller has asked `membership.validate`.
    */
   replace(change: Change, effects: PaxosEffects<T>, now: Time): Member | undefined {
     const standing = this.#membership.want(change);

@@ -195,8 +195,8 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
         this.#syncs.ask(id, this.#consensus.nextRequestNumber());
         break;
       case 'append': {
-        const objection = this.#objectionTo(command.value);
-        if (objection) return this.#refuse([id], objection);
+        const rejection = this.#validate(command.value);
+        if (rejection) return this.#refuse([id], rejection);
         this.#unlogged.push({ id, value: command.value });
       }
     }
@@ -213,7 +213,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     };
   }
 
-  #objectionTo(value: T): SynodError | undefined {
+  #validate(value: T): SynodError | undefined {
     const { messageBytes } = this.#consensus.limits;
     const bytes = sizeOf(value, this.#options.codec);
     if (bytes <= messageBytes) return undefined;

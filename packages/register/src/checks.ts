@@ -8,19 +8,19 @@ import type { ReplicaSet } from './replica-set.js';
 const longestKey = 512;
 
 /** Why a caller can not have what it asks of this node; undefined: it can. */
-export function objectionToKey(key: string): SynodError | undefined {
+export function validateKey(key: string): SynodError | undefined {
   if (key.length > 0 && key.length <= longestKey && isText(key)) return undefined;
   return new SynodError('invalid_argument', `key: 1 to ${longestKey} characters of well-formed text`);
 }
 
-export function objectionToPage(from: number, limit: number): SynodError | undefined {
+export function validatePage(from: number, limit: number): SynodError | undefined {
   const isPosition = Number.isSafeInteger(from) && from >= 0;
   if (isPosition && Number.isSafeInteger(limit) && limit >= 1) return undefined;
   return new SynodError('invalid_argument', `cells: from a position of 0 or more, 1 or more, not ${from} and ${limit}`);
 }
 
 /** Of an operation on a register that is configured. */
-export function objectionToOperation(
+export function validateOperation(
   self: NodeId,
   command: KeyCommand,
   set: ReplicaSet,
@@ -29,20 +29,20 @@ export function objectionToOperation(
   switch (command.type) {
     case 'inspect':
     case 'read':
-      return objectionToReader(self, command.key, set);
+      return validateReader(self, command.key, set);
     case 'write':
-      return objectionToWriter(self, command.key, set) ?? objectionToValue(command.value, valueBytes);
+      return validateWriter(self, command.key, set) ?? validateValue(command.value, valueBytes);
     case 'delete':
-      return objectionToWriter(self, command.key, set);
+      return validateWriter(self, command.key, set);
   }
 }
 
-function objectionToReader(self: NodeId, key: string, set: ReplicaSet): SynodError | undefined {
+function validateReader(self: NodeId, key: string, set: ReplicaSet): SynodError | undefined {
   if (set.isHere) return undefined;
   return unauthorised(`${self} holds no replica of ${JSON.stringify(key)}`, set.replicas);
 }
 
-function objectionToWriter(self: NodeId, key: string, set: ReplicaSet): SynodError | undefined {
+function validateWriter(self: NodeId, key: string, set: ReplicaSet): SynodError | undefined {
   if (set.writer === 'any' ? set.isHere : set.writer === self) return undefined;
   return unauthorised(
     `${self} may not write ${JSON.stringify(key)}`,
@@ -50,7 +50,7 @@ function objectionToWriter(self: NodeId, key: string, set: ReplicaSet): SynodErr
   );
 }
 
-function objectionToValue(value: Uint8Array, limit: number): SynodError | undefined {
+function validateValue(value: Uint8Array, limit: number): SynodError | undefined {
   if (value.length <= limit) return undefined;
   return new SynodError('invalid_argument', `value: at most ${limit} bytes, not ${value.length}`);
 }
@@ -66,7 +66,7 @@ function unauthorised(what: string, whoMay: readonly NodeId[]): SynodError {
 const diskForm = /^[0-9a-f]{16}$/;
 
 /** Why this node does not begin a replacement; undefined: it does. */
-export function objectionToReplacement(
+export function validateReplacement(
   self: NodeId,
   others: readonly NodeId[],
   { node, disk, address }: ReplaceCommand,

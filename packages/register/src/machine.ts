@@ -11,7 +11,7 @@ import {
   type Time,
 } from '@synod/kernel';
 import type { Cell } from './replica/cell.js';
-import { objectionToKey, objectionToOperation, objectionToPage, unknownKey } from './checks.js';
+import { validateKey, validateOperation, validatePage, unknownKey } from './checks.js';
 import { newIncarnation, type Incarnation } from './membership/incarnation.js';
 import { Membership } from './membership/membership.js';
 import type { RegisterMessage, RequestId } from './messages.js';
@@ -242,8 +242,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
         if (this.#membership.replace(id, command, effects, now)) this.#restart(effects, now);
         return;
       case 'cells': {
-        const objection = objectionToPage(command.from, command.limit);
-        if (objection) return effects.answer(id, { type: 'error', error: objection });
+        const rejection = validatePage(command.from, command.limit);
+        if (rejection) return effects.answer(id, { type: 'error', error: rejection });
         const limits = { ...this.#limits, pageCells: Math.min(command.limit, this.#limits.pageCells) };
         return effects.answer(id, { type: 'cells', ...this.#registers.page(command.from, limits) });
       }
@@ -253,7 +253,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       case 'read':
       case 'write':
       case 'delete': {
-        const set = objectionToKey(command.key) ?? this.#registers.setOf(command.key) ?? unknownKey(command.key);
+        const set = validateKey(command.key) ?? this.#registers.setOf(command.key) ?? unknownKey(command.key);
         if (set instanceof SynodError) return effects.answer(id, { type: 'error', error: set });
         return this.#operate(id, command, set, effects, now);
       }
@@ -262,8 +262,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
 
   #operate(id: OperationId, command: KeyCommand, set: ReplicaSet, effects: Effects<RegisterProtocol>, now: Time): void {
     const { key } = command;
-    const objection = objectionToOperation(this.#self, command, set, this.#limits.valueBytes);
-    if (objection) return effects.answer(id, { type: 'error', error: objection });
+    const rejection = validateOperation(this.#self, command, set, this.#limits.valueBytes);
+    if (rejection) return effects.answer(id, { type: 'error', error: rejection });
     switch (command.type) {
       case 'inspect':
         return effects.answer(id, { type: 'cell', cell: this.#registers.cell(key) });

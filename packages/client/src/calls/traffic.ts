@@ -22,7 +22,7 @@ export interface Traffic<Command, Outcome> {
   asRead(command: Command): Command;
   access(routes: Routes, command: Command): Access | undefined;
   /** Why there can be no such register or token, whatever is configured. */
-  objection(command: Command): SynodError | undefined;
+  rejection(command: Command): SynodError | undefined;
   /** The error for what is not configured. */
   unknown(command: Command): SynodError;
   /** `the write of register "a"` */

@@ -47,7 +47,7 @@ export class QuorumRead implements QuorumReader {
     const { core, traffic } = this.#call;
     const { routes } = core.layout;
     // What can not be a key is refused by itself: it would end the session of all that it is asked together with.
-    const nodes = traffic.objection(this.#command)
+    const nodes = traffic.rejection(this.#command)
       ? undefined
       : routes && traffic.access(routes, this.#command)?.readers;
     this.#batch = nodes && core.batches.add(this, nodes, core.placeIn(nodes), now);

@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import { checkKey, type OperationOutcome, type KeyOperation } from '@synod/transport/client';
-import { objectionOf } from '../calls/objection-of.js';
+import { validationError } from '../calls/validation-error.js';
 import { QuorumRead } from './quorum-read.js';
 import type { Traffic } from '../calls/traffic.js';
 
@@ -10,7 +10,7 @@ export const registerTraffic: Traffic<KeyOperation, OperationOutcome> = {
   isRead: ({ type }) => type === 'read',
   asRead: ({ key }) => ({ type: 'read', key }),
   access: (routes, { key }) => routes.ofKey(key),
-  objection: ({ key }) => objectionOf(() => checkKey(key)),
+  rejection: ({ key }) => validationError(() => checkKey(key)),
   unknown: ({ key }) => new SynodError('unknown_key', `no register ${JSON.stringify(key)} is configured`),
   describe: ({ type, key }) => `the ${type} of register ${JSON.stringify(key)}`,
   readByQuorum: (call, command, number) => new QuorumRead(call, command, number),

@@ -47,7 +47,7 @@ export class Membership<T> {
   }
 
   /** Why a change can not be asked of this server. */
-  objectionTo({ server, disk, address }: Change): SynodError | undefined {
+  validate({ server, disk, address }: Change): SynodError | undefined {
     if (!this.#names.includes(server)) {
       const names = this.#names.join(', ');
       return new SynodError('unknown_server', `there is no server ${JSON.stringify(server)}: write ${names}`);
@@ -61,6 +61,11 @@ export class Membership<T> {
       if (other !== server && member.disk === disk) return wrong(`disk: ${disk} is that of ${other}`);
     }
     return undefined;
+  }
+
+  /** @deprecated Use `validate`. */
+  objectionTo(change: Change): SynodError | undefined {
+    return this.validate(change);
   }
 
   /** Returns what the chain says if it says this already. Otherwise the change is wanted until a block holds it. */

@@ -30,8 +30,8 @@ export class Replacing {
     effects: PaxosEffects<T>,
     now: Time,
   ): ReplaceResult | undefined {
-    const objection = consensus.disk.replaced ?? consensus.membership.objectionTo(change);
-    if (objection) return { type: 'error', error: objection };
+    const rejection = consensus.disk.replaced ?? consensus.membership.validate(change);
+    if (rejection) return { type: 'error', error: rejection };
     const member = consensus.replace(change, effects, now);
     if (member) return replaced(member);
     this.#askers = [...this.#askers, { id, change, before: consensus.membership.get(change.server)?.height }];

@@ -245,7 +245,7 @@ export abstract class Coordinator<O extends Operation> {
     const { waiting, running } = lane.takeOverdue(since);
     for (const { id } of running) effects.answer(id, { type: 'error', error: this.noQuorum(lane.running, lane.key) });
     for (const { id } of waiting) {
-      const error = this.parts.membership.objectionTo(lane.set) ?? this.noQuorum(undefined, lane.key);
+      const error = this.parts.membership.validate(lane.set) ?? this.noQuorum(undefined, lane.key);
       effects.answer(id, { type: 'error', error });
     }
   }

@@ -130,7 +130,7 @@ export class Membership {
   }
 
   /** What operations are told while it may not. */
-  objectionTo(set: ReplicaSet): SynodError | undefined {
+  validate(set: ReplicaSet): SynodError | undefined {
     if (this.mayServe(set)) return undefined;
     const why =
       this.#state === 'waiting'

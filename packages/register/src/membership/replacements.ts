@@ -1,5 +1,5 @@
 import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
-import { objectionToReplacement } from '../checks.js';
+import { validateReplacement } from '../checks.js';
 import type { Configuration, Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 import type { RegisterOptions, Timing } from '../options.js';
@@ -80,11 +80,11 @@ export class Replacements {
     const { node, disk, address } = command;
     const known = this.#configuration.of(node);
     const isKnown = known?.disk === disk && known.address === address;
-    const objection = isKnown
+    const rejection = isKnown
       ? undefined
-      : objectionToReplacement(this.#self, this.#others, command, this.#configuration, diskOf);
-    if (objection) {
-      effects.answer(id, { type: 'error', error: objection });
+      : validateReplacement(this.#self, this.#others, command, this.#configuration, diskOf);
+    if (rejection) {
+      effects.answer(id, { type: 'error', error: rejection });
       return undefined;
     }
     const replacement = isKnown ? known : { node, version: (known?.version ?? 0) + 1, disk, address, done: false };

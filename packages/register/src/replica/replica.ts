@@ -1,7 +1,7 @@
 import type { Effects, NodeId } from '@synod/kernel';
 import { QuorumIds } from '../membership/quorum-id.js';
 import type { Cell } from './cell.js';
-import { objectionToKey } from '../checks.js';
+import { validateKey } from '../checks.js';
 import type { Membership } from '../membership/membership.js';
 import { Lists } from '../lists.js';
 import type { Item, ReadMessage, ValueItem, WriteMessage } from '../messages.js';
@@ -58,7 +58,7 @@ export class Replica {
   consult({ keys, timestampOnly }: ConsultCommand): (ReplicaReply | undefined)[] {
     let bytes = 0;
     return keys.map((key) => {
-      const set = objectionToKey(key) ? undefined : this.#registers.setOf(key);
+      const set = validateKey(key) ? undefined : this.#registers.setOf(key);
       if (!set?.isHere || !this.#membership.mayServe(set)) return undefined;
       // A client cannot tell that this disk is a backup. Only peers can.
       if (!this.#membership.registration.hasMetMajority(set.others)) return undefined;

@@ -30,7 +30,7 @@ export class LinkMembers {
   }
 
   /** Why the disk that greets is not the node: not yet (`unavailable`), or not any more (`replaced`). Undefined if it is. */
-  objectionTo({ from, identity, waits, since }: Hello): SynodError | undefined {
+  validate({ from, identity, waits, since }: Hello): SynodError | undefined {
     const member = this.#members.get(from);
     if (member?.disk === identity) return undefined;
     if (waits) return new SynodError('unavailable', `${from} on disk ${identity} is not accepted yet`);

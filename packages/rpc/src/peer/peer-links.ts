@@ -244,8 +244,8 @@ export class PeerLinks<M> implements Transport<M> {
     const link = this.#links.get(hello.from);
     if (link === undefined) return refuse(status.FAILED_PRECONDITION, `${self} knows no node '${hello.from}'`);
     if (!link.kept) return refuse(status.UNAVAILABLE, closedForNow);
-    const objection = this.#members.objectionTo(hello);
-    if (objection) return void stream.refuse(objection);
+    const rejection = this.#members.validate(hello);
+    if (rejection) return void stream.refuse(rejection);
     const isDuplicate = this.#members.isBehind(hello) ? undefined : link.isDuplicate(hello);
     if (isDuplicate) {
       return void isDuplicate.then((is) => (is ? this.#refuseDuplicate(stream, link) : stream.greetAgain(hello)));

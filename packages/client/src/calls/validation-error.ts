@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/kernel';
 
 /** What a check throws. */
-export function objectionOf(check: () => void): SynodError | undefined {
+export function validationError(check: () => void): SynodError | undefined {
   try {
     check();
     return undefined;
