@@ -11,3 +11,7 @@ export {
   /** @deprecated Use `LocalCoverage`. */
   type LocalCoverage as Finding,
 } from './options.js';
+export {
+  /** @deprecated Use `PromiseMessage`. */
+  type PromiseMessage as Promise,
+} from './messages.js';

@@ -10,7 +10,7 @@ import type { Member } from './membership/member.js';
  */
 export type PaxosMessage<T> =
   | Prepare
-  | Promise<T>
+  | PromiseMessage<T>
   | Nack<T>
   | Accept<T>
   | Accepted
@@ -33,7 +33,7 @@ export interface Prepare {
 }
 
 /** Phase 1b: `ballot` is promised. Carries the accepted block of that height if there is one, otherwise the local log. */
-export interface Promise<T> {
+export interface PromiseMessage<T> {
   readonly type: 'promise';
   readonly ballot: Ballot;
   readonly height: number;

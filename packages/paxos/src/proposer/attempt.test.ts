@@ -3,12 +3,12 @@ import type { NodeId } from '@synod/kernel';
 import { Attempt } from './attempt.js';
 import type { Ballot } from '../ballot.js';
 import { makeBlock, type Block } from '../block.js';
-import type { Promise } from '../messages.js';
+import type { PromiseMessage } from '../messages.js';
 import { genesis, textCodec } from '../../test/text-codec.js';
 
 const ballot = { round: 9, server: 'S1' };
 
-function attempt(promises: Record<NodeId, Partial<Promise<string>>>) {
+function attempt(promises: Record<NodeId, Partial<PromiseMessage<string>>>) {
   const members = ['S1', 'S2', 'S3', 'S4', 'S5'];
   const made = new Attempt<string>({
     ballot,
@@ -43,7 +43,7 @@ function accepted(
   return { accepted: { ballot: { round, server }, block } };
 }
 
-function log(owner: NodeId, from: number, ...values: string[]): Pick<Promise<string>, 'log'> {
+function log(owner: NodeId, from: number, ...values: string[]): Pick<PromiseMessage<string>, 'log'> {
   return { log: values.map((value, i) => ({ owner, sequence: from + i, value })) };
 }
 

@@ -2,7 +2,7 @@ import { invariant, Quorum, type NodeId, type Time } from '@synod/kernel';
 import { compareBallots, sameBallot, type Ballot } from '../ballot.js';
 import { makeBlock, type Block, type Change, type Entry, type ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';
-import type { Accept, Prepare, Promise, RoundCoverage } from '../messages.js';
+import type { Accept, Prepare, PromiseMessage, RoundCoverage } from '../messages.js';
 
 /** So often the time until a phase is sent again doubles. */
 const mostDoublings = 3;
@@ -15,7 +15,7 @@ export class Attempt<T> {
   gather: readonly NodeId[] | undefined;
   /** What had been asked, of this server and others, when it began. */
   readonly asked: ReadonlyMap<NodeId, number>;
-  readonly promises = new Map<NodeId, Promise<T>>();
+  readonly promises = new Map<NodeId, PromiseMessage<T>>();
   /** Who answered the running phase. */
   heard: Quorum;
   /** Set in phase 1 when a quorum has promised: when that was, and how long to wait for the rest that is in reach. */

@@ -8,7 +8,7 @@ import type { Chain } from '../log/chain.js';
 import { RoundRequests } from './round-requests.js';
 import { Gathering } from './gathering.js';
 import type { Membership } from '../membership/membership.js';
-import type { Accepted, Commit, Nack, PaxosMessage, Promise, Withdraw } from '../messages.js';
+import type { Accepted, Commit, Nack, PaxosMessage, PromiseMessage, Withdraw } from '../messages.js';
 import type { PaxosEffects, RoundEnd, Timing } from '../options.js';
 import { RoundTimeout } from './round-timeout.js';
 import { ProposerBackoff } from './proposer-backoff.js';
@@ -147,7 +147,7 @@ export class Proposer<T> {
     else this.#tellOthers({ type: 'withdraw', ballot, height, survey: undefined }, effects);
   }
 
-  promised(from: NodeId, message: Promise<T>, effects: PaxosEffects<T>, now: Time): void {
+  promised(from: NodeId, message: PromiseMessage<T>, effects: PaxosEffects<T>, now: Time): void {
     this.shared.heard(from, message);
     this.#roundTimeout.heard(from, message, now);
     const attempt = this.#attempt;

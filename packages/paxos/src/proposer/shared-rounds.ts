@@ -4,7 +4,7 @@ import type { Attempt } from './attempt.js';
 import type { RoundRequests } from './round-requests.js';
 import type { Gathering } from './gathering.js';
 import type { Membership } from '../membership/membership.js';
-import type { Accepted, Promise, RoundCoverage } from '../messages.js';
+import type { Accepted, PromiseMessage, RoundCoverage } from '../messages.js';
 import type { LocalCoverage, Timing } from '../options.js';
 
 /** What sharing needs of the proposer it is part of. */
@@ -48,7 +48,7 @@ export class SharedRounds {
   }
 
   /** What this server tells with a promise. */
-  promising(): Pick<Promise<never>, 'wants' | 'asked'> {
+  promising(): Pick<PromiseMessage<never>, 'wants' | 'asked'> {
     const { demand, membership } = this.#context;
     demand.told();
     return { wants: demand.exists && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };
@@ -60,7 +60,7 @@ export class SharedRounds {
   }
 
   /** Another server has promised, or accepted: perhaps too late for the round, but not for this. */
-  heard(from: NodeId, message: Promise<unknown> | Accepted): void {
+  heard(from: NodeId, message: PromiseMessage<unknown> | Accepted): void {
     this.#watermarks.heard(from, message.asked);
     if (message.type !== 'promise') return;
     if (message.wants) this.#mustLeadToo.add(from);
