@@ -51,7 +51,7 @@ test('the client loads no consensus code', () => {
   expect(loaded).toContain('packages/client/dist/index.js');
   expect(loaded.filter((file) => /^packages\/(paxos|ledger|server|storage)\//.test(file))).toEqual([]);
   const ofRegister = loaded.filter((file) => file.startsWith('packages/register/'));
-  expect(ofRegister.filter((file) => !/\/(vocabulary|quorum-read-votes|key-patterns|timestamp)\.js$/.test(file))).toEqual(
-    [],
-  );
+  expect(
+    ofRegister.filter((file) => !/\/(vocabulary|quorum-read-votes|key-patterns|timestamp)\.js$/.test(file)),
+  ).toEqual([]);
 });

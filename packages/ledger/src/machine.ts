@@ -169,7 +169,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (end.kind === 'replaced') return this.#shortage.fail(end.error, effects);
     this.#shortage.ended(end, effects, now);
     const hasBlock = end.kind === 'fresh' || end.kind === 'other';
-    if (hasBlock && this.#logRounds.isLong(this.#consensus.log.length)) this.#consensus.requestRound(undefined, effects, now);
+    if (hasBlock && this.#logRounds.isLong(this.#consensus.log.length))
+      this.#consensus.requestRound(undefined, effects, now);
     // One block may not hold all that an interval has gathered.
     const leftSome = end.kind === 'fresh' && end.more && this.#consensus.log.length > 0;
     if (leftSome && this.#commitTimer.isOn) this.#consensus.requestRound(undefined, effects, now);

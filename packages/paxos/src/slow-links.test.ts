@@ -35,7 +35,9 @@ test('the waits grow by twice what a quorum took, shrink by half, and are the us
       roundTimeout.heard(server, { type: 'accepted', ballot, height: 1, asked: 0, more: false }, 1_000);
     const { resendMs } = roundTimeout.timing;
     roundTimeout.heard('S3', { type: 'accepted', ballot, height: 1, asked: 0, more: false }, 1_000 + tookMs);
-    expect(roundTimeout.timing.noQuorumMs - defaultTiming.noQuorumMs).toBe(2 * (roundTimeout.timing.resendMs - defaultTiming.resendMs));
+    expect(roundTimeout.timing.noQuorumMs - defaultTiming.noQuorumMs).toBe(
+      2 * (roundTimeout.timing.resendMs - defaultTiming.resendMs),
+    );
     return roundTimeout.timing.resendMs - resendMs;
   };
   expect([ask(1, 99), ask(2, 3_000), ask(3, 10), ask(4, 10)]).toEqual([0, 6_000, -3_000, -1_500]);

@@ -21,7 +21,12 @@ function ask(lone: LoneNode, command: RegisterCommand): RegisterResult | undefin
 /** S2 writes a cell here. */
 function receive(lone: LoneNode, key: string, value: string, counter = 1): void {
   const cell = { counter, writer: 'S2', incarnation: incarnationOf(2), value: bytes(value) };
-  lone.deliver('S2', { type: 'write', incarnation: incarnationOf(2), mark: initialConfigId, items: [{ number: 1, key, cell }] });
+  lone.deliver('S2', {
+    type: 'write',
+    incarnation: incarnationOf(2),
+    mark: initialConfigId,
+    items: [{ number: 1, key, cell }],
+  });
 }
 
 /** S2 holds nothing of what was asked last. */
@@ -132,7 +137,13 @@ test('who is about to write is told timestamps, and no values', () => {
   const lone = node();
   receive(lone, 'a', 'x', 7);
   const items = [{ number: 1, key: 'a' }];
-  lone.deliver('S2', { type: 'read', incarnation: incarnationOf(2), mark: initialConfigId, timestampOnly: true, items });
+  lone.deliver('S2', {
+    type: 'read',
+    incarnation: incarnationOf(2),
+    mark: initialConfigId,
+    timestampOnly: true,
+    items,
+  });
   expect(lone.last('value').items).toEqual([
     { number: 1, key: 'a', cell: { counter: 7, writer: 'S2', incarnation: incarnationOf(2), value: undefined } },
   ]);
@@ -191,7 +202,8 @@ describe('who reads by himself is told', () => {
   test('of which replicas and disks: all say the same of the same ones, and of no others', () => {
     const basisOf = (lone: LoneNode): string => {
       for (const peer of ['S1', 'S2', 'S3']) {
-        if (peer !== lone.self) lone.deliver(peer, { type: 'introduce', identity: incarnationOf(0), replaces: undefined });
+        if (peer !== lone.self)
+          lone.deliver(peer, { type: 'introduce', identity: incarnationOf(0), replaces: undefined });
       }
       return consult(lone)[0]?.basis ?? 'none';
     };
@@ -235,7 +247,13 @@ describe('a list is as long as a message may be', () => {
     const lone = node({ limits });
     for (const [i, length] of [4, 6, 1, 25, 2].entries()) receive(lone, keys[i]!, 'x'.repeat(length));
     const items = keys.map((key, i) => ({ number: i + 1, key }));
-    lone.deliver('S2', { type: 'read', incarnation: incarnationOf(2), mark: initialConfigId, timestampOnly: false, items });
+    lone.deliver('S2', {
+      type: 'read',
+      incarnation: incarnationOf(2),
+      mark: initialConfigId,
+      timestampOnly: false,
+      items,
+    });
     expect(itemsTo(lone, 'S2', 'value')).toEqual(['a b', 'c', 'd', 'e']);
     lone.turn(reads);
     holdNothing(lone);

@@ -53,7 +53,11 @@ export function parseMessage(line: string): RegisterMessage {
     case 'write':
       return { type, ...words.questions(() => ({ cell: words.cell()! })) };
     case 'introduce':
-      return { type, identity: words.incarnationOf(), replaces: words.has('replaces') ? words.incarnationOf() : undefined };
+      return {
+        type,
+        identity: words.incarnationOf(),
+        replaces: words.has('replaces') ? words.incarnationOf() : undefined,
+      };
     case 'acquainted':
       return { type, identity: words.incarnationOf() };
     case 'copy':

@@ -69,7 +69,8 @@ export async function startReplica<Command, Result>(
 ): Promise<Replica<Command, Result>> {
   warnOfUnknownOptions('startReplica', options, knownOptions);
   const { cluster: name, apply, after = 0 } = options;
-  const timeoutOption = options.quorumTimeoutMs === undefined && 'patienceMs' in options ? 'patienceMs' : 'quorumTimeoutMs';
+  const timeoutOption =
+    options.quorumTimeoutMs === undefined && 'patienceMs' in options ? 'patienceMs' : 'quorumTimeoutMs';
   const { [timeoutOption]: quorumTimeoutMs = defaultQuorumTimeoutMs } = options;
   if (typeof apply !== 'function') throw new SynodError('config', `apply: a function, not ${String(apply)}`);
   if (!Number.isSafeInteger(after) || after < 0) {

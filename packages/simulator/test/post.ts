@@ -1,4 +1,11 @@
-import { Effects, rollbackDetectorKey, type Input, type MachineDefinition, type NodeId, type Time } from '@synod/kernel';
+import {
+  Effects,
+  rollbackDetectorKey,
+  type Input,
+  type MachineDefinition,
+  type NodeId,
+  type Time,
+} from '@synod/kernel';
 import { Simulation, type SimulationOptions } from '../src/simulation.js';
 
 /** A machine that does what it is told: it posts letters, keeps notes, sets an alarm or breaks. */

@@ -5,7 +5,12 @@ import { RollbackDetector } from './rollback-detector.js';
 const own = { disk: 'own', incarnation: 1n, recovered: 0 };
 
 /** The disk of S2, as it says itself. */
-function disk(incarnation: bigint, recovered: number, earlier: readonly EarlierDiskEpoch[] = [], name = 'a'): DiskState {
+function disk(
+  incarnation: bigint,
+  recovered: number,
+  earlier: readonly EarlierDiskEpoch[] = [],
+  name = 'a',
+): DiskState {
   return { disk: name, incarnation, recovered, earlier };
 }
 
@@ -186,6 +191,8 @@ describe('the record', () => {
 
   test('that makes no sense is damage', () => {
     const record = detectorOf(7).record();
-    expect(() => new RollbackDetector(own, record.subarray(0, -1))).toThrow(expect.objectContaining({ code: 'corrupt' }));
+    expect(() => new RollbackDetector(own, record.subarray(0, -1))).toThrow(
+      expect.objectContaining({ code: 'corrupt' }),
+    );
   });
 });

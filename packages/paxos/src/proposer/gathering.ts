@@ -43,7 +43,8 @@ export class Gathering {
       return false;
     }
     // Who was given more time than usual is not waited for again at once: others would wait in each round.
-    if (attempt.quorumAt !== undefined) this.#responsiveness.waitedFor(attempt.gathered.at(-1)!, now - attempt.quorumAt, now);
+    if (attempt.quorumAt !== undefined)
+      this.#responsiveness.waitedFor(attempt.gathered.at(-1)!, now - attempt.quorumAt, now);
     return true;
   }
 

@@ -112,7 +112,9 @@ export class RoundRequests {
   isPatient(attempt: Attempt<unknown>): boolean {
     if (!attempt.gather) return false;
     if (!this.#want?.any) return true;
-    return this.#passedOver && attempt.missing(attempt.gather).some((node) => this.#responsiveness.last(node) >= this.#named);
+    return (
+      this.#passedOver && attempt.missing(attempt.gather).some((node) => this.#responsiveness.last(node) >= this.#named)
+    );
   }
 
   failure(attempt: Attempt<unknown> | undefined): Failure {

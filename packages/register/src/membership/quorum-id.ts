@@ -17,7 +17,10 @@ interface Disks {
 
 /** The bases of one node's replica sets: worked out again only when a disk has changed. */
 export class QuorumIds {
-  readonly #known = new Map<readonly NodeId[], { mark: ConfigId; identities: (Incarnation | undefined)[]; basis: QuorumId }>();
+  readonly #known = new Map<
+    readonly NodeId[],
+    { mark: ConfigId; identities: (Incarnation | undefined)[]; basis: QuorumId }
+  >();
 
   /** `replicas`: the same array for the same nodes. */
   of(disks: Disks, replicas: readonly NodeId[]): QuorumId {

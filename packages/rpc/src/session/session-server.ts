@@ -39,7 +39,11 @@ export class SessionServer<Request, Answer> {
   #closing = false;
   #gone = false;
 
-  constructor(call: SessionCall<Request, Answer>, admission: SessionAdmission<Request, Answer>, calls: CallObserver | undefined) {
+  constructor(
+    call: SessionCall<Request, Answer>,
+    admission: SessionAdmission<Request, Answer>,
+    calls: CallObserver | undefined,
+  ) {
     this.#call = call;
     this.#admission = admission;
     this.#calls = calls;

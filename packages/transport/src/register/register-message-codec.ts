@@ -1,4 +1,10 @@
-import { initialConfigId, type ConfigId, type RegisterMessage, type Replacement, type RequestId } from '@synod/register';
+import {
+  initialConfigId,
+  type ConfigId,
+  type RegisterMessage,
+  type Replacement,
+  type RequestId,
+} from '@synod/register';
 import * as wire from '@synod/rpc/internal/gen/synod/register/v1/messages';
 import type { MessageCodec } from '@synod/rpc/internal/encoding/message-codec';
 import { parseMessage } from '@synod/rpc/internal/encoding/parse-message';
