@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { Server, ServerCredentials, type handleBidiStreamingCall } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import type { Backlog } from '../session/backlog.js';
@@ -10,7 +11,6 @@ import { checkGrpcInternals } from './grpc-internals.js';
 import type { GrpcService } from './grpc-service.js';
 import { Health } from './health.js';
 import { channelOptions, defaultLimits, type GrpcLimits } from './limits.js';
-import { connectionsAtMost } from './open-files.js';
 import { addReflection } from './reflection.js';
 import { readable } from './unreadable.js';
 
@@ -151,4 +151,17 @@ function bind(server: Server, address: string): Promise<number> {
       reject(new SynodError('config', `address ${address} ${problem}`, { cause: error }));
     });
   });
+}
+
+/**
+ * How many connections a server may have: half of the files that its process may open, for its store opens files too, and a store
+ * that can not ends its server. Only Linux tells; elsewhere there is no bound.
+ */
+function connectionsAtMost(): number {
+  try {
+    const [, files] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
+    return Math.floor(Number(files ?? Infinity) / 2);
+  } catch {
+    return Infinity;
+  }
 }

@@ -12,9 +12,14 @@ import type {
 import { defaultTimeoutMs, type CallOptions } from '@synod/rpc/internal/connection/call-options';
 import { ServiceConnection } from '@synod/rpc/internal/connection/service-connection';
 import { watchLatest } from '@synod/rpc/internal/connection/watch-latest';
-import { LedgerServiceService as methods } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
+import {
+  LedgerServiceService as methods,
+  type TransferRequest,
+  type TransferResult,
+} from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
-import { ledgerSessionWire } from './ledger-session-wire.js';
+import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
+import { ledgerSession } from './ledger-session-frames.js';
 import { readBlocks, readLog } from './page-wire.js';
 import { readBalance, readReport } from './report-wire.js';
 import { readOutcome, readResult, writeGather, writeTransferRequest, type TransferResult } from './transfer-wire.js';
@@ -90,3 +95,15 @@ export class LedgerConnection extends ServiceConnection {
     return new SessionStream(this.connection, ledgerSessionWire, options);
   }
 }
+
+/** Transfers as they travel on a session. */
+const ledgerSessionWire: SessionWire<TransferCommand, TransferOutcome, TransferRequest, TransferResult> = {
+  method: ledgerSession,
+  stops: false,
+  write: writeTransferRequest,
+  sizeOf({ transfer, gatherFrom }) {
+    const { id, from, to } = transfer!;
+    return gatherFrom.reduce((size, name) => size + name.length, 48 + id.length + from.length + to.length);
+  },
+  read: readResult,
+};

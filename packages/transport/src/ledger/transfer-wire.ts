@@ -1,11 +1,10 @@
 import { SynodError } from '@synod/kernel';
-import type { GatherFrom, TransferCommand, TransferOutcome, TransferStatus } from '@synod/ledger';
+import type { GatherFrom, TransferCommand, TransferOutcome, TransferStatus, Transfer } from '@synod/ledger';
 import { reject, required } from '@synod/rpc/internal/encoding/wire-checks';
 import { readFailure, writeFailure } from '@synod/rpc/internal/errors/failure-wire';
 import { senseless } from '@synod/rpc/internal/errors/wire-errors';
 import * as wire from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { checkName } from '@synod/rpc/internal/encoding/name-checks';
-import { checkTransfer } from './transfer-checks.js';
 
 /** A transfer's end: what was decided, or why it was not. */
 export type TransferResult = TransferOutcome | SynodError;
@@ -96,3 +95,21 @@ const wireStatus: Readonly<Record<TransferStatus, wire.TransferStatus>> = {
   rejected: wire.TransferStatus.REJECTED,
 };
 const domainStatus = new Map(Object.entries(wireStatus).map(([domain, wired]) => [wired, domain as TransferStatus]));
+
+/** The largest uint64. */
+const maxAmount = 2n ** 64n - 1n;
+
+/** Throws `SynodError` `invalid_argument`, naming the field. */
+function checkTransfer(transfer: Transfer): Transfer {
+  checkName(transfer.id, 'transfer.id');
+  checkName(transfer.from, 'transfer.from');
+  checkName(transfer.to, 'transfer.to');
+  const { amount } = transfer;
+  if (typeof amount !== 'bigint') throw invalid('transfer.amount', 'is not a bigint');
+  if (amount < 1n || amount > maxAmount) throw invalid('transfer.amount', 'is not in 1 to 2^64-1');
+  return transfer;
+}
+
+function invalid(field: string, problem: string): SynodError {
+  return new SynodError('invalid_argument', `${field} ${problem}`);
+}

@@ -6,13 +6,14 @@ import { watchLatest } from '@synod/rpc/internal/connection/watch-latest';
 import { RegisterServiceService as methods } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
 import { checkKey } from '@synod/rpc/internal/encoding/name-checks';
+import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
+import { registerSession } from './register-session-frames.js';
 import { readCell, readKeyedCell } from './register-types.js';
-import type { OperationOutcome, RegisterOperation } from './operation.js';
-import { checkValue } from './register-checks.js';
+import type { OperationOutcome, RegisterOperation, OperationAnswer } from './operation.js';
+import { checkValue, checkOperation } from './register-checks.js';
 import type { RegisterLayout } from './register-layout.js';
 import type { RegisterReport } from './register-report.js';
-import { registerSessionWire } from './register-session-wire.js';
-import { readRead, readWritten } from './register-wire.js';
+import { readRead, readWritten, readResult } from './register-wire.js';
 import { readReport } from './report-wire.js';
 
 /** One stream of register operations to one server. */
@@ -85,3 +86,15 @@ export class RegisterConnection extends ServiceConnection {
     return new SessionStream(this.connection, registerSessionWire, options);
   }
 }
+
+/** Operations of registers as they travel on a session. */
+const registerSessionWire: SessionWire<RegisterOperation, OperationOutcome, RegisterOperation, OperationAnswer> = {
+  method: registerSession,
+  stops: false,
+  write: checkOperation,
+  sizeOf: (operation) => {
+    if (operation.type === 'consult') return operation.keys.reduce((sum, key) => sum + 3 + key.length, 24);
+    return 24 + operation.key.length + (operation.type === 'write' ? operation.value.length : 0);
+  },
+  read: (answer) => answer ?? readResult(undefined),
+};

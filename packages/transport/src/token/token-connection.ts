@@ -2,13 +2,16 @@ import type { CallOptions } from '@synod/rpc/internal/connection/call-options';
 import { ServiceConnection } from '@synod/rpc/internal/connection/service-connection';
 import {
   TokenServiceService as methods,
+  TokenServiceService,
   type WriteResponse,
+  type Operation,
+  type OperationResult,
 } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
 import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
+import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenChanged, TokenRead, TokenWrite, TokenWritten } from './token-backend.js';
-import { tokenSessionWire } from './token-session-wire.js';
-import { checkWrite, idOf, readChanged, readRead } from './token-wire.js';
+import { checkWrite, idOf, readChanged, readRead, readResult, writeOperation } from './token-wire.js';
 
 /** One stream of token operations to one server. */
 export type TokenSession = Session<TokenOperation, TokenOutcome>;
@@ -42,3 +45,15 @@ export class TokenConnection extends ServiceConnection {
     return new SessionStream(this.connection, tokenSessionWire, options);
   }
 }
+
+/** Operations of tokens as they travel on a session. */
+const tokenSessionWire: SessionWire<TokenOperation, TokenOutcome, Operation, OperationResult> = {
+  method: TokenServiceService.session,
+  stops: true,
+  write: writeOperation,
+  sizeOf({ operation }) {
+    const value = operation!.value;
+    return 48 + value.id.length + ('name' in value ? value.name.length : 0);
+  },
+  read: readResult,
+};
