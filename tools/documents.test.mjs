@@ -13,7 +13,6 @@ import { onFreePorts } from './example-on-free-ports.mjs';
 const root = fileURLToPath(new URL('..', import.meta.url));
 const read = (path) => readFileSync(join(root, path), 'utf8');
 const documents = documentsIn('');
-const { scripts } = JSON.parse(read('package.json'));
 
 test('there are documents to check', () => {
   expect(documents).toEqual(
@@ -28,7 +27,8 @@ describe.each(documents)('%s', (document) => {
     expect(links(text).filter((link) => !resolves(document, link))).toEqual([]);
   });
 
-  test('names npm scripts that exist', () => {
+  test('names npm scripts that exist, at the root or in its own package', () => {
+    const scripts = { ...scriptsIn(''), ...scriptsIn(dirname(document)) };
     const named = [...codeIn(text).matchAll(/\bnpm (?:run )?([a-z]+)\b/g)].map(([command, name]) => ({
       command,
       name,
@@ -79,6 +79,11 @@ function documentsIn(folder) {
     if (!entry.isDirectory()) return path.endsWith('.md') ? [path] : [];
     return ['node_modules', 'dist', '.git', '.nx', 'synod-data'].includes(entry.name) ? [] : documentsIn(path);
   });
+}
+
+function scriptsIn(folder) {
+  const manifest = join(folder, 'package.json');
+  return existsSync(join(root, manifest)) ? JSON.parse(read(manifest)).scripts : {};
 }
 
 /** What npm runs without `run`. */
