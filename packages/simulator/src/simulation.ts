@@ -313,6 +313,11 @@ export class Simulation<P extends Protocol> {
     return others.length > 0 && others.every(refuses);
   }
 
+  /** @deprecated Use `isRollbackDetected`. */
+  isWitnessed(node: NodeId, kept: number, by?: readonly NodeId[]): boolean {
+    return this.isRollbackDetected(node, kept, by);
+  }
+
   /**
    * Whether all peers in `by` must refuse the current disk of `node`: each has learned of a write that this disk lacks,
    * and has written to its own disk since.
