@@ -3,6 +3,8 @@
  *
  * @packageDocumentation
  */
+
+// The stable front.
 export {
   SynodError,
   type ErrorCode,
@@ -38,11 +40,22 @@ export type {
   WatchedEvent,
   WatchedMessage,
 } from '@synod/transport/client';
-export * from './connect.js';
+export { connect } from './connect.js';
 export type { LedgerClient } from './ledger/ledger-client.js';
-export * from './options.js';
+export {
+  readSources,
+  type CallOptions,
+  type ChangeOptions,
+  type ConnectOptions,
+  type ReadSource,
+  type ServerAddress,
+  type TransferOptions,
+  type TransferRequest,
+} from './options.js';
 export type { RegisterHandle, RegistersClient, RegisterWrite, RegisterWritten } from './register/register-client.js';
 export type { SynodClient } from './synod-client.js';
 export type { TokenHandle, TokensClient } from './token/token-client.js';
-export * from './to-json.js';
-export * from './deprecated.js';
+export { toJson } from './to-json.js';
+
+// Deprecated names.
+export type { OperationFigures } from './deprecated.js';

@@ -4,30 +4,83 @@
  *
  * @packageDocumentation
  */
-export * from './encoding/bytes.js';
-export * from './errors.js';
+
+// The stable front.
+export { ByteReader, ByteWriter } from './encoding/bytes.js';
+export { SynodError, type ErrorCode, type SynodErrorOptions } from './errors.js';
+export { invariant } from './invariant.js';
+export { NodeLoop, type NodeLoopOptions } from './loop.js';
+export {
+  Effects,
+  type Admission,
+  type Completion,
+  type Input,
+  type Machine,
+  type NodeId,
+  type OperationId,
+  type Outgoing,
+  type Output,
+  type Protocol,
+  type Put,
+  type Time,
+} from './machine.js';
+export { MemoryNetwork } from './memory/network.js';
+export { MemoryStorage } from './memory/storage.js';
+export type {
+  Clock,
+  KeyRange,
+  MachineBuilder,
+  MachineDefinition,
+  Observer,
+  Random,
+  RecordCodec,
+  RecordReader,
+  Storage,
+  StorageWrite,
+  Transport,
+  TransportEvents,
+} from './ports.js';
+export { quorumSize } from './quorum.js';
+export type { DiskEpoch, DiskState, EarlierDiskEpoch } from './disk/disk-state.js';
+export { systemClock } from './system-clock.js';
+
+// Building blocks for other Synod packages.
 export { escapeControls, escapeLine } from './input/escape-controls.js';
-export * from './collections/fifo.js';
-export * from './collections/grown.js';
-export * from './invariant.js';
-export * from './encoding/is-text.js';
-export * from './encoding/key-part.js';
+export { Fifo } from './collections/fifo.js';
+export { grown } from './collections/grown.js';
+export { InvariantError } from './invariant.js';
+export { isText } from './encoding/is-text.js';
+export { keyPart } from './encoding/key-part.js';
 export { withLongFlags, type LongFlag } from './input/long-flags.js';
-export * from './loop.js';
-export * from './machine.js';
-export * from './memory/network.js';
-export * from './memory/storage.js';
-export * from './natural-order.js';
-export * from './collections/numbered-map.js';
-export * from './collections/passing-map.js';
-export * from './ports.js';
-export * from './quorum.js';
-export * from './recovery.js';
-export * from './reports.js';
-export * from './disk/disk-state.js';
-export * from './system-clock.js';
+export { compareNatural } from './natural-order.js';
+export { NumberedMap } from './collections/numbered-map.js';
+export { PassingMap } from './collections/passing-map.js';
+export type { Failpoints, Stepped } from './ports.js';
+export { Quorum } from './quorum.js';
+export { fromNothing, Recovery, type RecoveryOptions } from './recovery.js';
+export type {
+  CallObserver,
+  EventLevel,
+  MethodStats,
+  PerformanceReport,
+  RequestStats,
+  RequestTiming,
+  ServerEvent,
+  TracedMessage,
+} from './reports.js';
+export { thisMoment } from './system-clock.js';
 export { texts } from './encoding/texts.js';
-export * from './input/unknown-options.js';
-export * from './encoding/varint.js';
-export * from './disk/rollback-detector.js';
-export * from './deprecated.js';
+export { unknownOptionCheck, type OptionNames } from './input/unknown-options.js';
+export { isOneByte, writeVarint } from './encoding/varint.js';
+export { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';
+
+// Deprecated names.
+export {
+  Witness,
+  witnessKey,
+  type EarlierOpening,
+  type MethodFigures,
+  type Opening,
+  type RequestFigures,
+  type Standing,
+} from './deprecated.js';

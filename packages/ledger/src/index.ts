@@ -4,11 +4,38 @@
  *
  * @packageDocumentation
  */
+
+// The stable front.
 export type { Account } from './state/accounts.js';
-export { maxAmount, maxIdLength } from './checks.js';
-export { LedgerAudit, type Holdings } from './ledger-audit.js';
 export { ledgerMachine } from './machine.js';
 export type { LedgerOptions } from './options.js';
-export * from './protocol.js';
+export type { LedgerBlock, LedgerCommand, LedgerProtocol, LedgerResult, TransferOutcome } from './protocol.js';
+export type { Transfer } from './transfer.js';
+
+// Building blocks for other Synod packages.
+export { maxAmount, maxIdLength } from './checks.js';
+export { LedgerAudit, type Holdings } from './ledger-audit.js';
+export type {
+  AccountBalance,
+  AttemptQueueCommand,
+  BalanceMap,
+  HeightRange,
+  LedgerStatus,
+  LocalLog,
+  ServerReport,
+  TransferCommand,
+  TransferStatus,
+} from './protocol.js';
 export { ledgerRecordCodec, type LedgerRecord, type OutcomeRecord, type PendingRecord } from './encoding/records.js';
-export * from './transfer.js';
+export {
+  sameTransfer,
+  showTransfer,
+  showWithId,
+  transferCodec,
+  transferKey,
+  type AccountId,
+  type Durability,
+  type GatherFrom,
+  type LoggedTransfer,
+  type ShortPolicy,
+} from './transfer.js';

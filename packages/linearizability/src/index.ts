@@ -3,6 +3,8 @@
  *
  * @packageDocumentation
  */
+
+// The stable front.
 export { checkHistory, type CheckOptions, type HistoryResult, type KeyResult } from './check-history.js';
 export { checkTags, type TagsResult, type TagViolation } from './check-tags.js';
 export type { Counterexample } from './counterexample.js';

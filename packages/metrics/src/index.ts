@@ -3,6 +3,8 @@
  *
  * @packageDocumentation
  */
+
+// Building blocks for other Synod packages.
 export type { DelayGauge } from './loop-delay.js';
 export { Metrics, type MetricsOptions, type ReportOptions } from './metrics.js';
 export { PROMETHEUS_CONTENT_TYPE } from './prometheus.js';

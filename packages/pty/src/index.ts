@@ -3,5 +3,7 @@
  *
  * @packageDocumentation
  */
+
+// Building blocks for other Synod packages.
 export type { Look, Piece } from './piece.js';
 export { Pty, type PtyOptions } from './pty.js';

@@ -4,6 +4,8 @@
  *
  * @packageDocumentation
  */
+
+// The stable front.
 export { SynodError, type ErrorCode } from '@synod/kernel';
 export { DataDirectoryError } from '@synod/server/embed';
 export type { Position, ReplicaOptions } from './options.js';

@@ -3,5 +3,60 @@
  *
  * @packageDocumentation
  */
-export * from './client.js';
-export * from './server.js';
+
+// Building blocks for other Synod packages.
+export {
+  AdminConnection,
+  checkKey,
+  NodeConnection,
+  usesProxy,
+  type CallOptions,
+  type ConnectionOptions,
+  type Failpoint,
+  type FailpointState,
+  type LinkFaults,
+  type NodeDescription,
+  type Replaced,
+  type Replacement,
+  type ServerAddress,
+  type Session,
+  type SessionOptions,
+  type SilenceOrder,
+  type SilenceReport,
+  type SilenceSubject,
+  type Submission,
+  type WatchedEvent,
+  type WatchedMessage,
+} from './client.js';
+export {
+  adminService,
+  Backlog,
+  defaultLimits,
+  defaultLinkLimits,
+  GrpcHost,
+  nodeService,
+  PeerLinks,
+  silenceGrpcLog,
+  Silences,
+  wholeServer,
+  type AdminBackend,
+  type AdminServiceOptions,
+  type DiskIdentity,
+  type GrpcHostOptions,
+  type GrpcLimits,
+  type GrpcService,
+  type LinkEvent,
+  type LinkIdentity,
+  type LinkLimits,
+  type LinkMember,
+  type MessageCodec,
+  type MissingPeer,
+  type Muting,
+  type NewSilence,
+  type NodeBackend,
+  type PeerLinksOptions,
+  type PerformanceOptions,
+  type ReportChange,
+  type ReportSource,
+  type Topic,
+} from './server.js';

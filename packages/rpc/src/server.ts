@@ -8,20 +8,20 @@ export type {
   SilenceOrder,
   SilenceSubject,
 } from './admin/admin-backend.js';
-export * from './admin/admin-service.js';
-export * from './host/grpc-host.js';
+export { adminService, type AdminServiceOptions } from './admin/admin-service.js';
+export { GrpcHost, type GrpcHostOptions } from './host/grpc-host.js';
 export { silenceGrpcLog } from './host/grpc-internals.js';
 export type { GrpcService } from './host/grpc-service.js';
 export { defaultLimits, type GrpcLimits } from './host/limits.js';
-export * from './encoding/message-codec.js';
+export type { MessageCodec } from './encoding/message-codec.js';
 export type { DiskIdentity, LinkIdentity } from './peer/handshake.js';
-export * from './peer/link-event.js';
-export * from './peer/link-limits.js';
-export * from './node/node-backend.js';
-export * from './node/node-service.js';
-export * from './node/report-source.js';
+export type { LinkEvent, MissingPeer } from './peer/link-event.js';
+export { defaultLinkLimits, type LinkLimits } from './peer/link-limits.js';
+export type { NodeBackend, NodeDescription, PerformanceOptions, ServerAddress } from './node/node-backend.js';
+export { nodeService } from './node/node-service.js';
+export type { ReportChange, ReportSource } from './node/report-source.js';
 export type { LinkMember } from './peer/link-members.js';
-export * from './peer/peer-links.js';
+export { PeerLinks, type PeerLinksOptions } from './peer/peer-links.js';
 export { Backlog } from './session/backlog.js';
-export * from './silence/silences.js';
+export { Silences, type NewSilence } from './silence/silences.js';
 export { wholeServer, type Muting, type Topic } from './silence/topic.js';

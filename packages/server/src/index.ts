@@ -3,8 +3,36 @@
  *
  * @packageDocumentation
  */
-export { exitCodeOf, exitCodes } from './process/exit-codes.js';
-export { parseFlags, runOptions, type ServerCommand, type ServerFlags } from './process/flags.js';
+
+// The stable front.
+export { exitCodes } from './process/exit-codes.js';
 export { runServer } from './process/run-server.js';
-export * from './embed.js';
-export * from './deprecated.js';
+export {
+  DataDirectoryError,
+  RequestGate,
+  startServer,
+  type Application,
+  type Build,
+  type Instruments,
+  type RunningServer,
+  type RunOptions,
+  type ServedProtocol,
+  type ServerOptions,
+  type StoreConfiguration,
+} from './embed.js';
+
+// Building blocks for other Synod packages.
+export { exitCodeOf } from './process/exit-codes.js';
+export { parseFlags, runOptions, type ServerCommand, type ServerFlags } from './process/flags.js';
+export {
+  EventLog,
+  failpointNames,
+  Listeners,
+  systemRandom,
+  type LogLevel,
+  type Recovered,
+  type Refusal,
+} from './embed.js';
+
+// Deprecated names.
+export { Door } from './deprecated.js';

@@ -4,6 +4,8 @@
  *
  * @packageDocumentation
  */
+
+// The stable front.
 export { addCoverage, missing, noCoverage, type Coverage, type Least } from './coverage.js';
 export type { DiskConditions, DiskFaults } from './disk.js';
 export { drawSchedule, nodesUpTo, type OperationDraw } from './draw-schedule.js';

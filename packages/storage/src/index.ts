@@ -7,13 +7,12 @@
  *
  * @packageDocumentation
  */
-export { tablesInUse } from './files/check-files.js';
+
+// The stable front.
 export type { StoreIdentity } from './identity.js';
+export { LevelStorage, type DiskIo, type LevelStorageOptions } from './level-storage.js';
+
+// Building blocks for other Synod packages.
+export { tablesInUse } from './files/check-files.js';
 export { Inspection } from './inspection.js';
-export {
-  diskIoModes,
-  LevelStorage,
-  type CheckpointLimits,
-  type DiskIo,
-  type LevelStorageOptions,
-} from './level-storage.js';
+export { diskIoModes, type CheckpointLimits } from './level-storage.js';

@@ -1,4 +1,26 @@
-export * from '@synod/rpc/client';
+export {
+  AdminConnection,
+  checkKey,
+  NodeConnection,
+  usesProxy,
+  type CallOptions,
+  type ConnectionOptions,
+  type Failpoint,
+  type FailpointState,
+  type LinkFaults,
+  type NodeDescription,
+  type Replaced,
+  type Replacement,
+  type ServerAddress,
+  type Session,
+  type SessionOptions,
+  type SilenceOrder,
+  type SilenceReport,
+  type SilenceSubject,
+  type Submission,
+  type WatchedEvent,
+  type WatchedMessage,
+} from '@synod/rpc/client';
 export { LedgerConnection, type LedgerSession } from '../ledger/ledger-connection.js';
 export type { TransferResult } from '../ledger/transfer-wire.js';
 export type { KeyOperation, OperationOutcome, RegisterOperation } from '../register/operation.js';
@@ -9,5 +31,5 @@ export type { OperationStats, PeerReport, RegisterReport } from '../register/reg
 export type { TokenOperation, TokenOutcome } from '../token/operation.js';
 export type { TokenChanged, TokenRead, TokenWrite, TokenWritten } from '../token/token-backend.js';
 export { TokenConnection, type TokenSession } from '../token/token-connection.js';
-export * from './server-connection.js';
-export * from '../deprecated.js';
+export { ServerConnection } from './server-connection.js';
+export type { OperationFigures } from '../deprecated.js';

@@ -5,8 +5,8 @@ export { grpcMessage, RawStreams } from '@synod/rpc/internal/testing/raw-streams
  *
  * @packageDocumentation
  */
-export * from './bank.js';
-export * from '@synod/rpc/internal/testing/cleanup';
-export * from './register-stand.js';
-export * from './relay.js';
-export * from './serve-bank.js';
+export { Bank, type BankOptions } from './bank.js';
+export { cleanup } from '@synod/rpc/internal/testing/cleanup';
+export { RegisterStand, StandNode, type RegisterStandOptions } from './register-stand.js';
+export { Relay } from './relay.js';
+export { serveBank } from './serve-bank.js';
