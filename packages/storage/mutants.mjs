@@ -84,8 +84,8 @@ export const mutants = [
     name: 'making a store over a journal that holds writes',
     rule: 'a lost LevelDB is damage, not an empty store',
     file: 'src/journal/journal.ts',
-    find: 'if (existsSync(path) && holdsEntries(open(path, {}))) throw',
-    replace: 'if (path === "") throw',
+    find: 'if (existsSync(path) && holdsEntries(open(path, {})))',
+    replace: 'if (path === "")',
     killedBy: { file: damage, test: 'if LevelDB holds nothing' },
   },
   {

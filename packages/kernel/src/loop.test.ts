@@ -16,7 +16,7 @@ const send =
 test('a loop that begins from nothing refuses a storage that holds an earlier life', async () => {
   const node = await new ScriptedNode().open();
   const storage = { ...node.storage, opening: { disk: 'd', incarnation: 1n, recovered: 3 } };
-  const message = 'this storage holds 3 writes of an earlier life: open it with NodeLoop.open';
+  const message = 'this storage holds 3 writes from an earlier run: open it with NodeLoop.open';
   expect(() => new NodeLoop({ storage } as never)).toThrow(
     expect.objectContaining({ code: 'invalid_argument', message }),
   );

@@ -51,6 +51,6 @@ export function fromNothing<P extends Protocol>(
 ): Recovery<P> {
   const { recovered } = options.storage.opening;
   if (recovered === 0) return new Recovery(options);
-  const message = `this storage holds ${recovered} writes of an earlier life: open it with NodeLoop.open`;
+  const message = `this storage holds ${recovered} writes from an earlier run: open it with NodeLoop.open`;
   throw new SynodError('invalid_argument', message);
 }

@@ -43,7 +43,7 @@ export async function readTextFile(path: string, options: TextFileOptions): Prom
   const encoding = encodingOf(bytes, format);
   if (encoding === 'utf-8' && !lenient && !isUtf8(bytes)) throw notUtf8(format);
   const text = decoderFor(encoding, format)(bytes, true);
-  if (text.includes('\0')) throw refusal(`holds binary data, not text: save it as ${format}`);
+  if (text.includes('\0')) throw refusal(`contains binary data, not text: save it as ${format}`);
   return text;
 }
 

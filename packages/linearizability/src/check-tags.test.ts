@@ -31,11 +31,11 @@ describe('finds', () => {
       '0 read 2 0 1 2 S1\n 1 read 3 5 6 3 S1\n 2 read 2 7 8 2 S1',
       'an operation after tag (3 S1) carries (2 S1)',
     ],
-    ['one tag for two values', '0 read 1 0 9 1 S1\n 1 read 2 0 9 1 S1', 'tag (1 S1) stands for two values'],
+    ['one tag for two values', '0 read 1 0 9 1 S1\n 1 read 2 0 9 1 S1', 'tag (1 S1) is used for two values'],
     [
       'one tag for two writes of a value',
       '0 write 1 0 9 1 S1\n 1 write 1 0 9 1 S1',
-      'tag (1 S1) stands for two writes',
+      'tag (1 S1) is used for two writes',
     ],
   ])('%s', (_, text, reason) => {
     const operations = parseOperations(text);

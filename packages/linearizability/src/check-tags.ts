@@ -54,10 +54,10 @@ function findConfusion(operations: readonly Tagged[]): Found | undefined {
     const name = show(operation.tag);
     const other = known.get(name);
     if (other && other.value !== operation.value) {
-      return { reason: `tag ${name} stands for two values`, operations: [other, operation] };
+      return { reason: `tag ${name} is used for two values`, operations: [other, operation] };
     }
     if (other?.f === 'write' && operation.f === 'write') {
-      return { reason: `tag ${name} stands for two writes`, operations: [other, operation] };
+      return { reason: `tag ${name} is used for two writes`, operations: [other, operation] };
     }
     if (!other || operation.f === 'write') known.set(name, operation);
   }

@@ -32,7 +32,7 @@ export function readEvent(text: string, line: number): Event {
   const type = readWord(record, 'type', ['invoke', 'ok', 'fail', 'info'], line);
   const { key, tag } = record;
   if (typeof key !== 'string') throw malformed(line, 'key', key, 'text');
-  if (tag !== undefined && type !== 'ok') throw historyError(line, `tag: stands on ok only, not on ${type}`);
+  if (tag !== undefined && type !== 'ok') throw historyError(line, `tag: is only allowed on ok, not on ${type}`);
   return {
     process: readWhole(record.process, 'process', line),
     type,

@@ -119,20 +119,28 @@ describe('refuses, naming the line:', () => {
       lines(invoke, { ...ok, tag: ['x', 'S1'] }),
       'line 2: tag[0]: "x" is not a whole number (decimal text above 2^53-1)',
     ],
-    ['a tag on an invocation', lines({ ...invoke, tag: [1, 'S1'] }), 'line 1: tag: stands on ok only, not on invoke'],
-    ['an end of nothing', lines(ok), 'line 1: process 0 runs nothing that could end'],
-    ['two ends', lines(invoke, ok, ok), 'line 3: process 0 runs nothing that could end'],
+    [
+      'a tag on an invocation',
+      lines({ ...invoke, tag: [1, 'S1'] }),
+      'line 1: tag: is only allowed on ok, not on invoke',
+    ],
+    ['an end of nothing', lines(ok), 'line 1: process 0 has no pending operation to complete'],
+    ['two ends', lines(invoke, ok, ok), 'line 3: process 0 has no pending operation to complete'],
     [
       'two operations of one process at a time',
       lines(invoke, invoke),
-      'line 2: process 0 still runs what it invoked in line 1',
+      'line 2: process 0 has not completed the operation invoked in line 1',
     ],
     [
       'a process that goes on after an unknown outcome',
       lines(invoke, { ...invoke, type: 'info' }, invoke),
-      'line 3: process 0 was used up by the unknown outcome in line 2',
+      'line 3: process 0 cannot be reused after the unknown outcome in line 2',
     ],
-    ['time that goes back', lines(invoke, { ...ok, time: 9 }), "line 2: time: 9 is before 10, process 0's last"],
+    [
+      'time that goes back',
+      lines(invoke, { ...ok, time: 9 }),
+      'line 2: time: 9 is before 10, the previous time of process 0',
+    ],
     [
       'the end of another operation',
       lines(invoke, { ...ok, f: 'read' }),
@@ -141,12 +149,12 @@ describe('refuses, naming the line:', () => {
     [
       'the end of another key',
       lines(invoke, { ...ok, key: '7' }),
-      'line 2: names another key than its invocation in line 1',
+      'line 2: has a different key than its invocation in line 1',
     ],
     [
       'the end of another value',
       lines(invoke, { ...ok, value: 'b' }),
-      'line 2: names another value than its invocation in line 1',
+      'line 2: has a different value than its invocation in line 1',
     ],
   ])('%s', (_, text, message) => {
     expect(refusal(text)).toBe(message);

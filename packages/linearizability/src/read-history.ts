@@ -57,7 +57,7 @@ export class HistoryReader {
     this.#line++;
     const line = (this.#line === 1 ? text.replace(/^\uFEFF/, '') : text).trim();
     if (this.#processes.size === 0 && /^\[\s*(\{|$)/.test(line)) {
-      throw this.#error("this is a JSON array: write one object a line, for example with jq -c '.[]'");
+      throw this.#error("this is a JSON array: write one object per line, for example with jq -c '.[]'");
     }
     if (line !== '') this.#take(packEvent(readEvent(line, this.#line), this.#words));
   }
@@ -103,9 +103,10 @@ export class HistoryReader {
     const { process: name, time } = event;
     const process = this.#processes.get(name) ?? this.#newProcess(name, time);
     if (process.retiredAt !== undefined) {
-      throw this.#error(`process ${name} was used up by the unknown outcome in line ${process.retiredAt}`);
+      throw this.#error(`process ${name} cannot be reused after the unknown outcome in line ${process.retiredAt}`);
     }
-    if (process.open) throw this.#error(`process ${name} still runs what it invoked in line ${process.line}`);
+    if (process.open)
+      throw this.#error(`process ${name} has not completed the operation invoked in line ${process.line}`);
     this.#advance(process, event);
     process.open = event;
     process.line = this.#line;
@@ -120,12 +121,12 @@ export class HistoryReader {
   #end(event: PackedEvent): void {
     const { process: name, type, time } = event;
     const process = this.#processes.get(name);
-    if (!process?.open) throw this.#error(`process ${name} runs nothing that could end`);
+    if (!process?.open) throw this.#error(`process ${name} has no pending operation to complete`);
     const { open: invoked, line } = process;
     if (invoked.f !== event.f) throw this.#error(`ends a ${event.f}, but line ${line} invoked a ${invoked.f}`);
-    if (invoked.key !== event.key) throw this.#error(`names another key than its invocation in line ${line}`);
+    if (invoked.key !== event.key) throw this.#error(`has a different key than its invocation in line ${line}`);
     if (event.f === 'write' && event.value !== noWord && event.value !== invoked.value) {
-      throw this.#error(`names another value than its invocation in line ${line}`);
+      throw this.#error(`has a different value than its invocation in line ${line}`);
     }
     this.#advance(process, event);
     process.open = undefined;
@@ -141,7 +142,8 @@ export class HistoryReader {
   }
 
   #advance(process: Process, { process: name, time }: PackedEvent): void {
-    if (time < process.last) throw this.#error(`time: ${time} is before ${process.last}, process ${name}'s last`);
+    if (time < process.last)
+      throw this.#error(`time: ${time} is before ${process.last}, the previous time of process ${name}`);
     process.last = time;
   }
 

@@ -9,9 +9,9 @@ const refused: [name: string, history: unknown, message: string][] = [
   [
     'text that was not read',
     line,
-    `history: '{"process":0,"type":"invoke","f":"write"'... 33 more characters is no list of operations: readHistory makes one of JSON lines`,
+    `history: '{"process":0,"type":"invoke","f":"write"'... 33 more characters is not an array of operations: use readHistory to parse JSON lines`,
   ],
-  ['what is no operation', [write, null], 'history[1]: null is no operation'],
+  ['what is no operation', [write, null], 'history[1]: null is not an operation'],
   [
     'an object of another kind',
     [{ foo: 1 }],
@@ -48,24 +48,24 @@ const refused: [name: string, history: unknown, message: string][] = [
   [
     'an end of an unknown outcome',
     [{ ...write, outcome: 'info' }],
-    'history[0].end: stands on ok and fail only, not on info',
+    'history[0].end: is only allowed on ok and fail, not on info',
   ],
   ['an end before the start', [{ ...write, end: 9n }], 'history[0].end: 9 is before 10, its start'],
   ['a tag without writer', [{ ...write, tag: [1] }], 'history[0].tag: [ 1 ] is not [counter, "writer"]'],
   [
     'a tag on what failed',
     [{ ...write, outcome: 'fail', tag: [1, 'S1'] }],
-    'history[0].tag: stands on ok only, not on fail',
+    'history[0].tag: is only allowed on ok, not on fail',
   ],
   [
     'two operations of one process at a time, in whatever order they stand',
     [{ ...write, start: 19, end: 30 }, { ...write, process: 1 }, write],
-    'history[0]: process 0 still runs history[2], and runs one operation at a time',
+    'history[0]: process 0 has not completed history[2], and a process runs one operation at a time',
   ],
   [
     'a process that goes on after an unknown outcome',
     [unknown, { ...write, start: 30, end: 40 }],
-    'history[1]: process 0 was used up by the unknown outcome of history[0]',
+    'history[1]: process 0 cannot be reused after the unknown outcome of history[0]',
   ],
 ];
 

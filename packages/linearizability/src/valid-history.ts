@@ -18,7 +18,7 @@ export function vouchFor(history: History): History {
 export function demandValid(history: History): void {
   if (read.has(history)) return;
   if (!Array.isArray(history)) {
-    const why = `${show(history)} is no list of operations: readHistory makes one of JSON lines`;
+    const why = `${show(history)} is not an array of operations: use readHistory to parse JSON lines`;
     throw new SynodError('invalid_argument', `history: ${why}`);
   }
   for (let i = 0; i < history.length; i++) demandOperation(history[i], i);
@@ -29,15 +29,15 @@ export function demandValid(history: History): void {
   const other = `history[${history.indexOf(earlier)}]`;
   const why =
     earlier.outcome === 'info'
-      ? `was used up by the unknown outcome of ${other}`
-      : `still runs ${other}, and runs one operation at a time`;
+      ? `cannot be reused after the unknown outcome of ${other}`
+      : `has not completed ${other}, and a process runs one operation at a time`;
   throw refused(history.lastIndexOf(later), `: process ${later.process} ${why}`);
 }
 
 const wholeForms = 'a whole number (bigint above 2^53-1)';
 
 function demandOperation(operation: unknown, i: number): void {
-  if (typeof operation !== 'object' || operation === null) throw refused(i, `: ${show(operation)} is no operation`);
+  if (typeof operation !== 'object' || operation === null) throw refused(i, `: ${show(operation)} is not an operation`);
   const { process, f, key, value, outcome, start, end, tag } = operation as Record<keyof Operation, unknown>;
   demand(isWhole(process), i, 'process', process, wholeForms);
   demand(f === 'read' || f === 'write', i, 'f', f, 'read, write');
@@ -48,9 +48,9 @@ function demandOperation(operation: unknown, i: number): void {
   if (outcome !== 'info') {
     demand(isWhole(end), i, 'end', end, wholeForms);
     if (end < start) throw refused(i, `.end: ${end} is before ${start}, its start`);
-  } else if (end !== undefined) throw refused(i, '.end: stands on ok and fail only, not on info');
+  } else if (end !== undefined) throw refused(i, '.end: is only allowed on ok and fail, not on info');
   if (tag === undefined) return;
-  if (outcome !== 'ok') throw refused(i, `.tag: stands on ok only, not on ${outcome}`);
+  if (outcome !== 'ok') throw refused(i, `.tag: is only allowed on ok, not on ${outcome}`);
   demand(isTag(tag), i, 'tag', tag, '[counter, "writer"]');
 }
 

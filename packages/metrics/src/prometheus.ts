@@ -26,7 +26,7 @@ export async function prometheusText({ report, statuses, puts }: Totals): Promis
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name, help, labelNames, registers: [registry] });
 
-  const calls = counter('synod_calls_total', 'RPCs that ended', ['method']);
+  const calls = counter('synod_calls_total', 'Completed RPCs', ['method']);
   const failures = counter('synod_call_failures_total', 'RPCs that failed', ['method']);
   const callSeconds = counter('synod_call_seconds_total', 'Time spent in RPCs', ['method']);
   const callQuantiles = gauge('synod_call_seconds', 'How long RPCs took', ['method', 'quantile']);
@@ -39,13 +39,16 @@ export async function prometheusText({ report, statuses, puts }: Totals): Promis
 
   const requests = counter('synod_requests_total', 'Decided requests', ['status']);
   for (const [status, { count }] of statuses) requests.inc({ status }, count);
-  setQuantiles(gauge('synod_request_seconds', 'From arrival to decision', ['quantile']), report.requests);
+  setQuantiles(
+    gauge('synod_request_seconds', 'Time from the arrival of a request to its decision', ['quantile']),
+    report.requests,
+  );
   gauge('synod_requests_per_second', 'Over the last ten seconds').set(report.requests.perSecond);
 
-  counter('synod_writes_total', 'Durable writes, one a group').inc(report.writes.count);
+  counter('synod_writes_total', 'Durable writes, one per group commit').inc(report.writes.count);
   counter('synod_write_puts_total', 'Puts in durable writes').inc(puts);
   setQuantiles(gauge('synod_write_seconds', 'How long durable writes took', ['quantile']), report.writes);
-  gauge('synod_loop_delay_seconds', 'Lateness of timers, 99th percentile').set(report.loopDelayMs / 1000);
+  gauge('synod_loop_delay_seconds', 'Event loop delay, 99th percentile').set(report.loopDelayMs / 1000);
   return registry.metrics();
 }
 

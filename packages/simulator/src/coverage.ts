@@ -67,5 +67,5 @@ export function shortfall(
   const faults = Object.values(counts.faults).reduce((sum, count) => sum + count, 0);
   const done = { simulatedMs, operations, faults: chosen ? Infinity : faults };
   const name = (['simulatedMs', 'operations', 'faults'] as const).find((key) => done[key] < wanted[key]);
-  return name && `${name}: ${done[name]}, where ${wanted[name]} is the least`;
+  return name && `${name}: ${done[name]}, expected at least ${wanted[name]}`;
 }

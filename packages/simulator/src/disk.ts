@@ -237,7 +237,7 @@ export class SimulatedDisk implements DiskFaults {
 
   /** The records of a range in key order, with what is being written. Throws `SynodError` `corrupt` if the disk is damaged. */
   range({ from, to }: KeyRange): (readonly [key: string, value: Uint8Array])[] {
-    if (this.#damaged) throw new SynodError('corrupt', 'a stored record contradicts its checksum');
+    if (this.#damaged) throw new SynodError('corrupt', 'a stored record does not match its checksum');
     const seen = new Map(this.#durable);
     for (const { batch } of this.#unfinished) apply(batch, seen);
     const keys = [...seen.keys()].filter((key) => key >= from && key < to).sort();

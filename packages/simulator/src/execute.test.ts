@@ -82,7 +82,9 @@ describe('many seeds', () => {
 
   test('that never saw a fault, crash point, message or answer fail, and say which', () => {
     const deaf = { ...sound, messages: [...sound.messages, 'shout'], answers: [...sound.answers, 'refused'] };
-    expect(() => simulate(deaf, { from: 1, to: 12 })).toThrow('in seeds 1 to 12 never: message shout, answer refused');
+    expect(() => simulate(deaf, { from: 1, to: 12 })).toThrow(
+      'not covered by seeds 1 to 12: message shout, answer refused',
+    );
     expect(missing(noCoverage(), sound, ['crash', 'crash-point'])).toEqual([
       'fault crash',
       'fault crash-point',
@@ -94,17 +96,19 @@ describe('many seeds', () => {
   });
 
   test('that do too little do not count', () => {
-    expect(() => simulate(sound, { from: 1, to: 1, forMs: 5000 })).toThrow('seed 1 is too little: simulatedMs: 5');
+    expect(() => simulate(sound, { from: 1, to: 1, forMs: 5000 })).toThrow(
+      'seed 1 has too little coverage: simulatedMs: 5',
+    );
     const evidence = execute(sound, { ...sound.plan(1), faults: [] });
-    expect(shortfall(evidence)).toBe('faults: 0, where 5 is the least');
+    expect(shortfall(evidence)).toBe('faults: 0, expected at least 5');
   });
 
   test('count with less if less is asked for', () => {
     const few = { from: 1, to: 1, forMs: 5000, least: { simulatedMs: 5000, faults: 1 } };
     expect(simulate(sound, { ...few, complete: false })).toMatchObject({ seeds: 1 });
-    expect(() => simulate(sound, few)).toThrow('in seeds 1 to 1 never: ');
+    expect(() => simulate(sound, few)).toThrow('not covered by seeds 1 to 1: ');
     const more = { ...few.least, operations: 400 };
-    expect(() => simulate(sound, { ...few, least: more })).toThrow(/operations: \d+, where 400 is the least/);
+    expect(() => simulate(sound, { ...few, least: more })).toThrow(/operations: \d+, expected at least 400/);
   });
 
   test('add up', () => {

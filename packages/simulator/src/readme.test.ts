@@ -28,6 +28,6 @@ test("the README's system is the one in test/peaks.ts, and keeps its promises ov
 
 test('three seeds of it count if less is asked for', () => {
   const few = { from: 1, to: 3 };
-  expect(() => simulate(peaks, few)).toThrow('in seeds 1 to 3 never: ');
+  expect(() => simulate(peaks, few)).toThrow('not covered by seeds 1 to 3: ');
   expect(simulate(peaks, { ...few, complete: false }).seeds).toBe(3);
 });

@@ -28,17 +28,17 @@ test('every kind of fault is JSON', () => {
 describe('what is no schedule is refused with what would be right', () => {
   test.each([
     ['nonsense', /JSON/],
-    ['[]', /a JSON object is needed/],
-    [broken({ system: 1 }), /system: the name of a system/],
-    [broken({ seed: 0.5 }), /seed: a whole number/],
-    [broken({ nodes: [] }), /nodes: names/],
-    [broken({ network: 3 }), /network: an object/],
-    [broken({ forMs: -1 }), /forMs: milliseconds/],
-    [broken({ faults: {} }), /faults: a list/],
-    [broken({ operations: [{ at: 'noon' }] }), /operations\[0\].at: milliseconds/],
-    [broken({ faults: [{ at: 1, kind: 'flood' }] }), /faults\[0\].kind: "flood" is none of crash, /],
-    [broken({ faults: [{ at: 1, kind: 'crash', node: 'S9' }] }), /faults\[0\].node: "S9" is no node/],
-    [broken({ operations: [{ at: 1, server: 'S9' }] }), /operations\[0\].server: "S9" is no node/],
+    ['[]', /expected a JSON object/],
+    [broken({ system: 1 }), /system: expected the name of a system/],
+    [broken({ seed: 0.5 }), /seed: expected a whole number/],
+    [broken({ nodes: [] }), /nodes: expected a list of names/],
+    [broken({ network: 3 }), /network: expected an object/],
+    [broken({ forMs: -1 }), /forMs: expected a number of milliseconds/],
+    [broken({ faults: {} }), /faults: expected a list/],
+    [broken({ operations: [{ at: 'noon' }] }), /operations\[0\].at: expected a number of milliseconds/],
+    [broken({ faults: [{ at: 1, kind: 'flood' }] }), /faults\[0\].kind: "flood" is not one of crash, /],
+    [broken({ faults: [{ at: 1, kind: 'crash', node: 'S9' }] }), /faults\[0\].node: "S9" is not a node/],
+    [broken({ operations: [{ at: 1, server: 'S9' }] }), /operations\[0\].server: "S9" is not a node/],
   ])('%.60s', (text, complaint) => {
     expect(() => readSchedule(text)).toThrow(complaint);
     expect(() => readSchedule(text)).toThrow(expect.objectContaining({ code: 'invalid_argument' }));

@@ -24,36 +24,36 @@ export interface Schedule<O = unknown> {
 /** Parses a schedule from JSON. Throws `SynodError` `invalid_argument`, naming the invalid field. */
 export function readSchedule(text: string): Schedule {
   const schedule = parse(text);
-  if (!isObject(schedule)) throw refused('a JSON object is needed');
+  if (!isObject(schedule)) throw refused('expected a JSON object');
   const { system, seed, nodes, network, disk, limits, forMs, faults, operations } = schedule;
-  demand(typeof system === 'string', 'system: the name of a system is needed');
-  demand(Number.isSafeInteger(seed), 'seed: a whole number is needed');
+  demand(typeof system === 'string', 'system: expected the name of a system');
+  demand(Number.isSafeInteger(seed), 'seed: expected a whole number');
   demand(
     isList(nodes) && nodes.length > 0 && nodes.every((node) => typeof node === 'string'),
-    'nodes: names are needed',
+    'nodes: expected a list of names',
   );
   for (const [name, value] of Object.entries({ network, disk, limits }))
-    demand(isObject(value), `${name}: an object is needed`);
-  demand(typeof forMs === 'number' && forMs >= 0, 'forMs: milliseconds are needed');
+    demand(isObject(value), `${name}: expected an object`);
+  demand(typeof forMs === 'number' && forMs >= 0, 'forMs: expected a number of milliseconds');
   for (const [name, list] of Object.entries({ faults, operations })) {
-    demand(isList(list), `${name}: a list is needed`);
+    demand(isList(list), `${name}: expected a list`);
     for (const [i, item] of list.entries()) {
       demand(
         isObject(item) && typeof item['at'] === 'number' && item['at'] >= 0,
-        `${name}[${i}].at: milliseconds are needed`,
+        `${name}[${i}].at: expected a number of milliseconds`,
       );
       for (const field of ['node', 'server']) {
         const node = item[field];
         demand(
           node === undefined || (nodes as readonly unknown[]).includes(node),
-          `${name}[${i}].${field}: ${JSON.stringify(node)} is no node`,
+          `${name}[${i}].${field}: ${JSON.stringify(node)} is not a node`,
         );
       }
     }
   }
   const known: readonly string[] = faultKinds;
   for (const [i, { kind }] of (faults as Record<string, string>[]).entries()) {
-    demand(known.includes(kind ?? ''), `faults[${i}].kind: ${JSON.stringify(kind)} is none of ${known.join(', ')}`);
+    demand(known.includes(kind ?? ''), `faults[${i}].kind: ${JSON.stringify(kind)} is not one of ${known.join(', ')}`);
   }
   return schedule as unknown as Schedule;
 }

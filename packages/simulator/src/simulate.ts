@@ -46,7 +46,7 @@ export function simulate<O>(
   const coverage = noCoverage();
   for (let seed = from; seed <= to; seed++) simulateSeed(system, seed, options, coverage);
   const left = complete ? missing(coverage, system, options.faults) : [];
-  if (left.length > 0) throw new Error(`in seeds ${from} to ${to} never: ${left.join(', ')}`);
+  if (left.length > 0) throw new Error(`not covered by seeds ${from} to ${to}: ${left.join(', ')}`);
   return coverage;
 }
 
@@ -64,7 +64,7 @@ export function simulateSeed<O>(
   try {
     const evidence = execute(system, system.plan(seed, options), { traceLimit: 500 });
     const complaint = shortfall(evidence, options, { ...least, ...wanted });
-    if (complaint) throw new Error(`seed ${seed} is too little: ${complaint}`);
+    if (complaint) throw new Error(`seed ${seed} has too little coverage: ${complaint}`);
     cover(coverage, evidence);
   } catch (error) {
     throw error instanceof Violation ? shrink(system, error).violation : error;

@@ -219,7 +219,7 @@ export class Simulation<P extends Protocol> {
     const end = this.now + limit.within;
     while (!predicate()) {
       if (!this.#step(end))
-        throw this.violation(`${limit.goal ?? 'what is waited for'} is not reached within ${limit.within} ms`);
+        throw this.violation(`${limit.goal ?? 'the goal'} is not reached within ${limit.within} ms`);
     }
   }
 

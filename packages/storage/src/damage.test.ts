@@ -123,8 +123,8 @@ describe('a journal is refused', () => {
   beforeEach(sixKeys);
 
   test.each([
-    ['with a hole', 5, 'the entry at byte 8192 is not whole, though one follows at byte 12288'],
-    ['without its first entry', 4, 'the entry at byte 4096 is not whole, though one follows at byte 8192'],
+    ['with a hole', 5, 'the entry at byte 8192 is incomplete, but another follows at byte 12288'],
+    ['without its first entry', 4, 'the entry at byte 4096 is incomplete, but another follows at byte 8192'],
   ] as const)('%s', async (_, missing, message) => {
     await tamperWithJournal((bytes) => void blockOf(bytes, missing).fill(0));
     await expect(store.open()).rejects.toEqual(corrupt(message));
@@ -134,7 +134,7 @@ describe('a journal is refused', () => {
     'with a bit flipped in byte %i of an entry that another one follows',
     async (at) => {
       await tamperWithJournal((bytes) => void (blockOf(bytes, 4)[at]! ^= 0x10));
-      await expect(store.open()).rejects.toEqual(corrupt('the entry at byte 4096 is not whole'));
+      await expect(store.open()).rejects.toEqual(corrupt('the entry at byte 4096 is incomplete'));
       await tamperWithJournal((bytes) => void (blockOf(bytes, 4)[at]! ^= 0x10));
       expect((await store.open()).lastNumber).toBe(6);
     },
@@ -177,8 +177,8 @@ describe('a journal is refused', () => {
   test('if LevelDB holds nothing', async () => {
     const directory = await store.directory();
     for (const file of await readdir(directory)) if (!file.startsWith('journal')) await rm(`${directory}/${file}`);
-    await expect(store.open()).rejects.toEqual(corrupt('LevelDB holds nothing, but journal-'));
-    await expect(store.open()).rejects.toEqual(corrupt('LevelDB holds nothing, but journal-')); // again, though it has files now
+    await expect(store.open()).rejects.toEqual(corrupt('LevelDB is empty, but journal-'));
+    await expect(store.open()).rejects.toEqual(corrupt('LevelDB is empty, but journal-')); // again, though it has files now
   });
 });
 
@@ -206,7 +206,7 @@ describe('a checkpoint is refused', () => {
 
   test('that the journal does not continue', async () => {
     await tamper((database) => database.put(CHECKPOINT_KEY, sealCheckpoint({ number: 3, checksum: 0 })));
-    await expect(store.open()).rejects.toEqual(corrupt('but the last before it is another one of that number'));
+    await expect(store.open()).rejects.toEqual(corrupt('but the last before it is a different entry with that number'));
   });
 });
 
@@ -268,7 +268,7 @@ describe('on the disk', () => {
 
   test('a bit flipped in the middle of the journal is damage', async () => {
     await tamperWithJournal((bytes) => void (bytes[BLOCK * ENTRIES]! ^= 1));
-    await expect(store.open()).rejects.toEqual(corrupt('though one follows'));
+    await expect(store.open()).rejects.toEqual(corrupt('but another follows'));
   });
 
   test('a bit flipped in the middle of the log, which LevelDB skips over without a word, is damage', async () => {
@@ -283,7 +283,7 @@ describe('on the disk', () => {
     const bytes = await readFile(file);
     bytes[10]! ^= 1;
     await writeFile(file, bytes);
-    await expect(store.open()).rejects.toEqual(corrupt('though one follows'));
+    await expect(store.open()).rejects.toEqual(corrupt('but another follows'));
   });
 
   test('a wiped header in the middle of the log hides later checkpoints, which the journal exposes', async () => {

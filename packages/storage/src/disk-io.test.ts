@@ -55,6 +55,6 @@ test('with async no value is read from LevelDB, before or after a checkpoint', a
 test('an unknown mode is refused', async () => {
   await expect(store.open({ diskIo: 'fast' as DiskIo })).rejects.toMatchObject({
     code: 'config',
-    message: 'diskIo: one of auto, async-writes, async, not "fast"',
+    message: 'diskIo: must be one of auto, async-writes, async, got "fast"',
   });
 });

@@ -81,7 +81,7 @@ export class LevelStorage implements Storage {
     const { directory, identity, create = true, diskIo = 'auto' } = options;
     requireNames(directory, identity);
     if (!diskIoModes.includes(diskIo)) {
-      throw new SynodError('config', `diskIo: one of ${diskIoModes.join(', ')}, not ${JSON.stringify(diskIo)}`);
+      throw new SynodError('config', `diskIo: must be one of ${diskIoModes.join(', ')}, got ${JSON.stringify(diskIo)}`);
     }
     const offLoop: OpenFile = (path, file) => new SyncedFile(path, { ...file, quickMs: 0 });
     const database = await openDatabase(directory, create);

@@ -19,7 +19,7 @@ export function seal(key: string, content: Uint8Array): Uint8Array {
 export function unseal(key: string, sealed: Uint8Array): Uint8Array {
   const content = sealed.subarray(CHECKSUM_BYTES);
   if (sealed.length < CHECKSUM_BYTES || checksumOf(sealed) !== checksum(key, content)) {
-    throw new SynodError('corrupt', `stored bytes of ${key} contradict their checksum`);
+    throw new SynodError('corrupt', `stored bytes of ${key} do not match their checksum`);
   }
   return content;
 }

@@ -214,7 +214,7 @@ export class ByteReader {
 
   #utf8(end: number): string {
     const bytes = this.#bytes.subarray(this.#at, end);
-    if (!isUtf8(bytes)) throw corrupt('a text is not UTF-8');
+    if (!isUtf8(bytes)) throw corrupt('a string is not valid UTF-8');
     this.#at = end;
     return bytes.toString('utf8');
   }
@@ -226,14 +226,14 @@ export class ByteReader {
   }
 
   #next(): number {
-    if (this.#at >= this.#bytes.length) throw corrupt('the bytes end early');
+    if (this.#at >= this.#bytes.length) throw corrupt('unexpected end of data');
     return this.#bytes[this.#at++]!;
   }
 
   #end(): number {
     const length = this.number();
     const end = this.#at + length;
-    if (end > this.#bytes.length) throw corrupt('the bytes end early');
+    if (end > this.#bytes.length) throw corrupt('unexpected end of data');
     return end;
   }
 }

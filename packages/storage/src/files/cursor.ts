@@ -21,7 +21,7 @@ export class Cursor {
     let value = 0;
     for (let scale = 1; ; scale *= 128) {
       const byte = this.#bytes[this.#at++];
-      if (byte === undefined || scale > 2 ** 63) throw new Damage('a number has no end');
+      if (byte === undefined || scale > 2 ** 63) throw new Damage('a number is truncated');
       value += (byte & 0x7f) * scale;
       if (byte === 0 && scale > 1) throw new Damage('a number is not in its shortest form');
       if (byte < 0x80) return value;
@@ -31,7 +31,7 @@ export class Cursor {
   /** A view. */
   take(length: number): Uint8Array {
     const end = this.#at + length;
-    if (end > this.#bytes.length) throw new Damage('a slice ends behind its bytes');
+    if (end > this.#bytes.length) throw new Damage('a slice extends past the end of the data');
     const slice = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return slice;

@@ -100,13 +100,13 @@ describe('a log file', () => {
       for (let bit = 0; bit < 7 * 8; bit++) {
         const bytes = Buffer.from(whole);
         bytes[header + (bit >> 3)]! ^= 1 << (bit & 7);
-        expect(() => readLogFile(bytes)).toThrow(/though one follows/);
+        expect(() => readLogFile(bytes)).toThrow(/but another follows/);
       }
     }
   });
 
   test('is damaged if a header is wiped out and a later block holds a record', () => {
-    expect(() => readLogFile(logOf(10, BLOCK, 5).fill(0, 0, 512))).toThrow(/though one follows/);
+    expect(() => readLogFile(logOf(10, BLOCK, 5).fill(0, 0, 512))).toThrow(/but another follows/);
   });
 
   describe.each([6_000, BLOCK + 6_000])('whose last record holds %i bytes of whole records', (size) => {
@@ -138,7 +138,7 @@ describe('a log file', () => {
 
   test('is damaged if a record has no start, or no end though another one follows', () => {
     const whole = logOf(2 * BLOCK, 5);
-    const message = (bytes: Buffer) => expect(() => readLogFile(bytes)).toThrow(/is not whole, though one follows/);
+    const message = (bytes: Buffer) => expect(() => readLogFile(bytes)).toThrow(/is incomplete, but another follows/);
     message(whole.subarray(BLOCK));
     message(Buffer.concat([whole.subarray(0, BLOCK), logOf(5)]));
   });

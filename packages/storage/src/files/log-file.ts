@@ -26,7 +26,7 @@ export function readLogFile(bytes: Uint8Array): LogFile {
   let recordAt = 0;
   const torn = (resumesAt: number | undefined): LogFile => {
     if (resumesAt === undefined) return { records, tornAt: recordAt };
-    throw new Damage(`the record at byte ${recordAt} is not whole, though one follows at byte ${resumesAt}`);
+    throw new Damage(`the record at byte ${recordAt} is incomplete, but another follows at byte ${resumesAt}`);
   };
   while ((at = headerFrom(at)) < bytes.length) {
     if (fragments.length === 0) recordAt = at;

@@ -17,11 +17,11 @@ export function unsnappy(compressed: Uint8Array): Uint8Array {
     const copied = (tag & 3) === 1 ? 4 + ((tag >> 2) & 7) : 1 + (tag >> 2);
     const distance =
       (tag & 3) === 1 ? ((tag >> 5) << 8) | input.take(1)[0]! : littleEndian(input.take((tag & 3) === 2 ? 2 : 4));
-    if (distance === 0 || distance > length) throw new Damage('a copy reaches before the start');
+    if (distance === 0 || distance > length) throw new Damage('a copy refers to data before the start');
     // Byte by byte: what is copied may reach into what it makes.
     for (const end = length + copied; length < end; length++) output[length] = output[length - distance]!;
   }
-  if (length !== output.length) throw new Damage('there is less, or more, than was announced');
+  if (length !== output.length) throw new Damage('the uncompressed length does not match the header');
   return output;
 }
 

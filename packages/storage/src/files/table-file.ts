@@ -26,7 +26,7 @@ interface BlockHandle {
 export function checkTable(bytes: Uint8Array): void {
   const footerAt = bytes.length - FOOTER;
   if (footerAt < 0 || new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(footerAt + 40, true) !== MAGIC) {
-    throw new Damage('does not end like a table');
+    throw new Damage('has no valid table footer');
   }
   const footer = new Cursor(bytes.subarray(footerAt));
   const metaindex = handleAt(footer);
@@ -50,10 +50,10 @@ function handleAt(cursor: Cursor): BlockHandle {
 
 function checkBlock(bytes: Uint8Array, { offset, size }: BlockHandle): void {
   const end = offset + size + 1;
-  if (end + 4 > bytes.length) throw new Damage(`the block at byte ${offset} reaches behind the end`);
+  if (end + 4 > bytes.length) throw new Damage(`the block at byte ${offset} extends past the end of the file`);
   const stored = new DataView(bytes.buffer, bytes.byteOffset + end).getUint32(0, true);
   if (storedCrc32c(bytes, offset, end) !== stored) {
-    throw new Damage(`the block at byte ${offset} contradicts its checksum`);
+    throw new Damage(`the block at byte ${offset} does not match its checksum`);
   }
 }
 

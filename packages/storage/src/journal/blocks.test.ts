@@ -11,7 +11,7 @@ const file = (...blocks: Buffer[]): Buffer => Buffer.concat([encodeHeader(use), 
 describe('what stands behind the last whole entry', () => {
   test('is damage, if it is a later entry of this use', () => {
     const torn = Buffer.alloc(BLOCK, 9);
-    const message = `the entry at byte ${2 * BLOCK} is not whole, though one follows at byte ${3 * BLOCK}`;
+    const message = `the entry at byte ${2 * BLOCK} is incomplete, but another follows at byte ${3 * BLOCK}`;
     expect(() => readFrames(file(frame(8), torn, frame(10)), use)).toThrow(message);
   });
 

@@ -58,7 +58,7 @@ export function encodeHeader({ salt, after }: Use): Buffer {
 
 /** Throws `Damage` if there is none. */
 export function decodeHeader(file: Buffer): Use {
-  if (file.length < BLOCK) throw new Damage(`has ${file.length} bytes, which is not even a header`);
+  if (file.length < BLOCK) throw new Damage(`has ${file.length} bytes, too few for a header`);
   if (
     !MAGIC.equals(file.subarray(0, SALT_AT)) ||
     file.readUInt32BE(HEADER_CRC_AT) !== crc32(file.subarray(0, HEADER_CRC_AT)) ||
@@ -113,7 +113,7 @@ export function readFrames(file: Buffer, use: Use): ReadFrame[] {
     const number = numberOf(file.subarray(later + FRAME_HEAD, later + FRAME_HEAD + NUMBER_BYTES)) ?? 0;
     const canFollow = number > broken && number <= broken + (later - at) / BLOCK;
     if (!canFollow || !frameAt(file, later, use)) continue;
-    throw new Damage(`the entry at byte ${at} is not whole, though one follows at byte ${later}`);
+    throw new Damage(`the entry at byte ${at} is incomplete, but another follows at byte ${later}`);
   }
   return frames;
 }

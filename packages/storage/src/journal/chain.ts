@@ -35,7 +35,7 @@ export function chainBehind(covered: JournalPosition, files: readonly NamedConte
   }
   for (const { name, after, frames } of open) {
     if (after.number <= last.number && frames.length === 0) continue;
-    const which = after.number === last.number ? 'is another one of that number' : `is entry ${last.number}`;
+    const which = after.number === last.number ? 'is a different entry with that number' : `is entry ${last.number}`;
     throw new Damage(`${name}: continues entry ${after.number}, but the last before it ${which}`);
   }
   return { entries, last };

@@ -8,5 +8,5 @@ const withKeyLength = (length: number): Uint8Array =>
 
 test('the lengths of the keys of an entry must add up to their text', () => {
   expect(decodeEntry(withKeyLength(2)).puts).toEqual([{ key: 'ab', value: undefined }]);
-  for (const length of [1, 3]) expect(() => decodeEntry(withKeyLength(length))).toThrow('its keys are not as long');
+  for (const length of [1, 3]) expect(() => decodeEntry(withKeyLength(length))).toThrow('its key lengths do not match');
 });

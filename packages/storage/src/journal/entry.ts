@@ -59,6 +59,6 @@ export function decodeEntry(content: Uint8Array): Entry {
   }
   reader.done();
   if (at !== keys.length)
-    throw new SynodError('corrupt', 'stored record is damaged: its keys are not as long as it says');
+    throw new SynodError('corrupt', 'stored record is damaged: its key lengths do not match its header');
   return { number, previous, puts };
 }

@@ -34,7 +34,8 @@ export class Journal {
   static async create(directory: string, open = openFile): Promise<Journal> {
     for (const name of names) {
       const path = join(directory, name);
-      if (existsSync(path) && holdsEntries(open(path, {}))) throw new Damage(`LevelDB holds nothing, but ${name} does`);
+      if (existsSync(path) && holdsEntries(open(path, {})))
+        throw new Damage(`LevelDB is empty, but ${name} has entries`);
     }
     const journal = Journal.#over(directory, (path) => open(path, { create: true }));
     for (const file of journal.#files) await file.clear(JOURNAL_START);
