@@ -52,7 +52,7 @@ function readAccounts(
   const read = written.map((account) => ({ ...account, initial: account.initial ?? initial })).sort(byId);
   const sum = read.reduce((total, account) => total + account.initial, 0n);
   if (sum > maxBalance) {
-    throw refuse(['ledger'], `the initial balances add up to ${sum}: together they are at most ${maxBalance}`);
+    throw refuse(['ledger'], `the initial balances add up to ${sum}: the total must be at most ${maxBalance}`);
   }
   return read;
 }
@@ -65,7 +65,7 @@ function readRegisters(
   const keys = new Set<string>();
   return registers.map(({ key, writer, readers }, i) => {
     const path = ['registers', i];
-    if (keys.has(key)) throw refuse([...path, 'key'], `${quote(key)} stands twice: each key is configured once`);
+    if (keys.has(key)) throw refuse([...path, 'key'], `${quote(key)} appears twice: keys must be unique`);
     keys.add(key);
     if (writer !== 'any') checkServer(writer, servers, [...path, 'writer'], refuse, ' or any');
     for (const [j, reader] of readers.entries()) checkServer(reader, servers, [...path, 'readers', j], refuse);
@@ -77,9 +77,9 @@ function checkNames(named: readonly { readonly id: string }[], path: FieldPath, 
   const seen = new Set<string>();
   for (const [i, { id }] of named.entries()) {
     if (reservedNames.has(id.toLowerCase())) {
-      throw refuse([...path, i, 'id'], `${quote(id)} has a meaning of its own in commands: choose another name`);
+      throw refuse([...path, i, 'id'], `${quote(id)} is a reserved word in commands: choose another name`);
     }
-    if (seen.has(id)) throw refuse([...path, i, 'id'], `${quote(id)} stands twice: each id is unique`);
+    if (seen.has(id)) throw refuse([...path, i, 'id'], `${quote(id)} appears twice: ids must be unique`);
     seen.add(id);
   }
 }
@@ -92,7 +92,7 @@ function checkAddresses(servers: WrittenCluster['servers'], refuse: Refuse): voi
       if (address === undefined) continue;
       const user = users.get(address);
       if (user !== undefined) {
-        throw refuse(['servers', i, field], `${quote(server[field])} is ${user} already: each one needs its own`);
+        throw refuse(['servers', i, field], `${quote(server[field])} is ${user} already: addresses must be unique`);
       }
       users.set(address, `the ${field} of ${server.id}`);
     }
@@ -101,7 +101,10 @@ function checkAddresses(servers: WrittenCluster['servers'], refuse: Refuse): voi
 
 function checkServer(id: string, servers: ReadonlySet<NodeId>, path: FieldPath, refuse: Refuse, or = ''): void {
   if (servers.has(id)) return;
-  throw refuse(path, `${quote(id)} is not a server: write ${[...servers].sort(compareNatural).join(', ')}${or}`);
+  throw refuse(
+    path,
+    `${quote(id)} is not a server: expected one of ${[...servers].sort(compareNatural).join(', ')}${or}`,
+  );
 }
 
 function byId(a: { readonly id: string }, b: { readonly id: string }): number {

@@ -11,8 +11,8 @@ export async function loadText(path: string): Promise<string> {
   } catch (error) {
     if (error instanceof SynodError) throw configError(path, [], error.message);
     const { code } = error as NodeJS.ErrnoException;
-    if (code === 'EISDIR') throw configError(path, [], 'is a folder: a YAML file is needed');
-    throw configError(path, [], code === 'ENOENT' ? 'there is no such file' : `can not be read (${code})`);
+    if (code === 'EISDIR') throw configError(path, [], 'is a directory: expected a YAML file');
+    throw configError(path, [], code === 'ENOENT' ? 'there is no such file' : `cannot be read (${code})`);
   }
 }
 
@@ -45,7 +45,7 @@ export function readYaml(text: string, file: string, { most }: { readonly most: 
       if (value === '' || value === null) return []; // after a last `---`
       throw refuse(
         document.range[0],
-        most === 1 ? 'a second document begins: write one' : `more than ${most} documents`,
+        most === 1 ? 'found a second YAML document: only one is allowed' : `more than ${most} documents`,
       );
     });
   } catch (error) {
@@ -57,5 +57,7 @@ export function readYaml(text: string, file: string, { most }: { readonly most: 
 function pastedCause(text: string, offset: number): string | undefined {
   const line = text.slice(text.lastIndexOf('\n', offset) + 1).split('\n', 1)[0]!;
   if (line.startsWith('```')) return 'this is a Markdown code fence: remove the lines with ```';
-  return line.includes('\u00a0') ? 'this line holds a no-break space (U+00A0): write an ordinary space' : undefined;
+  return line.includes('\u00a0')
+    ? 'this line contains a no-break space (U+00A0): replace it with an ordinary space'
+    : undefined;
 }

@@ -28,7 +28,7 @@ test.each([
   [
     2,
     { initial: 2n ** 63n },
-    'default cluster: ledger: the initial balances add up to 18446744073709551616: together they are at most 18446744073709551615',
+    'default cluster: ledger: the initial balances add up to 18446744073709551616: the total must be at most 18446744073709551615',
   ],
   [
     2,

@@ -214,22 +214,22 @@ describe('refuses', () => {
       (written) => [`the id ${written}`, id(written), `servers[0].id: ${written} is not ${aName}, for example S1`],
     ),
     ['a lone surrogate in an id', id('"a\\ud800"'), `servers[0].id: "a\\ud800" is not ${aName}, for example S1`],
-    ['the id all', id('All'), 'servers[0].id: "All" has a meaning of its own in commands: choose another name'],
-    ['the id any', id('any'), 'servers[0].id: "any" has a meaning of its own in commands: choose another name'],
+    ['the id all', id('All'), 'servers[0].id: "All" is a reserved word in commands: choose another name'],
+    ['the id any', id('any'), 'servers[0].id: "any" is a reserved word in commands: choose another name'],
     [
       'two servers of one id',
       '{ cluster: c, servers: [{ id: S1, address: a:1 }, { id: S1, address: a:2 }] }',
-      'servers[1].id: "S1" stands twice: each id is unique',
+      'servers[1].id: "S1" appears twice: ids must be unique',
     ],
     [
       'two servers of one address',
       '{ cluster: c, servers: [{ id: S1, address: host:1 }, { id: S2, address: HOST:1 }] }',
-      'servers[1].address: "HOST:1" is the address of S1 already: each one needs its own',
+      'servers[1].address: "HOST:1" is the address of S1 already: addresses must be unique',
     ],
     [
       'an admin address that is an address',
       '{ cluster: c, servers: [{ id: S1, address: a:1, admin: a:2 }, { id: S2, address: a:2 }] }',
-      'servers[1].address: "a:2" is the admin of S1 already: each one needs its own',
+      'servers[1].address: "a:2" is the admin of S1 already: addresses must be unique',
     ],
     [
       'more than 99 servers',
@@ -255,7 +255,7 @@ describe('refuses', () => {
     [
       'balances that add up to more than 2^64-1',
       '{ cluster: c, servers: [{ id: S1, address: a:1 }, { id: S2, address: a:2 }], ledger: { initial: 9223372036854775808 } }',
-      'ledger: the initial balances add up to 18446744073709551616: together they are at most 18446744073709551615',
+      'ledger: the initial balances add up to 18446744073709551616: the total must be at most 18446744073709551615',
     ],
     [
       'an empty list of accounts',
@@ -275,17 +275,17 @@ describe('refuses', () => {
     [
       'a home that is no server',
       one('ledger: { accounts: [{ id: a, home: s1 }] }'),
-      'ledger.accounts[0].home: "s1" is not a server: write S1',
+      'ledger.accounts[0].home: "s1" is not a server: expected one of S1',
     ],
     [
       'two accounts of one id',
       one('ledger: { accounts: [{ id: a, home: S1 }, { id: a, home: S1 }] }'),
-      'ledger.accounts[1].id: "a" stands twice: each id is unique',
+      'ledger.accounts[1].id: "a" appears twice: ids must be unique',
     ],
     [
       'the account all',
       one('ledger: { accounts: [{ id: all, home: S1 }] }'),
-      'ledger.accounts[0].id: "all" has a meaning of its own in commands: choose another name',
+      'ledger.accounts[0].id: "all" is a reserved word in commands: choose another name',
     ],
     [
       'an account with a bad balance',
@@ -305,22 +305,22 @@ describe('refuses', () => {
     [
       'a * inside a key',
       one('registers: [{ key: "a*b", writer: S1, readers: [S1] }]'),
-      'registers[0].key: "a*b" is not a key, or the beginning of keys and *, for example config/*',
+      'registers[0].key: "a*b" is not a key, or a key prefix followed by *, for example config/*',
     ],
     [
-      'a key that stands twice',
+      'a key that appears twice',
       one('registers: [{ key: k, writer: S1, readers: [S1] }, { key: k, writer: any, readers: [S1] }]'),
-      'registers[1].key: "k" stands twice: each key is configured once',
+      'registers[1].key: "k" appears twice: keys must be unique',
     ],
     [
       'a writer that is no server',
       one('registers: [{ key: k, writer: S2, readers: [S1] }]'),
-      'registers[0].writer: "S2" is not a server: write S1 or any',
+      'registers[0].writer: "S2" is not a server: expected one of S1 or any',
     ],
     [
       'a reader that is no server',
       one('registers: [{ key: k, writer: any, readers: [S1, any] }]'),
-      'registers[0].readers[1]: "any" is not a server: write S1',
+      'registers[0].readers[1]: "any" is not a server: expected one of S1',
     ],
     [
       'a register without readers',
@@ -329,7 +329,7 @@ describe('refuses', () => {
     ],
     ['a list for a path', one('tokens: [a]'), 'tokens: is not a path, for example tokens.yaml'],
     ['an empty path', one('tokens: '), 'tokens: "" is not a path, for example tokens.yaml'],
-    ['a key that stands twice', 'cluster: a\ncluster: b', 'line 2, column 1: Map keys must be unique'],
+    ['a key that appears twice', 'cluster: a\ncluster: b', 'line 2, column 1: Map keys must be unique'],
     [
       'an open bracket',
       'cluster: c\nservers: [',
@@ -340,7 +340,11 @@ describe('refuses', () => {
       'cluster: c\nservers:\n\t- id: S1',
       'line 3, column 1: Tabs are not allowed as indentation',
     ],
-    ['a second document', 'cluster: a\n---\ncluster: b', 'line 2, column 1: a second document begins: write one'],
+    [
+      'a second document',
+      'cluster: a\n---\ncluster: b',
+      'line 2, column 1: found a second YAML document: only one is allowed',
+    ],
     ['a tag', 'cluster: !secret x', 'line 1, column 10: Unresolved tag: !secret'],
     ['a key that is a list', '? [a]\n: b', 'line 1, column 3: With stringKeys, all keys must be strings'],
     ['an alias of nothing', 'cluster: *x', 'line 1, column 10: alias "x" has no anchor before it'],
@@ -391,7 +395,7 @@ describe('loads', () => {
         failure('servers: is missing, for example [{id: S1, address: 127.0.0.1:7001}]'),
       );
       await expect(loadCluster(folder)).rejects.toEqual(
-        expect.objectContaining({ message: `${folder}: is a folder: a YAML file is needed` }),
+        expect.objectContaining({ message: `${folder}: is a directory: expected a YAML file` }),
       );
     }));
 });

@@ -81,7 +81,7 @@ const ledger = mapping({
 });
 
 const register = mapping({
-  key: text(/^[^\p{C}*]{1,255}\*?$|^\*$/u, 'a key, or the beginning of keys and *', 'config/*')
+  key: text(/^[^\p{C}*]{1,255}\*?$|^\*$/u, 'a key, or a key prefix followed by *', 'config/*')
     .meta({ type: ['string', 'number'], pattern: '^[^*]{1,255}\\*?$|^\\*$' })
     .describe('A key, or a prefix followed by *'),
   writer: name('S1').describe('The one server that writes, or any'),

@@ -6,7 +6,7 @@ export interface SearchOptions {
 }
 
 export function cancelled(): SynodError {
-  return new SynodError('cancelled', 'the caller gave up');
+  return new SynodError('cancelled', 'cancelled by the caller');
 }
 
 export function refuseIfAborted(signal: AbortSignal | undefined): void {

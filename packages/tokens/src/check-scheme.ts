@@ -65,7 +65,7 @@ function readFields(item: unknown, path: FieldPath, refuse: Refuse): Fields {
       continue;
     const field = fieldOf(key);
     if (!field) throw refuse(path, `unknown key ${quote(key)}: ${known}`);
-    if (fields[field]) throw refuse([...path, key], `says again what ${field} says: write one of them`);
+    if (fields[field]) throw refuse([...path, key], `duplicates ${field}: use only one of them`);
     fields[field] = { path: [...path, key], value };
   }
   return fields;
@@ -125,7 +125,7 @@ function readInitial(fields: Fields, path: FieldPath, refuse: Refuse): TokenConf
 function readDomain(fields: Fields, path: FieldPath, refuse: Refuse): Domain {
   const bounds = [fields.low, fields.mid, fields.high];
   const bound = bounds.find((one) => one !== undefined);
-  if (bound && fields.domain) throw refuse(bound.path, 'repeats a part of domain: write one of them');
+  if (bound && fields.domain) throw refuse(bound.path, 'duplicates a part of domain: use only one of them');
   const { path: at = [...path, 'domain'], value = bound && bounds.map((one) => one?.value) } = fields.domain ?? {};
   if (value === undefined) throw refuse(at, 'is missing, for example [1, 5, 25]');
   const [low, mid, high, ...more] = Array.isArray(value)

@@ -100,12 +100,12 @@ describe('refuses', () => {
     [
       'nothing',
       '',
-      'holds no token, for example - {token: 101, writer: "127.0.0.1:7001", readers: ["127.0.0.1:7002"]}',
+      'contains no tokens, for example - {token: 101, writer: "127.0.0.1:7001", readers: ["127.0.0.1:7002"]}',
     ],
     [
       'an empty list',
       '[]',
-      'holds no token, for example - {token: 101, writer: "127.0.0.1:7001", readers: ["127.0.0.1:7002"]}',
+      'contains no tokens, for example - {token: 101, writer: "127.0.0.1:7001", readers: ["127.0.0.1:7002"]}',
     ],
     [
       'a word',
@@ -118,14 +118,14 @@ describe('refuses', () => {
       token('Raeder: x'),
       '[0]: unknown key "Raeder": known keys are token, writer, readers, name, domain',
     ],
-    ['two spellings at once', token('id: 2'), '[0].id: says again what token says: write one of them'],
+    ['two spellings at once', token('id: 2'), '[0].id: duplicates token: use only one of them'],
     ['a token without id', '- {writer: "a:1", readers: ["b:1"]}', '[0].token: is missing, for example 101'],
     ['an empty id', '- {id: "", writer: "a:1", readers: ["b:1"]}', '[0].id: is empty'],
-    ['an id with NUL', '- {id: "a\\0", writer: "a:1", readers: ["b:1"]}', '[0].id: holds a control character'],
+    ['an id with NUL', '- {id: "a\\0", writer: "a:1", readers: ["b:1"]}', '[0].id: contains a control character'],
     [
       'an id of 1 MiB',
       `- {id: ${'x'.repeat(2 ** 20)}, writer: "a:1", readers: []}`,
-      '[0].id: has 1048576 bytes: at most 256',
+      '[0].id: has 1048576 bytes: the limit is 256',
     ],
     [
       'an id that is a list',
@@ -133,9 +133,9 @@ describe('refuses', () => {
       '[0].token: is not text, for example 101',
     ],
     [
-      'an id that stands twice',
+      'an id that appears twice',
       `${token('name: a, domain: [1, 2, 3]')}\n${token('')}`,
-      '[1]: token "1" stands twice: each id is unique',
+      '[1]: token "1" appears twice: ids must be unique',
     ],
     ['a token without writer', '- {token: 1, readers: ["b:1"]}', '[0].writer: is missing, for example 127.0.0.1:7001'],
     [
@@ -207,7 +207,7 @@ describe('refuses', () => {
       `${token('')}\n---\n- 5`,
       'document 2[0]: is not a mapping: known keys are token, writer, readers, name, domain',
     ],
-    ['a key that stands twice', '- token: 1\n  token: 2', 'line 2, column 3: Map keys must be unique'],
+    ['a key that appears twice', '- token: 1\n  token: 2', 'line 2, column 3: Map keys must be unique'],
     [
       'an open bracket',
       '- token: [',

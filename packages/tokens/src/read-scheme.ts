@@ -25,13 +25,13 @@ export function checkScheme(documents: readonly unknown[], file: string): TokenS
     const refuse: Refuse = (path, what) => configError(file, [...place, ...path], what);
     for (const [path, item, key] of itemsOf(document, refuse)) {
       const token = checkToken(item, path, refuse, key);
-      if (seen.has(token.id)) throw refuse(path, `token ${JSON.stringify(token.id)} stands twice: each id is unique`);
+      if (seen.has(token.id)) throw refuse(path, `token ${JSON.stringify(token.id)} appears twice: ids must be unique`);
       for (const name of Object.keys(item as object)) if (derivedKeys.includes(foldKey(name))) ignored.add(name);
       seen.add(token.id);
       tokens.push(token);
     }
   }
-  if (tokens.length === 0) throw configError(file, [], `holds no token, for example ${example}`);
+  if (tokens.length === 0) throw configError(file, [], `contains no tokens, for example ${example}`);
   const nodes = [...new Set(tokens.flatMap(({ replicas }) => replicas))].sort(compareNatural);
   if (ignored.size === 0) return { tokens, nodes };
   return { tokens, nodes, notes: [`${file}: ignored, because the servers derive it: ${[...ignored].join(', ')}`] };

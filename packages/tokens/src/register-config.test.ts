@@ -79,7 +79,11 @@ tokens: tokens.yaml
       servers,
       '…/config.yaml: names neither registers nor tokens, for example tokens: tokens.yaml',
     ],
-    ['a second document', `${servers}---\n${servers}`, '…/config.yaml: a second document begins: write one'],
+    [
+      'a second document',
+      `${servers}---\n${servers}`,
+      '…/config.yaml: found a second YAML document: only one is allowed',
+    ],
     ['no servers', 'cluster: bank\ntokens: tokens.yaml', /^…\/config\.yaml: servers: is missing/],
     [
       'a register of a server that is none',
@@ -98,7 +102,7 @@ tokens: tokens.yaml
     ['- { token: 1, writer: "h:1", readers: ["h:2", "h:4"] }', 'h:4'],
   ])('is refused with an access point that is no server: %s', async (scheme, stranger) => {
     expect(await refusal(`${servers}tokens: tokens.yaml`, scheme)).toBe(
-      `…/tokens.yaml: token "1": ${stranger} is the address of no server: h:1, h:2, h:10`,
+      `…/tokens.yaml: token "1": ${stranger} is not the address of any server: h:1, h:2, h:10`,
     );
   });
 
@@ -127,7 +131,7 @@ describe('a replication scheme by itself', () => {
   });
 
   test.each([
-    ['[]', /^…\/config\.yaml: holds no token/],
+    ['[]', /^…\/config\.yaml: contains no tokens/],
     ['text', /^…\/config\.yaml: is not a list of tokens/],
     ['- { token: 1, writer: here, readers: [] }', /^…\/config\.yaml: \[?0\]?\.writer: "here" is not host:port/],
   ])('is refused in one line: %s', async (text, message) => {

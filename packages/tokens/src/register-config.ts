@@ -30,7 +30,7 @@ const schemeCluster = 'tokens';
 export async function loadRegisterConfig(path: string): Promise<RegisterConfig> {
   const documents = readYaml(await loadText(path), path, { most: maxDocuments });
   if (!isCluster(documents)) return ofScheme(checkScheme(documents, path));
-  if (documents.length > 1) throw configError(path, [], 'a second document begins: write one');
+  if (documents.length > 1) throw configError(path, [], 'found a second YAML document: only one is allowed');
   const cluster = checkCluster(documents[0], path);
   if (cluster.registers.length === 0 && cluster.tokens === undefined) {
     throw configError(path, [], 'names neither registers nor tokens, for example tokens: tokens.yaml');
@@ -95,7 +95,7 @@ function withServerIds({ tokens }: TokenScheme, servers: readonly ClusterServer[
   const idOf = (accessPoint: NodeId, token: string): NodeId => {
     const id = ids.get(accessPoint);
     if (id !== undefined) return id;
-    const what = `${accessPoint} is the address of no server: ${[...ids.keys()].join(', ')}`;
+    const what = `${accessPoint} is not the address of any server: ${[...ids.keys()].join(', ')}`;
     throw configError(file, [`token ${JSON.stringify(token)}`], what);
   };
   return tokens.map((token) => ({

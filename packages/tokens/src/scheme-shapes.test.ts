@@ -40,7 +40,7 @@ test.each([
   ['- token: {writer: a:1, readers: []}', '[0].token.token: is missing'],
   ['x: {writer: a:1, readers: []}\ny: {readers: []}', 'y.writer: is missing'],
   ['{id: x, writer: 5000, readers: []}', 'writer: "5000" is not host:port'],
-  ['{id: x, writer: a:1, readers: [], name: n, low: 1, domain: [1, 2, 3]}', 'low: repeats a part of domain'],
+  ['{id: x, writer: a:1, readers: [], name: n, low: 1, domain: [1, 2, 3]}', 'low: duplicates a part of domain'],
 ])('%j is refused with the cause', (text, cause) => {
   expect(() => read(text)).toThrow(cause);
 });

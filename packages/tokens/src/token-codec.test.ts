@@ -39,7 +39,7 @@ describe('corrupt:', () => {
   });
 
   test('another form', () => {
-    expect(() => decodeToken(Uint8Array.of(2, 0))).toThrow('stored token has form 2: this program knows 1');
+    expect(() => decodeToken(Uint8Array.of(2, 0))).toThrow('stored token has format 2: this version supports 1');
   });
 
   test('a domain that none can have', () => {

@@ -28,7 +28,8 @@ export function encodeToken(value: TokenValue): Uint8Array {
 export function decodeToken(bytes: Uint8Array): TokenValue {
   const reader = new ByteReader(bytes);
   const form = reader.number();
-  if (form !== version) throw new SynodError('corrupt', `stored token has form ${form}: this program knows ${version}`);
+  if (form !== version)
+    throw new SynodError('corrupt', `stored token has format ${form}: this version supports ${version}`);
   const value: TokenValue = reader.boolean() ? readWritten(reader) : { kind: 'created' };
   reader.done();
   return value;
@@ -41,7 +42,7 @@ function readWritten(reader: ByteReader): TokenValue {
   try {
     checkDomain(domain);
   } catch (cause) {
-    throw new SynodError('corrupt', 'stored token has a domain that none can have', { cause });
+    throw new SynodError('corrupt', 'stored token has an invalid domain', { cause });
   }
   return { kind: 'written', name, domain, partial };
 }

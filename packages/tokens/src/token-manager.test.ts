@@ -180,8 +180,16 @@ describe('who may:', () => {
 
 describe('is refused before anything is asked:', () => {
   test.each([
-    ['an id of a megabyte', { id: 'x'.repeat(2 ** 20), name: 'abc', domain }, 'id: has 1048576 bytes: at most 256'],
-    ['a name that is too long', { id: '10', name: 'x'.repeat(1025), domain }, 'name: has 1025 bytes: at most 1024'],
+    [
+      'an id of a megabyte',
+      { id: 'x'.repeat(2 ** 20), name: 'abc', domain },
+      'id: has 1048576 bytes: the limit is 256',
+    ],
+    [
+      'a name that is too long',
+      { id: '10', name: 'x'.repeat(1025), domain },
+      'name: has 1025 bytes: the limit is 1024',
+    ],
     [
       'a domain that is none',
       { id: '10', name: 'abc', domain: { ...domain, mid: 0n } },

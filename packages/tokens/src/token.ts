@@ -23,9 +23,10 @@ const maxNameBytes = 1024;
 export function checkId(id: string): void {
   if (id === '') throw new SynodError('invalid_argument', 'id: is empty');
   checkText(id, 'id', maxIdBytes);
-  if (/\p{Cc}/u.test(id)) throw new SynodError('invalid_argument', 'id: holds a control character');
+  if (/\p{Cc}/u.test(id)) throw new SynodError('invalid_argument', 'id: contains a control character');
   // No register has such a key.
-  if (!isText(id)) throw new SynodError('invalid_argument', 'id: holds U+FFFD, which stands for what is not text');
+  if (!isText(id))
+    throw new SynodError('invalid_argument', 'id: contains U+FFFD, the replacement character for invalid text');
 }
 
 /** Throws `invalid_argument` unless the name is text of at most 1024 bytes in UTF-8. Any character may stand in it. */
@@ -35,6 +36,7 @@ export function checkName(name: string): void {
 
 function checkText(text: string, field: string, maxBytes: number): void {
   const bytes = Buffer.byteLength(text);
-  if (bytes > maxBytes) throw new SynodError('invalid_argument', `${field}: has ${bytes} bytes: at most ${maxBytes}`);
+  if (bytes > maxBytes)
+    throw new SynodError('invalid_argument', `${field}: has ${bytes} bytes: the limit is ${maxBytes}`);
   if (/\p{Surrogate}/u.test(text)) throw new SynodError('invalid_argument', `${field}: is not well-formed Unicode`);
 }

@@ -60,13 +60,13 @@ describe('ids', () => {
 
   test.each([
     ['', 'id: is empty'],
-    ['a\0b', 'id: holds a control character'],
-    ['a\nb', 'id: holds a control character'],
-    ['x'.repeat(257), 'id: has 257 bytes: at most 256'],
-    ['ä'.repeat(129), 'id: has 258 bytes: at most 256'],
-    ['x'.repeat(2 ** 20), 'id: has 1048576 bytes: at most 256'],
+    ['a\0b', 'id: contains a control character'],
+    ['a\nb', 'id: contains a control character'],
+    ['x'.repeat(257), 'id: has 257 bytes: the limit is 256'],
+    ['ä'.repeat(129), 'id: has 258 bytes: the limit is 256'],
+    ['x'.repeat(2 ** 20), 'id: has 1048576 bytes: the limit is 256'],
     ['\uD800', 'id: is not well-formed Unicode'],
-    ['a\uFFFD', 'id: holds U+FFFD, which stands for what is not text'],
+    ['a\uFFFD', 'id: contains U+FFFD, the replacement character for invalid text'],
   ])('%#: refused', (id, message) => {
     expect(() => checkId(id)).toThrow(refused(message));
   });
@@ -78,7 +78,7 @@ describe('names', () => {
   });
 
   test.each([
-    ['x'.repeat(1025), 'name: has 1025 bytes: at most 1024'],
+    ['x'.repeat(1025), 'name: has 1025 bytes: the limit is 1024'],
     ['\uDC00', 'name: is not well-formed Unicode'],
   ])('%#: refused', (name, message) => {
     expect(() => checkName(name)).toThrow(refused(message));
