@@ -10,15 +10,15 @@ const accounts = new Accounts(
 describe('what is refused and never logged', () => {
   const good = transfer('a', '1 to S2');
   test.each([
-    [{ id: '' }, 'invalid_argument', 'id: 1 to 128 characters, not 0'],
-    [{ id: 'x'.repeat(129) }, 'invalid_argument', 'id: 1 to 128 characters, not 129'],
-    [{ id: 'a\ud800' }, 'invalid_argument', 'id: not well-formed Unicode, so it could not be kept'],
+    [{ id: '' }, 'invalid_argument', 'id: must have 1 to 128 characters, got 0'],
+    [{ id: 'x'.repeat(129) }, 'invalid_argument', 'id: must have 1 to 128 characters, got 129'],
+    [{ id: 'a\ud800' }, 'invalid_argument', 'id: must be well-formed Unicode'],
     [{ from: 'S9' }, 'unknown_account', 'from: there is no account "S9"'],
     [{ to: 's1' }, 'unknown_account', 'to: there is no account "s1"'],
-    [{ to: 'S1' }, 'invalid_argument', 'to: S1 can not pay itself'],
-    [{ amount: 0n }, 'invalid_argument', 'amount: a whole number from 1 on, not 0'],
-    [{ amount: -5n }, 'invalid_argument', 'amount: a whole number from 1 on, not -5'],
-    [{ amount: 2n ** 64n }, 'invalid_argument', 'amount: at most 2^64-1, not 18446744073709551616'],
+    [{ to: 'S1' }, 'invalid_argument', 'to: S1 cannot pay itself'],
+    [{ amount: 0n }, 'invalid_argument', 'amount: must be a whole number of at least 1, got 0'],
+    [{ amount: -5n }, 'invalid_argument', 'amount: must be a whole number of at least 1, got -5'],
+    [{ amount: 2n ** 64n }, 'invalid_argument', 'amount: must be at most 2^64-1, got 18446744073709551616'],
     [{ from: 'S2', to: 'S1' }, 'wrong_home', "S2's transfers are executed by S2, not by S1"],
   ])('%j is %s', (change, code, message) => {
     expect(validate({ ...good, ...change }, accounts, 'S1')).toMatchObject({ code, message, definite: true });
@@ -29,7 +29,7 @@ describe('what is refused and never logged', () => {
     const poor = new Accounts(['S1', 'S2'].map((id) => ({ id, home: id, initial: 100n })));
     expect(validate({ ...good, amount: 200n }, poor, 'S1')).toBeUndefined();
     expect(validate({ ...good, amount: 201n }, poor, 'S1')?.message).toBe(
-      'amount: 201 is more than all accounts hold together, 200',
+      'amount: 201 is more than the total of all accounts, 200',
     );
   });
 

@@ -16,16 +16,16 @@ export const maxAmount = 0xffff_ffff_ffff_ffffn;
 export function validate(transfer: Transfer, accounts: Accounts, self: NodeId): SynodError | undefined {
   const { id, from, to, amount } = transfer;
   if (id.length === 0 || id.length > maxIdLength)
-    return invalid(`id: 1 to ${maxIdLength} characters, not ${id.length}`);
-  if (!isName(id)) return invalid('id: not well-formed Unicode, so it could not be kept');
+    return invalid(`id: must have 1 to ${maxIdLength} characters, got ${id.length}`);
+  if (!isName(id)) return invalid('id: must be well-formed Unicode');
   const sender = accounts.get(from);
   if (!sender) return unknownAccount('from', from);
   if (!accounts.get(to)) return unknownAccount('to', to);
-  if (from === to) return invalid(`to: ${to} can not pay itself`);
-  if (amount < 1n) return invalid(`amount: a whole number from 1 on, not ${amount}`);
-  if (amount > maxAmount) return invalid(`amount: at most 2^64-1, not ${amount}`);
+  if (from === to) return invalid(`to: ${to} cannot pay itself`);
+  if (amount < 1n) return invalid(`amount: must be a whole number of at least 1, got ${amount}`);
+  if (amount > maxAmount) return invalid(`amount: must be at most 2^64-1, got ${amount}`);
   if (amount > accounts.total)
-    return invalid(`amount: ${amount} is more than all accounts hold together, ${accounts.total}`);
+    return invalid(`amount: ${amount} is more than the total of all accounts, ${accounts.total}`);
   return sender.home === self ? undefined : wrongHome(sender, self);
 }
 
@@ -55,7 +55,10 @@ export function unknownAccount(field: string, account: string): SynodError {
 }
 
 export function tooManyPending(self: NodeId, most: number): SynodError {
-  return new SynodError('resource_exhausted', `${self} holds ${most} pending transfers already; nothing was done`);
+  return new SynodError(
+    'resource_exhausted',
+    `${self} has too many pending transfers (limit ${most}); nothing was done`,
+  );
 }
 
 /** Why a server that takes no part decides nothing. */
@@ -66,13 +69,13 @@ export function notReady(
 ): SynodError {
   if (replaced) return replaced;
   if (waits) {
-    const message = `${self} waits to be accepted as a replacement (disk ${identity}); nothing was done`;
+    const message = `${self} is waiting to be accepted as a replacement (disk ${identity}); nothing was done`;
     return new SynodError('not_ready', message);
   }
   const others = members.length - 1;
   return new SynodError(
     'not_ready',
-    `${self} is new: it takes part once ${quorumSize(others)} of its ${others} peers know it; nothing was done`,
+    `${self} is not ready: a new server must first register with ${quorumSize(others)} of its ${others} peers; nothing was done`,
   );
 }
 
@@ -81,7 +84,7 @@ export function notPending(account: string, id: string): SynodError {
 }
 
 export function notDecided(account: string, id: string): SynodError {
-  const message = `transfer ${JSON.stringify(id)} of ${account} waits for a round, and may be executed by it: ask again`;
+  const message = `transfer ${JSON.stringify(id)} of ${account} is waiting for a round that may execute it: retry later`;
   return new SynodError('not_ready', message);
 }
 

@@ -231,13 +231,13 @@ describe('no majority', () => {
 
 describe('not ready', () => {
   test.each([
-    [3, 'S1 is new: it takes part once 2 of its 2 peers know it; nothing was done'],
-    [4, 'S1 is new: it takes part once 2 of its 3 peers know it; nothing was done'],
-    [5, 'S1 is new: it takes part once 3 of its 4 peers know it; nothing was done'],
+    [3, 'S1 is not ready: a new server must first register with 2 of its 2 peers; nothing was done'],
+    [4, 'S1 is not ready: a new server must first register with 2 of its 3 peers; nothing was done'],
+    [5, 'S1 is not ready: a new server must first register with 3 of its 4 peers; nothing was done'],
   ])('of %i servers, a new one says truthfully how many peers must know it', (servers, message) => {
     const home = new LoneHome({ servers, known: false });
     expect(home.transfer('a', '10 to S2').at(-1)).toBe(`1: not_ready: ${message}`);
-    const needed = Number(/once (\d)/.exec(message)![1]);
+    const needed = Number(/register with (\d)/.exec(message)![1]);
     const identity = JSON.stringify(home.record('state/paxos/identity')).match(/"identity":"(?<id>\w{16})"/)!.groups![
       'id'
     ]!;

@@ -54,7 +54,7 @@ describe.each<[string, (audit: LedgerAudit) => void, string]>([
       audit.committed('S1', first);
       audit.committed('S2', block(undefined, entry('S2', 1, 'b', '1 to S3')));
     },
-    'S2 holds another block at height 1',
+    'S2 has a different block at height 1',
   ],
   ['a gap between blocks', (audit) => audit.committed('S1', second), "S1's block 2 does not continue the chain of 0"],
   [
@@ -137,7 +137,7 @@ describe.each<[string, (audit: LedgerAudit) => void, string]>([
   [
     'a height without its blocks',
     (audit) => audit.ended(holding(1, [], 100n, 100n, 100n)),
-    'S1 stands at 1, above every block shown',
+    'S1 is at height 1, above every reported block',
   ],
   [
     'a log with a gap',
@@ -155,7 +155,7 @@ describe.each<[string, (audit: LedgerAudit) => void, string]>([
       audit.committed('S1', first);
       audit.ended(holding(1, [], 40n, 100n, 100n));
     },
-    'S1 says that S2 holds 100, and it is 160',
+    'S1 reports that S2 holds 100, but the correct balance is 160',
   ],
 ])('%s', (_, happens, problem) => {
   test('comes to light', () => {

@@ -60,7 +60,7 @@ export class LedgerAudit {
   committed(server: NodeId, block: LedgerBlock): void {
     const known = this.#chain[block.height - 1];
     if (known) {
-      if (!sameBlock(known, block)) this.#complain(`${server} holds another block at height ${block.height}`);
+      if (!sameBlock(known, block)) this.#complain(`${server} has a different block at height ${block.height}`);
       return;
     }
     const previous = this.#chain.at(-1);
@@ -79,7 +79,7 @@ export class LedgerAudit {
   /** A server's chain ends with this block. */
   stands(server: NodeId, height: number, hash: string): void {
     if (this.#chain[height - 1]?.hash !== hash) {
-      this.#complain(`${server} stands at height ${height} on a block that nobody has shown`);
+      this.#complain(`${server} is at height ${height} with a block that no server has reported`);
     }
   }
 
@@ -152,7 +152,7 @@ export class LedgerAudit {
   }
 
   #holds(server: NodeId, { height, log, balances }: Holdings): void {
-    if (height > this.#chain.length) this.#complain(`${server} stands at ${height}, above every block shown`);
+    if (height > this.#chain.length) this.#complain(`${server} is at height ${height}, above every reported block`);
     const known = new Map([...this.#accounts.values()].map(({ id, initial }) => [id, initial]));
     let next = 1;
     for (const { entries } of this.#chain.slice(0, height)) {
@@ -170,7 +170,8 @@ export class LedgerAudit {
     for (const [account, balance] of known) {
       if (balance < 0n) this.#complain(`${server}'s log overdraws ${account} by ${-balance}`);
       const told = balances.get(account);
-      if (told !== balance) this.#complain(`${server} says that ${account} holds ${told}, and it is ${balance}`);
+      if (told !== balance)
+        this.#complain(`${server} reports that ${account} holds ${told}, but the correct balance is ${balance}`);
     }
   }
 

@@ -52,24 +52,24 @@ export function checkOptions(options: LedgerOptions): void {
   for (const { id, home, initial } of accounts) {
     demand(isName(id), `accounts: ${quote(id)} is not a name`);
     demand(members.includes(home), `accounts: the home of ${id}, ${quote(home)}, is not a member`);
-    demand(initial >= 0n, `accounts: ${id} can not start with ${initial}`);
+    demand(initial >= 0n, `accounts: ${id} cannot start with ${initial}`);
   }
   const total = accounts.reduce((sum, { initial }) => sum + initial, 0n);
-  demand(total <= maxAmount, `accounts: the initial balances add up to ${total}: together they are at most 2^64-1`);
+  demand(total <= maxAmount, `accounts: the initial balances add up to ${total}: the total must be at most 2^64-1`);
   for (const name of ['logEntries', 'pendingEntries'] as const) {
     const number = options[name] ?? 1;
-    demand(Number.isSafeInteger(number) && number >= 1, `${name}: a whole number from 1 on, not ${number}`);
+    demand(Number.isSafeInteger(number) && number >= 1, `${name}: must be a whole number of at least 1, got ${number}`);
   }
   const { commitIntervalMs = 1 } = options;
   demand(
     Number.isInteger(commitIntervalMs) && commitIntervalMs >= 1 && commitIntervalMs <= longestCommitIntervalMs,
-    `commitIntervalMs: a whole number from 1 to ${longestCommitIntervalMs}, not ${commitIntervalMs}`,
+    `commitIntervalMs: must be a whole number from 1 to ${longestCommitIntervalMs}, got ${commitIntervalMs}`,
   );
 }
 
 function demandUnique(option: string, names: readonly string[]): void {
   const seen = new Set<string>();
-  for (const name of names) demand(seen.size < seen.add(name).size, `${option}: ${quote(name)} stands twice`);
+  for (const name of names) demand(seen.size < seen.add(name).size, `${option}: ${quote(name)} appears twice`);
 }
 
 function demand(holds: boolean, complaint: string): void {

@@ -56,7 +56,7 @@ describe('the queue of an account', () => {
     home.transfer('1', '5 to S2');
     expect(home.wait(5_000)).toContain('1: pending'); // nobody answers
     home.transfer('2', '5 to S2');
-    const refused = 'resource_exhausted: S1 holds 2 pending transfers already; nothing was done';
+    const refused = 'resource_exhausted: S1 has too many pending transfers (limit 2); nothing was done';
     expect(home.transfer('3', '5 to S2')).toEqual([`3: ${refused}`]);
     expect(home.transfer('4', '9 to S2', { from: 'a' })[1]).toBe('4: local 1');
     home.transfer('5', '1 to S2', { from: 'a' });
@@ -78,7 +78,7 @@ describe('the queue of an account', () => {
     const home = new LoneHome({ queueRounds: 'on-request' });
     const withdraw = (id: string): string[] => home.ask({ type: 'withdraw', account: 'S1', id });
     home.transfer('a', '150 to S2');
-    expect(withdraw('a')).toEqual([expect.stringContaining('2: not_ready: transfer "a" of S1 waits for a round')]);
+    expect(withdraw('a')).toEqual([expect.stringContaining('2: not_ready: transfer "a" of S1 is waiting for a round')]);
     home.wait(2999);
     home.transfer('b', '60 to S2');
     home.transfer('c', '130 to S2');

@@ -153,5 +153,5 @@ test('values that together are longer than a message take several rounds; one th
   cluster.simulation.runUntil(() => cluster.acknowledged.length === 60, { within: 5000 });
   expect(cluster.checker.chosen.size).toBeGreaterThan(5);
   const answer = cluster.ask('S1', { type: 'append', value: 'x'.repeat(40) });
-  expect(answer.type === 'error' && answer.error.message).toBe('a value of 41 bytes: at most 40 (messageBytes)');
+  expect(answer.type === 'error' && answer.error.message).toBe('value is too large: 41 bytes, limit 40 (messageBytes)');
 });

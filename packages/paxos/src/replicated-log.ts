@@ -209,7 +209,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     }
     return {
       type: 'error',
-      error: new SynodError('invalid_argument', `heights are whole numbers from 1, not ${from}`),
+      error: new SynodError('invalid_argument', `height must be a whole number of at least 1, got ${from}`),
     };
   }
 
@@ -217,7 +217,10 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     const { messageBytes } = this.#consensus.limits;
     const bytes = sizeOf(value, this.#options.codec);
     if (bytes <= messageBytes) return undefined;
-    return new SynodError('invalid_argument', `a value of ${bytes} bytes: at most ${messageBytes} (messageBytes)`);
+    return new SynodError(
+      'invalid_argument',
+      `value is too large: ${bytes} bytes, limit ${messageBytes} (messageBytes)`,
+    );
   }
 
   /** Entries stay in the local log, and a later round may still commit them. What no promise carried is nowhere. */
@@ -225,10 +228,10 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     const because = (consequence: string): SynodError =>
       this.#consensus.ready
         ? new SynodError('no_quorum', `no majority answered in time; ${consequence}`)
-        : new SynodError('not_ready', `${this.#options.self} is not known to a majority of its peers yet`);
+        : new SynodError('not_ready', `${this.#options.self} has not registered with a majority of its peers yet`);
     const unlogged = this.#unlogged.splice(0).map(({ id }) => id);
     this.#refuse(unlogged, because('nothing was appended'));
-    this.#refuse(this.#syncs.giveUp(), because('what is here may be old'));
+    this.#refuse(this.#syncs.giveUp(), because('the local state may be stale'));
     const message = 'no majority answered in time; the entry may still be committed later';
     this.#refuse(this.#waiting.values(), new SynodError('no_quorum', message, { definite: false }));
     this.#waiting.clear();

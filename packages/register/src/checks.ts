@@ -10,13 +10,16 @@ const longestKey = 512;
 /** Why a caller can not have what it asks of this node; undefined: it can. */
 export function validateKey(key: string): SynodError | undefined {
   if (key.length > 0 && key.length <= longestKey && isText(key)) return undefined;
-  return new SynodError('invalid_argument', `key: 1 to ${longestKey} characters of well-formed text`);
+  return new SynodError('invalid_argument', `key: must be 1 to ${longestKey} characters of well-formed Unicode`);
 }
 
 export function validatePage(from: number, limit: number): SynodError | undefined {
   const isPosition = Number.isSafeInteger(from) && from >= 0;
   if (isPosition && Number.isSafeInteger(limit) && limit >= 1) return undefined;
-  return new SynodError('invalid_argument', `cells: from a position of 0 or more, 1 or more, not ${from} and ${limit}`);
+  return new SynodError(
+    'invalid_argument',
+    `cells: the position must be at least 0 and the limit at least 1, got ${from} and ${limit}`,
+  );
 }
 
 /** Of an operation on a register that is configured. */
@@ -52,7 +55,7 @@ function validateWriter(self: NodeId, key: string, set: ReplicaSet): SynodError 
 
 function validateValue(value: Uint8Array, limit: number): SynodError | undefined {
   if (value.length <= limit) return undefined;
-  return new SynodError('invalid_argument', `value: at most ${limit} bytes, not ${value.length}`);
+  return new SynodError('invalid_argument', `value: must be at most ${limit} bytes, got ${value.length}`);
 }
 
 export function unknownKey(key: string): SynodError {
@@ -74,20 +77,24 @@ export function validateReplacement(
   diskOf: (node: NodeId) => Incarnation | undefined,
 ): SynodError | undefined {
   if (node === self)
-    return new SynodError('invalid_argument', `node: ${self} does not replace itself: ask another node`);
+    return new SynodError('invalid_argument', `node: ${self} cannot replace itself: send the request to another node`);
   if (!others.includes(node))
-    return new SynodError('unknown_server', `node: no ${JSON.stringify(node)} shares registers with ${self}`);
-  if (!diskForm.test(disk)) return new SynodError('invalid_argument', 'disk: 16 hexadecimal digits');
+    return new SynodError(
+      'unknown_server',
+      `node: ${JSON.stringify(node)} is not a node that shares registers with ${self}`,
+    );
+  if (!diskForm.test(disk)) return new SynodError('invalid_argument', 'disk: must be 16 hexadecimal digits');
   if (address === '') return new SynodError('invalid_argument', 'address: host:port');
   const owner = [self, ...others].find((other) => diskOf(other) === disk);
   // The address of a replacement can be corrected: by a wrong one the others never reach it, and it copies nothing.
   const isItsOwn = owner === node && configuration.of(node)?.disk === disk;
-  if (owner !== undefined && !isItsOwn) return new SynodError('invalid_argument', `disk: ${disk} is that of ${owner}`);
+  if (owner !== undefined && !isItsOwn)
+    return new SynodError('invalid_argument', `disk: ${disk} already belongs to ${owner}`);
   for (const other of configuration.replacements) {
     if (other.node === node) continue;
     if (other.address === address) return new SynodError('invalid_argument', `address: ${other.node} is at ${address}`);
     if (!other.done) {
-      const message = `${other.node} at ${other.address} has not copied all it must yet: wait for it, or replace it again`;
+      const message = `${other.node} at ${other.address} has not finished copying its registers: wait for it, or replace it again`;
       return new SynodError('not_ready', `${message}; ${node} is not replaced`);
     }
   }

@@ -80,6 +80,6 @@ export interface OwnDisk {
 export function checkOptions({ self, members }: RegisterOptions): void {
   const seen = new Set(members);
   if (seen.has('any')) throw new SynodError('config', 'members: no node can be called "any"');
-  if (seen.size !== members.length) throw new SynodError('config', 'members: a node stands twice');
+  if (seen.size !== members.length) throw new SynodError('config', 'members: a node appears twice');
   if (!seen.has(self)) throw new SynodError('config', `self: ${JSON.stringify(self)} is not a member`);
 }

@@ -73,7 +73,7 @@ describe('the ledger record codec', () => {
     ['an unknown kind of Paxos', new ByteWriter().number(63), 'unknown kind'],
     ['an unknown status', transferOf(new ByteWriter().number(66)).number(9).number(0).text(''), 'unknown status'],
     ['bytes too many', new ByteWriter().number(64).text('S1').uint64(1n).number(0), '1 bytes too many'],
-    ['nothing', new ByteWriter(), 'the bytes end early'],
+    ['nothing', new ByteWriter(), 'unexpected end of data'],
   ])('refuses %s', (_, writer, message) => {
     expect(() => ledgerRecordCodec.decode('', writer.finish())).toThrow(
       expect.objectContaining({ code: 'corrupt', message: `stored record is damaged: ${message}` }),

@@ -39,10 +39,7 @@ export function readRecords(text: string, problems: Problems): CsvRecord[] {
   for (let resumption = 0; resumption <= resumptionsAtMost; resumption++) {
     const bad = readUntilBad(rest, separator, first, records);
     if (bad === undefined) return records;
-    problems.add(
-      bad,
-      'a quote is left open or stands inside a cell: quote whole cells, as in 1,"(S1, S3, 45)","[S1, S2, S3]"',
-    );
+    problems.add(bad, 'a quote is unclosed or inside a cell: quote whole cells, as in 1,"(S1, S3, 45)","[S1, S2, S3]"');
     rest = afterLines(rest, bad - first + 1);
     first = bad + 1;
   }

@@ -81,7 +81,7 @@ export class CommandReader {
     if (this.isAll(record)) return { line, name: 'all', args: [] };
     const { word, written } = split(cells);
     if (isNextIteration(word)) {
-      problems.add(line, 'NextIteration has no place in a file: the next set begins by itself');
+      problems.add(line, 'NextIteration is not allowed in a file: the next set starts automatically');
       return undefined;
     }
     const command = this.#commands.get(word.toLowerCase());

@@ -41,7 +41,10 @@ export class Names {
       this.#folded.get(folded) ?? this.#folded.get(folded.replace(/^(?:client|server) ?(?=\d+$)/, 's')) ?? [];
     if (candidates.length === 1) return candidates[0];
     if (candidates.length > 1) {
-      problems.add(line, `${this.#kind} ${quote(written)} may be ${candidates.join(' or ')}: write it exactly`);
+      problems.add(
+        line,
+        `${this.#kind} ${quote(written)} is ambiguous (${candidates.join(' or ')}): write the exact name`,
+      );
     } else {
       problems.add(line, `unknown ${this.#kind} ${quote(written)}: ${this.#hint(written) || this.#listKnown()}`);
     }

@@ -32,7 +32,7 @@ export class Problems {
 
 /** The error for a refused file, with one reason a line. */
 export function refusal(reasons: readonly string[]): SynodError {
-  return new SynodError('invalid_argument', `transaction file refused, nothing was run:\n${reasons.join('\n')}`);
+  return new SynodError('invalid_argument', `invalid transaction file, nothing was run:\n${reasons.join('\n')}`);
 }
 
 /** Text from the file, made safe for one line of a terminal. */

@@ -32,7 +32,7 @@ export function readSetRow({ line, cells }: CsvRecord, problems: Problems): SetR
   const text = cells.join(',');
   const open = text.indexOf('(');
   if (open === -1 && /\D/.test(cells[2] ?? '') && /^\d+(,\d+)+$/.test(cells[3] ?? '')) {
-    problems.add(line, `amount ${quote(cells[3]!)} has a comma: write a whole number in digits alone`);
+    problems.add(line, `amount ${quote(cells[3]!)} has a comma: write a whole number using digits only`);
     return readFlatRow(cells.with(3, '1').join(','), line, problems);
   }
   if (open === -1) return readFlatRow(text, line, problems);
@@ -54,7 +54,7 @@ function readFlatRow(text: string, line: number, problems: Problems): SetRow | u
   const transfer = from !== '' && to !== '' && amount !== '';
   const movesNothing = bracket !== -1 && from + to + amount === '';
   if (!transfer && !movesNothing) {
-    problems.add(line, `this row can not be read: ${shape}`);
+    problems.add(line, `cannot parse this row: ${shape}`);
     if (!isSetNumber(withoutZeroFraction(set))) return undefined;
   }
   return {
@@ -99,7 +99,7 @@ function readParenthesised(body: string, line: number, problems: Problems): Writ
     itsLine += newlines(match[0], 0, match[0].length);
   }
   const rest = body.slice(at).search(/[^\s;,]/);
-  if (rest !== -1) problems.add(itsLine + newlines(body, at, at + rest), `this row can not be read: ${shape}`);
+  if (rest !== -1) problems.add(itsLine + newlines(body, at, at + rest), `cannot parse this row: ${shape}`);
   return transfers;
 }
 

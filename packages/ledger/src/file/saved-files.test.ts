@@ -57,7 +57,7 @@ test.each([
   ['a mistyped row after the header', `Set,Transactions,Live\nthree,A pays B 9,A\n${rows}`, /line 2: /],
   ['an error value as a set number', `${rows}#N/A,"(S1, S2, 1)",[S1]`, /line 3: set "#N\/A"/],
   ['a thousands separator', '1,S1,S2,"1,200",S1', /amount "1,200" has a comma/],
-  ['other data', 'city,country\nOslo,Norway', /holds no transaction/],
+  ['other data', 'city,country\nOslo,Norway', /contains no transactions/],
   ['a fraction', '1,(S1,S2,7.5),[S1]', /amount "7.5"/],
   ['a decimal comma', 'Set;To;From;Amount;Live\n1;S1;S2;7,5;S1', /line 2: .*7,5/],
   ['a receiver first and no sender', 'Set,To,Who,Amount,Live\n1,S1,S2,7,S1', /line 1: the header/],

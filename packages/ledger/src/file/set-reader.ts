@@ -80,7 +80,10 @@ export class SetReader {
         'no set number: the first row begins with one, as in 1,"(S1, S3, 45)","[S1, S2, S3]"',
       );
     } else if (this.#seen.has(number)) {
-      this.#problems.add(row.line, `set ${quote(row.set)} returns after another set: keep the rows of a set together`);
+      this.#problems.add(
+        row.line,
+        `set ${quote(row.set)} appears again after another set: keep the rows of a set together`,
+      );
     } else if (row.live === undefined) {
       this.#problems.add(
         row.line,

@@ -26,7 +26,7 @@ function problems(text: string, options?: TransactionFileOptions): string[] {
     expect(error).toBeInstanceOf(SynodError);
     expect((error as SynodError).code).toBe('invalid_argument');
     const [headline, ...lines] = (error as SynodError).message.split('\n');
-    expect(headline).toBe('transaction file refused, nothing was run:');
+    expect(headline).toBe('invalid transaction file, nothing was run:');
     return lines;
   }
   throw new Error('the file was accepted');
@@ -228,8 +228,7 @@ describe('refuses', () => {
   const known = 'there are S1, S2, S3, S4, S5';
   const shape = 'write 1,"(S1, S3, 45)","[S1, S2, S3]" or 1,S1,S3,45,S1,S2,S3';
   const range = 'is not a positive whole number: write 1 to 18446744073709551615';
-  const quotes =
-    'a quote is left open or stands inside a cell: quote whole cells, as in 1,"(S1, S3, 45)","[S1, S2, S3]"';
+  const quotes = 'a quote is unclosed or inside a cell: quote whole cells, as in 1,"(S1, S3, 45)","[S1, S2, S3]"';
   const menu =
     'there are PrintBalance, PrintLog, PrintDB, Performance, BalanceMap, CrashServer, RestartServer, Disconnect, Connect';
 
@@ -289,23 +288,23 @@ describe('refuses', () => {
     [
       'a set that returns after another',
       '1,(S1,S3,45),[S1]\n2,(S1,S3,45),[S1]\n1,(S1,S3,45),[S1]\n,(S1,S3,5)',
-      ['line 3: set "1" returns after another set: keep the rows of a set together'],
+      ['line 3: set "1" appears again after another set: keep the rows of a set together'],
     ],
     ['a transfer to oneself', '1,"(S1, s1, 45)",[S1]', ['line 1: S1 transfers to itself: name two different accounts']],
-    ['text between transactions', '1,"(S1,S3,45) and (S1,S3,5)",[S1]', [`line 1: this row can not be read: ${shape}`]],
-    ['an open parenthesis', '1,"(S1,S3,45",[S1]', [`line 1: this row can not be read: ${shape}`]],
+    ['text between transactions', '1,"(S1,S3,45) and (S1,S3,5)",[S1]', [`line 1: cannot parse this row: ${shape}`]],
+    ['an open parenthesis', '1,"(S1,S3,45",[S1]', [`line 1: cannot parse this row: ${shape}`]],
     [
       'a transaction in the second line of a cell',
       '1,"(S1,S3,45)\n(S1,S9,45)\n(S1,S2",[S1]',
-      [`line 2: unknown account "S9": ${known}`, `line 3: this row can not be read: ${shape}`],
+      [`line 2: unknown account "S9": ${known}`, `line 3: cannot parse this row: ${shape}`],
     ],
     [
       'an open bracket',
       '1,"(S1,S3,45)","[S1,S2"',
       ['line 1: "[S1,S2" is not a list of live servers: write [S1, S2, S3]'],
     ],
-    ['a flat row that is too short', '1,s1,s3,5,s1\n,s1,s3', [`line 2: this row can not be read: ${shape}`]],
-    ['a set number alone', '1,s1,s3,5,s1\n1', [`line 2: this row can not be read: ${shape}`]],
+    ['a flat row that is too short', '1,s1,s3,5,s1\n,s1,s3', [`line 2: cannot parse this row: ${shape}`]],
+    ['a set number alone', '1,s1,s3,5,s1\n1', [`line 2: cannot parse this row: ${shape}`]],
     [
       'semicolons between the cells of some rows alone',
       '1;"(S1, S3, 45)";"[S1, S2]"\n2,(S1,S3,5),[S1]',
@@ -331,7 +330,7 @@ describe('refuses', () => {
     [
       'a header that is not the first row',
       '1,s1,s3,5,s1\nSet,Transactions,Live',
-      [`line 2: this row can not be read: ${shape}`],
+      [`line 2: cannot parse this row: ${shape}`],
     ],
     [
       'an unknown menu command',
@@ -341,7 +340,7 @@ describe('refuses', () => {
     [
       'NextIteration',
       '1,s1,s3,5,s1\nNextIteration',
-      ['line 2: NextIteration has no place in a file: the next set begins by itself'],
+      ['line 2: NextIteration is not allowed in a file: the next set starts automatically'],
     ],
     [
       'a command before the first set',
@@ -388,7 +387,7 @@ describe('refuses', () => {
     ]);
     const accounts = new Map(['ab', 'AB', 'c'].map((account) => [account, 's1']));
     expect(problems('1,"(Ab,c,1)",[s1]', { servers: ['s1'], accounts })).toEqual([
-      'line 1: account "Ab" may be ab or AB: write it exactly',
+      'line 1: account "Ab" is ambiguous (ab or AB): write the exact name',
     ]);
   });
 

@@ -54,7 +54,7 @@ export function readTransactionFile(text: string, options: TransactionFileOption
     isName(cell);
   if (!header && length > 0 && !rows.some(({ cells }) => /^\d/.test(cells[0]!) || cells.some(isData))) {
     problems.throwIfAny();
-    throw refusal(['the file holds no transaction: write rows such as 1,"(S1, S3, 45)","[S1, S2, S3]"']);
+    throw refusal(['the file contains no transactions: write rows such as 1,"(S1, S3, 45)","[S1, S2, S3]"']);
   }
   for (const written of rows) {
     const record = columns && !commands.isAll(written) ? columns.arrange(written, isCommandCell, problems) : written;

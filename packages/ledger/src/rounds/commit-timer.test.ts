@@ -38,7 +38,9 @@ test('what one block cannot hold follows at once', () => {
 });
 
 test.each([0, -1, 1.5, Number.NaN, 86_400_001])('an interval of %d is refused', (commitIntervalMs) => {
-  expect(() => new LoneHome({ commitIntervalMs })).toThrow('commitIntervalMs: a whole number from 1 to 86400000');
+  expect(() => new LoneHome({ commitIntervalMs })).toThrow(
+    'commitIntervalMs: must be a whole number from 1 to 86400000',
+  );
 });
 
 test('the receiver sees a local transfer, also after its home has crashed', () => {

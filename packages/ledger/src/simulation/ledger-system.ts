@@ -111,8 +111,8 @@ export const ledgerSystem: System<LedgerOperation> = {
           ? bank.replace(operation.server, operation, replaced)
           : operate(clients, operation),
       settle() {
-        simulation.runUntil(() => bank.allReplaced, { within: 20_000, goal: 'that every replacement takes part' });
-        simulation.runUntil(() => clients.allTold, { within: 20_000, goal: 'that every client is told' });
+        simulation.runUntil(() => bank.allReplaced, { within: 20_000, goal: 'that every replacement is ready' });
+        simulation.runUntil(() => clients.allTold, { within: 20_000, goal: 'that every client has an answer' });
         settle(bank, 60_000);
         clients.repeatAll();
         clients.checkOrder();

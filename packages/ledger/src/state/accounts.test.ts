@@ -59,7 +59,7 @@ describe('Accounts', () => {
       expect.objectContaining({
         code: 'config',
         message:
-          'accounts: the balances on disk add up to 131, the configured ones to 130: this disk was written with other accounts',
+          'accounts: the balances on disk add up to 131, the configured ones to 130: this disk was written with different accounts',
       }),
     );
   });
@@ -74,7 +74,7 @@ describe('Accounts', () => {
     expect(() => fewer.recovered()).toThrow(
       expect.objectContaining({
         code: 'config',
-        message: 'accounts: S9 on disk is none of the configured ones: this disk was written with other accounts',
+        message: 'accounts: S9 is on disk but not in the configuration: this disk was written with different accounts',
       }),
     );
   });

@@ -56,8 +56,8 @@ export class Accounts {
   /** Everything is recovered. Throws `SynodError` `config` if the disk was written with other accounts. */
   recovered(): void {
     const refuse = (why: string) =>
-      new SynodError('config', `accounts: ${why}: this disk was written with other accounts`);
-    if (this.#strange !== undefined) throw refuse(`${this.#strange} on disk is none of the configured ones`);
+      new SynodError('config', `accounts: ${why}: this disk was written with different accounts`);
+    if (this.#strange !== undefined) throw refuse(`${this.#strange} is on disk but not in the configuration`);
     const sum = sumOf([...this.balances().values()]);
     if (sum !== this.total) throw refuse(`the balances on disk add up to ${sum}, the configured ones to ${this.total}`);
   }

@@ -54,5 +54,5 @@ test('bytes that are cut short make an invalid_argument, nothing else', () => {
       expect(() => codec.decode(bytes.subarray(0, length))).toThrow(SynodError);
     }
   }
-  expect(() => codec.decode(Uint8Array.of(99))).toThrow('these 1 bytes are no message');
+  expect(() => codec.decode(Uint8Array.of(99))).toThrow('cannot decode a message of 1 bytes');
 });

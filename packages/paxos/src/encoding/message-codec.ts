@@ -55,7 +55,7 @@ export function messageCodec<T>(values: ValueCodec<T>): {
         reader.done();
         return message;
       } catch (error) {
-        throw new SynodError('invalid_argument', `these ${bytes.length} bytes are no message`, { cause: error });
+        throw new SynodError('invalid_argument', `cannot decode a message of ${bytes.length} bytes`, { cause: error });
       }
     },
   };

@@ -165,7 +165,11 @@ export function readPaxosRecord<T>(reader: ByteReader, codec: ValueCodec<T>): Pa
     case 'block':
       return { kind, block: readBlock(reader, codec) };
     case 'identity':
-      return { kind, identity: reader.text(), standing: memberStates[reader.number()] ?? damaged('unknown standing') };
+      return {
+        kind,
+        identity: reader.text(),
+        standing: memberStates[reader.number()] ?? damaged('unknown member state'),
+      };
     case 'peer':
       return { kind, identity: reader.text() };
     case 'missing':

@@ -128,5 +128,5 @@ export class LocalLog<T> {
 
 /** An entry is told to others once it is durable: if the chain has it and the log has not, the disk has lost it since. */
 function lost(evidence: string): SynodError {
-  return new SynodError('disk_cut', `${evidence}: this disk has lost what it confirmed`);
+  return new SynodError('disk_cut', `${evidence}: this disk has lost acknowledged writes`);
 }

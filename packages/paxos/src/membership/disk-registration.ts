@@ -105,8 +105,8 @@ export class DiskRegistration<T> {
     if (!this.ready || own?.disk !== this.#identity || own.height <= this.since) return;
     throw new SynodError(
       'replaced',
-      `${this.#self} was given its disk (${this.#identity}) once more in block ${own.height}: another disk may have taken ` +
-        'its place before, so this one takes part no more. Replace it by an empty one.',
+      `${this.#self} was assigned its disk (${this.#identity}) again in block ${own.height}: another disk may have taken ` +
+        'its place in between, so this one can no longer be used. Replace it with an empty one.',
     );
   }
 
@@ -171,7 +171,7 @@ export class DiskRegistration<T> {
       throw new SynodError(
         'disk_lost',
         `${this.#self} starts with a disk that ${from} does not know (${from} remembers another one): ` +
-          `its promises and sequence numbers are lost, so it must not take part. Mount its data directory as it was when it last ran (an older backup will not do), or replace the server.`,
+          `its promises and sequence numbers are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older backup), or replace the server.`,
       );
     }
     this.#acquainted.add(from);
@@ -188,8 +188,8 @@ export class DiskRegistration<T> {
   #replacedBy(successor: string, height: number): SynodError {
     return new SynodError(
       'replaced',
-      `${this.#self} was replaced in block ${height} by ${successor}: this disk (${this.#identity}) takes part no more, ` +
-        'and what only it holds is lost',
+      `${this.#self} was replaced in block ${height} by ${successor}: this disk (${this.#identity}) is no longer a member, ` +
+        'and data stored only on it is lost',
     );
   }
 

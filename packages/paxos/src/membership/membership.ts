@@ -53,12 +53,13 @@ export class Membership<T> {
       return new SynodError('unknown_server', `there is no server ${JSON.stringify(server)}: write ${names}`);
     }
     if (!/^[0-9a-f]{16}$/.test(disk)) {
-      return wrong(`disk: ${JSON.stringify(disk)} is no identity of a disk: it has 16 hexadecimal digits`);
+      return wrong(`disk: ${JSON.stringify(disk)} is not a disk identity: expected 16 hexadecimal digits`);
     }
     if (address === '') return wrong('address: is empty: write host:port, for example 127.0.0.1:7001');
-    if (server === this.#self) return wrong(`${server} does not propose its own replacement: ask another server`);
+    if (server === this.#self)
+      return wrong(`${server} cannot propose its own replacement: send the request to another server`);
     for (const [other, member] of this.#replaced) {
-      if (other !== server && member.disk === disk) return wrong(`disk: ${disk} is that of ${other}`);
+      if (other !== server && member.disk === disk) return wrong(`disk: ${disk} already belongs to ${other}`);
     }
     return undefined;
   }

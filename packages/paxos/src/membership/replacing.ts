@@ -64,7 +64,7 @@ export class Replacing {
 
 /** The block may be chosen yet. */
 function noMajority(): SynodError {
-  const message = 'no majority answered in time; the replacement may still happen: ask again';
+  const message = 'no majority answered in time; the replacement may still happen: retry to find out';
   return new SynodError('no_quorum', message, { definite: false });
 }
 
@@ -73,6 +73,6 @@ function replaced({ height, sequence }: Member): ReplaceResult {
 }
 
 function beaten({ server }: Change, { height, disk, address }: Member): SynodError {
-  const message = `${server} was replaced by disk ${disk} at ${address} meanwhile, in block ${height}; nothing else was done`;
+  const message = `${server} was replaced by disk ${disk} at ${address} in the meantime, in block ${height}; nothing else was done`;
   return new SynodError('invalid_argument', message);
 }

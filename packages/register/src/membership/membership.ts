@@ -134,9 +134,9 @@ export class Membership {
     if (this.mayServe(set)) return undefined;
     const why =
       this.#state === 'waiting'
-        ? `its disk ${this.#identity} waits until the operator replaces ${this.#self} by it`
-        : `it must be known to ${set.others.join(', ')}, and recovered`;
-    return new SynodError('not_ready', `${this.#self} takes no part yet: ${why}; nothing was done`);
+        ? `its disk ${this.#identity} is waiting for the operator to accept it as the replacement of ${this.#self}`
+        : `it must first register with ${set.others.join(', ')} and finish recovery`;
+    return new SynodError('not_ready', `${this.#self} is not ready yet: ${why}; nothing was done`);
   }
 
   /**
@@ -223,7 +223,7 @@ export class Membership {
   /** Returns whether quorums are of other disks now. */
   replace(id: OperationId, command: ReplaceCommand, effects: Effects<RegisterProtocol>, now: Time): boolean {
     if (this.#state !== 'member') {
-      const error = new SynodError('not_ready', `${this.#self} takes no part yet: ask another node`);
+      const error = new SynodError('not_ready', `${this.#self} is not ready yet: send the request to another node`);
       effects.answer(id, { type: 'error', error });
       return false;
     }
@@ -336,6 +336,6 @@ export class Membership {
 function replaced({ node, disk, address }: Replacement, former: Incarnation): SynodError {
   return new SynodError(
     'replaced',
-    `${node} was replaced by disk ${disk} at ${address}: disk ${former} takes no part any more, and can be deleted`,
+    `${node} was replaced by disk ${disk} at ${address}: disk ${former} is no longer a member and can be deleted`,
   );
 }

@@ -103,7 +103,7 @@ export class Replacements {
     this.#waiting = this.#waiting.filter(({ id, replacement, arrived }) => {
       if (now - arrived < this.#timing.replaceMs) return true;
       const { node, address } = replacement;
-      const message = `${node} at ${address} has not copied all it must yet; it goes on, and so do the others without it`;
+      const message = `${node} at ${address} has not finished copying its registers; copying continues, and the other nodes serve without it`;
       effects.answer(id, { type: 'error', error: new SynodError('deadline', message, { definite: false }) });
       return false;
     });
@@ -115,7 +115,7 @@ export class Replacements {
       if (latest.disk === disk && !latest.done) return true;
       if (latest.disk === disk) effects.answer(id, { type: 'replaced', replacement: latest });
       else {
-        const message = `${node} was replaced by disk ${latest.disk} at ${latest.address} meanwhile`;
+        const message = `${node} was replaced by disk ${latest.disk} at ${latest.address} in the meantime`;
         effects.answer(id, { type: 'error', error: new SynodError('refused', message) });
       }
       return false;

@@ -161,7 +161,7 @@ function readRecord(reader: ByteReader): RegisterRecord {
 
 function readMemberState(reader: ByteReader): MemberState {
   const standing = memberStates[reader.number()];
-  if (!standing) throw new SynodError('corrupt', 'stored record is damaged: unknown standing');
+  if (!standing) throw new SynodError('corrupt', 'stored record is damaged: unknown member state');
   return standing;
 }
 

@@ -79,7 +79,7 @@ export class Moves {
       this.#simulation.invoke(place, { type: 'read', key: 'any' });
       this.#simulation.runUntil(() => !this.#simulation.isUp(place), {
         within: 3000,
-        goal: `that the former disk of ${place} serves no more`,
+        goal: `that the former disk of ${place} has stopped serving`,
       });
     }
   }

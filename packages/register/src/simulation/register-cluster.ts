@@ -291,7 +291,7 @@ export class RegisterCluster {
     for (const ms of [0, 2000]) this.simulation.after(ms, () => this.nodes.forEach((node) => this.#giveUp(node)));
     this.simulation.runUntil(() => !this.#moves.underWay && !this.nodes.some((node) => this.isRecovering(node)), {
       within: 10_000,
-      goal: 'that every node takes part',
+      goal: 'that every node is ready',
     });
     this.#moves.endFormer();
     for (const key of this.keys) {
