@@ -144,7 +144,10 @@ describe('silences', () => {
   });
 
   test.each<[string, SilenceOrder]>([
-    ['token stands beside a key: a silence is about one of them', { key: 'a', token: 'b', phase: 'read', afterMs: 0 }],
+    [
+      'token cannot be combined with a key: a silence applies to one or the other',
+      { key: 'a', token: 'b', phase: 'read', afterMs: 0 },
+    ],
     ['key is empty', { key: '', phase: 'read', afterMs: 0 }],
     ['token is empty', { token: '', phase: 'read', afterMs: 0 }],
     ['afterMs is -1 instead of a whole number from 0 to 4294967295', { phase: 'read', afterMs: -1 }],

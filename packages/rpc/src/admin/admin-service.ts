@@ -25,7 +25,7 @@ export function adminService(backend: AdminBackend, { allowFaults }: AdminServic
   };
   const implementation: AdminServiceServer = {
     setLinks: unary(async ({ all, peers }) => {
-      if (all && peers.length > 0) reject('peers', 'must be empty when all are meant');
+      if (all && peers.length > 0) reject('peers', 'must be empty when all is set');
       await backend.setLinks(all ? undefined : checkPeers(peers, 'peers'));
       return {};
     }),

@@ -13,7 +13,8 @@ export function writeSilence({ phase, afterMs, ...subject }: SilenceOrder): Sile
 }
 
 export function writeSubject({ key, token }: SilenceSubject): SilenceRequest['subject'] {
-  if (key !== undefined && token !== undefined) reject('token', 'stands beside a key: a silence is about one of them');
+  if (key !== undefined && token !== undefined)
+    reject('token', 'cannot be combined with a key: a silence applies to one or the other');
   if (key !== undefined) return { $case: 'key', value: key };
   return token === undefined ? undefined : { $case: 'token', value: token };
 }

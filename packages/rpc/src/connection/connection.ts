@@ -186,7 +186,7 @@ export class Connection {
 
   /** The server is somewhere else: ends every call under way with `unavailable`. */
   leave(): void {
-    this.#closed.abort(new SynodError('unavailable', `the server at ${this.address} is somewhere else now`));
+    this.#closed.abort(new SynodError('unavailable', `the server at ${this.address} has moved to another address`));
     this.#client.close();
   }
 
@@ -220,7 +220,7 @@ export class Connection {
         forget();
         if (!error) return resolve();
         this.#unreachable();
-        reject(new SynodError('unavailable', `${this.address} did not take the connection in time`));
+        reject(new SynodError('unavailable', `${this.address} did not accept the connection in time`));
       });
     });
   }

@@ -23,7 +23,7 @@ export class GiveUp {
 
   /** Throws `cancelled`, or why the connection closed, if it happened while nothing was sent. */
   check(): void {
-    if (this.wished) throw new SynodError('cancelled', 'the caller gave up before anything was sent');
+    if (this.wished) throw new SynodError('cancelled', 'cancelled by the caller before anything was sent');
     if (this.#closed.aborted) throw this.#closed.reason;
   }
 

@@ -5,6 +5,6 @@ export function parseMessage<Wire>(type: { decode(bytes: Uint8Array): Wire }, by
   try {
     return type.decode(bytes);
   } catch (cause) {
-    throw new SynodError('invalid_argument', `message can not be parsed: ${(cause as Error).message}`, { cause });
+    throw new SynodError('invalid_argument', `message cannot be parsed: ${(cause as Error).message}`, { cause });
   }
 }

@@ -64,7 +64,7 @@ export class FieldReader extends PackedReader {
   }
 
   expect(tag: number): void {
-    if (this.byte() !== tag) reject('message', 'has another field');
+    if (this.byte() !== tag) reject('message', 'has an unexpected field');
   }
 
   /** Whether this field comes next, before the end of its message. */
@@ -84,7 +84,7 @@ export class FieldReader extends PackedReader {
 
   /** The length of a part that is the last of one that ends there. */
   last(end: number): void {
-    if (this.end() !== end) reject('message', 'has more fields');
+    if (this.end() !== end) reject('message', 'has unexpected trailing fields');
   }
 
   bytes(): Buffer {
@@ -97,6 +97,6 @@ export class FieldReader extends PackedReader {
   }
 
   endsAt(end: number): void {
-    if (this.at !== end) reject('message', 'is longer than said before it');
+    if (this.at !== end) reject('message', 'is longer than its length prefix');
   }
 }

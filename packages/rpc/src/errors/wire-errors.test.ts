@@ -81,7 +81,7 @@ describe('an error that gRPC itself made', () => {
   test('who asks a server for what it does not serve is told so', () => {
     const details = 'The server does not implement the method /synod.register.v1.RegisterService/Read';
     const error = Object.assign(plain(status.UNIMPLEMENTED), { details });
-    expect(fromServiceError(error, change).message).toBe(`this server serves no registers: ${details}`);
+    expect(fromServiceError(error, change).message).toBe(`this server does not serve registers: ${details}`);
   });
 
   test('a call that ends without a word is a lost server', () => {

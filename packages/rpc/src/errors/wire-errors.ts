@@ -103,7 +103,7 @@ export function fromServiceError(error: ServiceError, { readOnly, cancelled }: F
   const meaning = wasReset || justEnded ? 'unavailable' : (codeOf[error.code] ?? 'internal');
   // Whoever does not know the method has done nothing.
   const definite = readOnly || error.code === status.UNIMPLEMENTED;
-  const lost = meaning === 'unavailable' ? 'the connection ended before the answer came: ' : '';
+  const lost = meaning === 'unavailable' ? 'the connection closed before the response arrived: ' : '';
   return new SynodError(meaning, `${lost}${notServed(error) ?? error.details}`, { definite, cause: error });
 }
 
@@ -111,7 +111,7 @@ export function fromServiceError(error: ServiceError, { readOnly, cancelled }: F
 function notServed({ code, details }: ServiceError): string | undefined {
   const [, service] = /method \/synod\.(ledger|register|token)\./.exec(details) ?? [];
   if (code !== status.UNIMPLEMENTED || service === undefined) return undefined;
-  return `this server serves no ${service === 'ledger' ? service : `${service}s`}: ${details}`;
+  return `this server does not serve ${service === 'ledger' ? service : `${service}s`}: ${details}`;
 }
 
 function isCode(code: string): code is ErrorCode {

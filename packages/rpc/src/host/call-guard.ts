@@ -63,7 +63,7 @@ export class CallGuard {
   /** Ends the connections of all open calls, and tells their clients so. grpc-js, told to shut down by force, does so only where Channelz counts them. */
   disconnect(): void {
     for (const stream of this.#calls.keys())
-      stream.session?.destroy(new Error('the server stops'), constants.NGHTTP2_CANCEL);
+      stream.session?.destroy(new Error('the server is stopping'), constants.NGHTTP2_CANCEL);
   }
 
   close(): void {
@@ -103,7 +103,7 @@ export class CallGuard {
 }
 
 function tooMany(calls: number): SynodError {
-  return new SynodError('resource_exhausted', `${calls} calls are open already; nothing was done`);
+  return new SynodError('resource_exhausted', `too many open calls (limit ${calls}); nothing was done`);
 }
 
 /** grpc-js offers no way to see what has arrived of a message, or to end a call whose answers nobody takes. */

@@ -147,7 +147,7 @@ function bind(server: Server, address: string): Promise<number> {
   return new Promise((resolve, reject) => {
     server.bindAsync(address, ServerCredentials.createInsecure(), (error, port) => {
       if (!error) return resolve(port);
-      const problem = error.message.includes('EADDRINUSE') ? 'is already in use' : `cannot be had: ${error.message}`;
+      const problem = error.message.includes('EADDRINUSE') ? 'is already in use' : `cannot be bound: ${error.message}`;
       reject(new SynodError('config', `address ${address} ${problem}`, { cause: error }));
     });
   });

@@ -7,7 +7,7 @@ export class Unreadable {
 
   constructor(cause: unknown) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    this.error = new SynodError('invalid_argument', `the request can not be read: ${why}`, { cause });
+    this.error = new SynodError('invalid_argument', `the request cannot be decoded: ${why}`, { cause });
   }
 }
 

@@ -225,7 +225,7 @@ function failureReason(code: status, details: string): string {
   if (details === 'Cancelled on client' || details.includes('ETIMEDOUT')) return 'timed out';
   if (details.includes('ECONNREFUSED')) return 'connection refused';
   if (details.startsWith('Name resolution failed')) return 'the name does not resolve';
-  if (code === status.UNIMPLEMENTED) return 'what answers there is not a Synod server';
+  if (code === status.UNIMPLEMENTED) return 'the process at that address is not a Synod server';
   return details.replace(/\.? Resolution note: *$/, '') || status[code];
 }
 

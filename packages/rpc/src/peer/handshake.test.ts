@@ -38,7 +38,7 @@ test('a node of another cluster is refused', async () => {
 
 test('a node with another configuration is refused', async () => {
   expect(await refusal(() => ({ fingerprint: 'other' }))).toBe(
-    'S2 refuses this node: S2 runs with another configuration than S1',
+    'S2 refuses this node: S2 runs with a different configuration than S1',
   );
 });
 

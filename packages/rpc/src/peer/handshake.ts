@@ -58,6 +58,6 @@ export function whyNot(hello: Hello, own: LinkIdentity): string | undefined {
     return `${self} speaks version ${linkVersion} of the link protocol, not ${hello.version}`;
   if (hello.cluster !== cluster) return `${self} belongs to cluster '${cluster}', not to '${hello.cluster}'`;
   if (hello.to !== self) return `this is ${self}, not '${hello.to}'`;
-  if (hello.fingerprint !== fingerprint) return `${self} runs with another configuration than ${hello.from}`;
+  if (hello.fingerprint !== fingerprint) return `${self} runs with a different configuration than ${hello.from}`;
   return undefined;
 }

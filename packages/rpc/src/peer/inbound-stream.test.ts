@@ -54,12 +54,12 @@ function ending(link: Link): Promise<StatusObject> {
 test('what is said before Hello ends the stream', async () => {
   expect(await ending(say(frame('hi')))).toMatchObject({
     code: status.INVALID_ARGUMENT,
-    details: 'a link begins with Hello',
+    details: 'a link must begin with Hello',
   });
 });
 
 test('who says nothing is not waited for', async () => {
-  expect(await ending(say())).toMatchObject({ code: status.DEADLINE_EXCEEDED, details: 'no Hello came' });
+  expect(await ending(say())).toMatchObject({ code: status.DEADLINE_EXCEEDED, details: 'no Hello was received' });
 });
 
 test('a reason is cut short where it would not fit into a header', async () => {
@@ -72,9 +72,9 @@ test('a reason is cut short where it would not fit into a header', async () => {
 
 describe('after Hello', () => {
   test.each<[string, LinkRequest[], string]>([
-    ['a second Hello', [hello], 'hello stands where it can not'],
-    ['nothing at all', [{ content: undefined }], 'nothing stands where it can not'],
-    ['a frame between two fragments', [fragment(10, false), frame('hi')], 'frame stands where it can not'],
+    ['a second Hello', [hello], 'unexpected frame: hello'],
+    ['nothing at all', [{ content: undefined }], 'unexpected frame: empty'],
+    ['a frame between two fragments', [fragment(10, false), frame('hi')], 'unexpected frame: frame'],
     ['an empty fragment', [fragment(0, false)], 'a fragment is empty'],
     ['a message above the limit', [fragment(600, false), fragment(600, true)], 'a message is longer than 1000 bytes'],
   ])('%s ends the stream, is reported, and harms nothing else', async (_, requests, problem) => {
@@ -108,7 +108,7 @@ describe('after Hello', () => {
     const older = say(hello, frame('a'));
     await station.receivedFrom('S2', 1);
     const newer = say(hello, frame('b'));
-    expect(await ending(older)).toMatchObject({ code: status.ABORTED, details: 'a newer stream took its place' });
+    expect(await ending(older)).toMatchObject({ code: status.ABORTED, details: 'replaced by a newer stream' });
     newer.write(frame('c'));
     expect(await station.receivedFrom('S2', 3)).toEqual(['a', 'b', 'c']);
   });

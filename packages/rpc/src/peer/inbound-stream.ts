@@ -31,7 +31,7 @@ export class InboundStream {
     this.#call = call;
     this.#greet = greet;
     this.#reassembly = new Reassembly(limits.messageBytes);
-    this.#patience = setTimeout(() => this.end(status.DEADLINE_EXCEEDED, 'no Hello came'), limits.handshakeMs);
+    this.#patience = setTimeout(() => this.end(status.DEADLINE_EXCEEDED, 'no Hello was received'), limits.handshakeMs);
     call.on('data', (request: LinkRequest) => this.#read(request));
     call.on('end', () => this.end(status.OK, ''));
     call.on('cancelled', () => this.end(status.CANCELLED, ''));
@@ -84,7 +84,7 @@ export class InboundStream {
   #take({ content }: LinkRequest): void {
     const receiver = this.#receiver;
     if (receiver === undefined) {
-      if (content?.$case !== 'hello') throw new SynodError('invalid_argument', 'a link begins with Hello');
+      if (content?.$case !== 'hello') throw new SynodError('invalid_argument', 'a link must begin with Hello');
       clearTimeout(this.#patience);
       this.#receiver = this.#greet(this, content.value);
       return;
@@ -97,7 +97,7 @@ export class InboundStream {
       return;
     }
     if (content?.$case !== 'frame' || this.#reassembly.unfinished) {
-      throw new SynodError('invalid_argument', `${content?.$case ?? 'nothing'} stands where it can not`);
+      throw new SynodError('invalid_argument', `unexpected frame: ${content?.$case ?? 'empty'}`);
     }
     receiver.heard(content.value.number);
     for (const message of content.value.messages) {

@@ -49,7 +49,7 @@ export class LinkLog {
   }
 
   duplicate(peer: NodeId, address: string): void {
-    const message = `refused a second process that calls itself ${peer}: ${peer} is running at ${address}`;
+    const message = `refused a second process that claims to be ${peer}: ${peer} is running at ${address}`;
     this.#report({ level: 'error', kind: 'link-duplicate', peer, message, address });
   }
 

@@ -40,6 +40,6 @@ export class LinkMembers {
 
 /** What a disk is told whose name another one has. */
 export function supersededBy(node: NodeId, { disk, address }: LinkMember): SynodError {
-  const message = `${node} was replaced by disk ${disk} at ${address}: its former disk takes part no more`;
+  const message = `${node} was replaced by disk ${disk} at ${address}: its former disk is no longer a member`;
   return new SynodError('replaced', message);
 }

@@ -69,7 +69,7 @@ export class PeerLink {
   accept(stream: InboundStream, { incarnation, identity: disk }: Pick<Hello, 'incarnation' | 'identity'>): void {
     const older = this.#inbound;
     this.#inbound = { stream, incarnation, disk };
-    older?.stream.end(status.ABORTED, 'a newer stream took its place');
+    older?.stream.end(status.ABORTED, 'replaced by a newer stream');
     const outbound = this.#dialer.incarnation;
     if (outbound === incarnation || outbound === undefined) this.#dialer.dialNow();
     else this.#dialer.dialAnew();

@@ -141,7 +141,7 @@ describe('a message that can not be read', () => {
     const [S1, S2] = await start(['S1', 'S2'], { codec });
     S1!.send(['before', 'poison', 'behind'].map((message) => ({ to: 'S2', message })));
     const { message } = await network.reported('S2', 'link-failed');
-    expect(message).toBe('a message from S1 can not be read: not readable: \ud800');
+    expect(message).toBe('a message from S1 cannot be decoded: not readable: \ud800');
     await Promise.all([network.reported('S1', 'link-down'), network.reported('S2', 'link-down')]);
     await Promise.all([S1!.linkedTo(['S2']), S2!.linkedTo(['S1'])]);
     S1!.send([{ to: 'S2', message: 'after' }]);

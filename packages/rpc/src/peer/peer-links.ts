@@ -116,7 +116,7 @@ export class PeerLinks<M> implements Transport<M> {
     }
     for (const [link, turn] of turns) {
       if (link.send(turn, number)) this.#log.sent(link.peer);
-      else this.#log.drop(link.peer, turn.length, `more than ${this.#limits.queueBytes} bytes wait to be sent`);
+      else this.#log.drop(link.peer, turn.length, `more than ${this.#limits.queueBytes} bytes are queued for sending`);
     }
   }
 
@@ -286,7 +286,11 @@ export class PeerLinks<M> implements Transport<M> {
     try {
       return this.#codec.encode(message);
     } catch (error) {
-      this.#log.drop(to, 1, `the codec can not write one: ${error instanceof Error ? error.message : String(error)}`);
+      this.#log.drop(
+        to,
+        1,
+        `the codec cannot encode a message: ${error instanceof Error ? error.message : String(error)}`,
+      );
       return undefined;
     }
   }
@@ -296,7 +300,7 @@ export class PeerLinks<M> implements Transport<M> {
       return this.#codec.decode(bytes);
     } catch (cause) {
       const problem = cause instanceof Error ? cause.message : String(cause);
-      throw new SynodError('invalid_argument', `a message from ${from} can not be read: ${problem}`, { cause });
+      throw new SynodError('invalid_argument', `a message from ${from} cannot be decoded: ${problem}`, { cause });
     }
   }
 

@@ -105,7 +105,7 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
   #admit(request: Request | undefined, ended: (result: Result | SynodError) => void): (() => void) | undefined {
     try {
       if (this.#inFlight++ >= this.#limit)
-        throw new SynodError('resource_exhausted', `${this.#limit} operations are under way already`);
+        throw new SynodError('resource_exhausted', `too many operations in flight (limit ${this.#limit}); retry later`);
       if (!request) throw new SynodError('invalid_argument', `${this.asked} is missing`);
       return this.begin(request, ended);
     } catch (error) {

@@ -154,5 +154,5 @@ function timesFor(bytes: number): number {
 
 /** What callers are told for whom there is no room. */
 export function tooMuchUnread(): SynodError {
-  return new SynodError('resource_exhausted', 'the answers to other operations must be read first; nothing was done');
+  return new SynodError('resource_exhausted', 'too many unread responses: read them first; nothing was done');
 }

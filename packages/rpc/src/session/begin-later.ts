@@ -26,7 +26,7 @@ export function beginLater(backlog: Backlog, { weight, asked, call }: LaterOpera
     };
     const giveUp = (): void => {
       leave();
-      resolve(new SynodError('cancelled', 'the caller is gone; nothing was done'));
+      resolve(new SynodError('cancelled', 'the caller disconnected; nothing was done'));
     };
     const waiting: Waiting = {
       proceed: () => {

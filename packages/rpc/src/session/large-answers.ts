@@ -30,7 +30,7 @@ export class LargeAnswers {
     bytesOf: (answer: T) => number,
   ): Promise<HeldAnswer<T>> {
     const made = this.#last.then(async () => {
-      if (call.cancelled) throw new SynodError('cancelled', 'nobody waits for this answer any more');
+      if (call.cancelled) throw new SynodError('cancelled', 'the caller is no longer waiting for this response');
       if (this.#backlog.isUnread) throw tooMuchUnread();
       const answer = await ask();
       const most = this.#backlog.limits.unreadBytes / 2;

@@ -80,7 +80,7 @@ export class SessionServer<Request, Answer> {
   #read({ items, withdrawn = [] }: Asked<Request>): void {
     if (items.length > maxItems) {
       this.#call.pause();
-      return fail(this.#call, new SynodError('invalid_argument', `items are more than ${maxItems}`));
+      return fail(this.#call, new SynodError('invalid_argument', `too many items in one frame (limit ${maxItems})`));
     }
     for (const item of items) {
       const weight = this.#admission.weigh(item.request);

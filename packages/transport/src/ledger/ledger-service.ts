@@ -64,7 +64,8 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
   const implementation: LedgerServiceServer = {
     transfer: unary(async (request, call) => ({ outcome: writeOutcome(await admission.answer(request, call)) })),
     transferBatch: unary(async ({ transfers }) => {
-      if (transfers.length > maxBatch) throw new SynodError('invalid_argument', `transfers are more than ${maxBatch}`);
+      if (transfers.length > maxBatch)
+        throw new SynodError('invalid_argument', `too many transfers in one batch (limit ${maxBatch})`);
       return { results: await Promise.all(transfers.map(batched)) };
     }, mutes),
     session: (call) => sessions.add(call),

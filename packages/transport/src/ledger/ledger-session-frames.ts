@@ -101,5 +101,5 @@ function decodeResult(reader: FieldReader, end: number): wire.TransferResult {
 
 function decodeEnum(reader: FieldReader, tag: number, end: number): number {
   const value = reader.numberField(tag, end);
-  return value < 2 ** 31 ? value : reject('message', 'holds an enumeration of more than 31 bits');
+  return value < 2 ** 31 ? value : reject('message', 'contains an enum value of more than 31 bits');
 }

@@ -85,8 +85,8 @@ export function readBlock(from: wire.Block | undefined): LedgerBlock {
 
 export function checkBlock(block: LedgerBlock): LedgerBlock {
   if (block.entries.length === 0 && !block.change) reject('block.entries', 'is empty');
-  if (!sha256.test(block.previous)) reject('block.previous', 'is no SHA-256');
-  if (!sha256.test(block.hash)) reject('block.hash', 'is no SHA-256');
+  if (!sha256.test(block.previous)) reject('block.previous', 'is not a SHA-256 hash');
+  if (!sha256.test(block.hash)) reject('block.hash', 'is not a SHA-256 hash');
   positive(block.height, 'block.height');
   readBallot(block.ballot, 'block.ballot');
   readChange(block.change);

@@ -176,7 +176,7 @@ describe('nonsense is refused by the name of its field', () => {
     ['block is missing', accept(Buffer.alloc(0))],
     ['block is damaged', accept(packed({}).subarray(0, -1))],
     ['block.entries is empty', accept(packed({ entries: [] }))],
-    ['block.previous is no SHA-256', accept(packed({ previous: '07' }))],
+    ['block.previous is not a SHA-256 hash', accept(packed({ previous: '07' }))],
     [
       'entry.transfer.amount must be at least 1',
       accept(packed({ entries: [{ ...logged, value: { ...aTransfer, amount: 0n } }] })),

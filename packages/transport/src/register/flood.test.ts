@@ -194,7 +194,10 @@ test('a frame of too many operations ends its session', async () => {
   const failed = new Promise<ServiceError>((resolve) => raw.on('error', resolve));
   raw.resume();
   raw.write(reads(Array.from({ length: 10_001 }, () => 'small')));
-  expect(await failed).toMatchObject({ code: status.INVALID_ARGUMENT, details: 'items are more than 10000' });
+  expect(await failed).toMatchObject({
+    code: status.INVALID_ARGUMENT,
+    details: 'too many items in one frame (limit 10000)',
+  });
 });
 
 test('watchers that read nothing hold a bounded number of bytes; who comes when it is full waits', async () => {

@@ -189,10 +189,12 @@ function readingWrites(bytes: Buffer): (reader: PackedReader) => WriteItem {
 function readCell(reader: PackedReader, bytes: Buffer, before: Cell | undefined): Cell | undefined {
   const flag = reader.byte();
   if (flag === 0) return undefined;
-  if ((flag & flags.cell) === 0 || flag > allFlags) reject('cell', `is neither there nor absent: ${flag}`);
+  if ((flag & flags.cell) === 0 || flag > allFlags) reject('cell', `has an invalid presence flag: ${flag}`);
   const counter = positive(reader.number(), 'cell.counter');
   const isSameLife = (flag & flags.sameLife) > 0;
-  const { writer, incarnation } = isSameLife ? (before ?? reject('cell', 'is the first')) : readLife(reader, bytes);
+  const { writer, incarnation } = isSameLife
+    ? (before ?? reject('cell', 'refers to a previous cell, but is the first'))
+    : readLife(reader, bytes);
   return { counter, writer, incarnation, value: (flag & flags.value) > 0 ? reader.raw(reader.number()) : undefined };
 }
 
@@ -208,6 +210,6 @@ function writeConfigId(mark: ConfigId): void {
 
 function readConfigId(reader: PackedReader, bytes: Buffer): ConfigId {
   const flag = reader.byte();
-  if (flag > 1) reject('mark', `is neither there nor absent: ${flag}`);
+  if (flag > 1) reject('mark', `has an invalid presence flag: ${flag}`);
   return flag === 1 ? incarnations.read(bytes, reader.skip(8)) : initialConfigId;
 }

@@ -9,7 +9,9 @@ export const maxConsultKeys = 1_000;
 
 /** Throws `SynodError` `invalid_argument`. */
 export function checkValue(value: Uint8Array): Uint8Array {
-  return value.length > maxValueBytes ? reject('value', `has ${value.length} bytes: at most ${maxValueBytes}`) : value;
+  return value.length > maxValueBytes
+    ? reject('value', `has ${value.length} bytes: the limit is ${maxValueBytes}`)
+    : value;
 }
 
 /** Throws `SynodError` `invalid_argument`, naming the field. */
@@ -23,8 +25,8 @@ export function checkOperation(operation: RegisterOperation): RegisterOperation 
 /** Each key is for itself, nothing is said of one that can not be; but none may be long enough to be a burden. */
 function checkConsult(consult: ConsultCommand): ConsultCommand {
   const { length } = consult.keys;
-  if (length < 1 || length > maxConsultKeys) reject('keys', `are ${length}: 1 to ${maxConsultKeys}`);
+  if (length < 1 || length > maxConsultKeys) reject('keys', `must number 1 to ${maxConsultKeys}, got ${length}`);
   if (consult.keys.some((key) => key.length > maxKeyLength))
-    reject('keys', `hold one of more than ${maxKeyLength} characters`);
+    reject('keys', `include one longer than ${maxKeyLength} characters`);
   return consult;
 }

@@ -190,9 +190,9 @@ describe('nonsense is refused by the name of its field', () => {
     ['key is not valid Unicode', withAt(keyAt, Buffer.from([0x80]))],
     ['cell.counter must be at least 1', packed({ cell: { ...aCell, counter: 0 } })],
     ['cell.writer is empty', packed({ cell: { ...aCell, writer: '' } })],
-    ['cell is neither there nor absent: 2', withAt(flagAt, Buffer.from([2]))],
-    ['cell is neither there nor absent: 9', withAt(flagAt, Buffer.from([9]))],
-    ['cell is the first', withAt(flagAt, Buffer.from([5]))],
+    ['cell has an invalid presence flag: 2', withAt(flagAt, Buffer.from([2]))],
+    ['cell has an invalid presence flag: 9', withAt(flagAt, Buffer.from([9]))],
+    ['cell refers to a previous cell, but is the first', withAt(flagAt, Buffer.from([5]))],
     [
       'cell is missing',
       Buffer.concat([Buffer.from([0x1f]), told.subarray(1, 9), Buffer.from('0001010161', 'hex'), Buffer.from([0])]),

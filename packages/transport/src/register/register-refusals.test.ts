@@ -95,7 +95,7 @@ describe('a value', () => {
 
   test('of one byte more is refused by the node, and the session lives on', async () => {
     const tooLong = Buffer.concat([value, Buffer.from('x')]);
-    const details = 'value has 1048577 bytes: at most 1048576';
+    const details = 'value has 1048577 bytes: the limit is 1048576';
     const failure = await raw.failure(methods.write, { key: 'a', value: tooLong });
     expect(failure).toEqual({ status: status.INVALID_ARGUMENT, details, code: 'invalid_argument', definite: 'true' });
     const session = new RawSession();
@@ -109,7 +109,11 @@ describe('a value', () => {
 
   test('of one byte more is refused by the connection itself, alone and on a session', async () => {
     const tooLong = new Uint8Array(mebibyte + 1);
-    const refused = { code: 'invalid_argument', message: 'value has 1048577 bytes: at most 1048576', definite: true };
+    const refused = {
+      code: 'invalid_argument',
+      message: 'value has 1048577 bytes: the limit is 1048576',
+      definite: true,
+    };
     await expect(calls.write('a', tooLong)).rejects.toMatchObject(refused);
     const session = calls.session();
     const answer = new Promise((resolve) => session.submit({ type: 'write', key: 'a', value: tooLong }, resolve));

@@ -200,7 +200,7 @@ function decodeReply(reader: FieldReader, bytes: Buffer, end: number): ReplicaRe
   }
   reader.expect(field.number4);
   const replicas = positive(reader.number(), 'replicas');
-  if (replicas > maxUint32) reject('replicas', 'are more than fit their field');
+  if (replicas > maxUint32) reject('replicas', 'exceed the range of their field');
   reader.expect(field.sized5);
   const basis = decodeIncarnation(reader, bytes);
   reader.endsAt(end);

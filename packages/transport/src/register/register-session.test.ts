@@ -60,14 +60,14 @@ test('a replica tells a client that reads by itself what it holds, or when that 
 test.each([0, 1_001])('a replica is asked of 1 to 1,000 registers at once, not of %i', async (length) => {
   const keys = Array.from({ length }, (_, i) => `free/${i}`);
   expect(await submit({ type: 'consult', keys, timestampOnly: true })).toMatchObject({
-    ...{ code: 'invalid_argument', message: `keys are ${length}: 1 to 1000`, definite: true },
+    ...{ code: 'invalid_argument', message: `keys must number 1 to 1000, got ${length}`, definite: true },
   });
 });
 
 test('a replica is asked of no key that is longer than any can be: it would be remembered', async () => {
   const keys = ['free/a', 'free/'.padEnd(513, 'a')];
   expect(await submit({ type: 'consult', keys, timestampOnly: true })).toMatchObject({
-    ...{ code: 'invalid_argument', message: 'keys hold one of more than 512 characters', definite: true },
+    ...{ code: 'invalid_argument', message: 'keys include one longer than 512 characters', definite: true },
   });
 });
 

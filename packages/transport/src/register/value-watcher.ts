@@ -47,7 +47,7 @@ export class ValueWatcher {
     const bytes = value.value?.length ?? 0;
     const isBehind = this.#waiting >= maxWaiting || this.#waitingBytes + bytes > maxWaitingBytes;
     if (isBehind || !this.#backlog.takes(this.#waitingBytes + bytes)) {
-      return this.fail(new SynodError('resource_exhausted', 'too many values wait to be read: watch again'));
+      return this.fail(new SynodError('resource_exhausted', 'the watcher fell too far behind: start a new watch'));
     }
     this.#waiting++;
     this.#waitingBytes += bytes;

@@ -64,7 +64,7 @@ test('calls beyond a number are refused, and served again when others have ended
   await expect(good.balance('S1')).rejects.toMatchObject({
     code: 'resource_exhausted',
     definite: true,
-    message: '3 calls are open already; nothing was done',
+    message: 'too many open calls (limit 3); nothing was done',
   });
   first[0]!.close();
   await codeAtEnd(first[0]!);

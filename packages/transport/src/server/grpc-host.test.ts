@@ -309,7 +309,7 @@ test('a request that can not be read is the mistake of who sent it, and says so 
   });
   expect(error).toMatchObject({
     code: status.INVALID_ARGUMENT,
-    details: expect.stringMatching(/^the request can not be read: /),
+    details: expect.stringMatching(/^the request cannot be decoded: /),
   });
   expect(error.metadata.get('synod-code')).toEqual(['invalid_argument']);
 });

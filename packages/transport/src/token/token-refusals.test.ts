@@ -36,11 +36,11 @@ const invalid = (details: string): object => ({
 describe('an id that none can be is refused by every method, and never reaches the registers:', () => {
   const cases: [message: string, id: string][] = [
     ['id: is empty', ''],
-    ['id: has 257 bytes: at most 256', 'x'.repeat(257)],
-    ['id: has 258 bytes: at most 256', '漢'.repeat(86)],
-    ['id: has 1048576 bytes: at most 256', 'x'.repeat(1024 * 1024)],
-    ['id: holds a control character', 'a\u0000b'],
-    ['id: holds a control character', 'a\nb'],
+    ['id: has 257 bytes: the limit is 256', 'x'.repeat(257)],
+    ['id: has 258 bytes: the limit is 256', '漢'.repeat(86)],
+    ['id: has 1048576 bytes: the limit is 256', 'x'.repeat(1024 * 1024)],
+    ['id: contains a control character', 'a\u0000b'],
+    ['id: contains a control character', 'a\nb'],
   ];
 
   test.each(cases)('%s (%#), of a foreign client', async (message, id) => {
@@ -71,7 +71,7 @@ describe('a write that makes no sense is refused, and never reaches the register
     ['domain: low > mid (6 > 5): low <= mid < high', { domain: { ...domain, low: 6n } }],
     ['domain: mid >= high (25 >= 25): low <= mid < high', { domain: { ...domain, mid: 25n } }],
     ['domain: mid >= high (0 >= 0): low <= mid < high', { domain: { low: 0n, mid: 0n, high: 0n } }],
-    ['name: has 1025 bytes: at most 1024', { name: 'x'.repeat(1025) }],
+    ['name: has 1025 bytes: the limit is 1024', { name: 'x'.repeat(1025) }],
     ['name: is not valid Unicode', { name: 'a\uFFFD' }],
     [
       'domain: [0, 10000001) has 10000001 numbers: the range bound is 10000000',

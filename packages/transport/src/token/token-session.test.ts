@@ -55,7 +55,7 @@ class EndlessTokens implements TokenBackend {
     this.signals.set(id, signal!);
     return new Promise((resolve, reject) => {
       this.#finish.set(id, resolve);
-      signal!.addEventListener('abort', () => reject(new SynodError('cancelled', 'the caller gave up')));
+      signal!.addEventListener('abort', () => reject(new SynodError('cancelled', 'cancelled by the caller')));
     });
   }
 }
@@ -104,7 +104,7 @@ describe('nobody waits any more, and the search stops:', () => {
     expect(results[1]).toEqual({
       number: 2,
       result: {
-        result: { $case: 'failure', value: { code: 'cancelled', message: 'the caller gave up', definite: true } },
+        result: { $case: 'failure', value: { code: 'cancelled', message: 'cancelled by the caller', definite: true } },
       },
     });
     expect(backend.givenUp).toEqual(['b']);
