@@ -30,9 +30,12 @@ export class ClientCore {
   /** Throws `SynodError` `invalid_argument`. */
   constructor(options: ConnectOptions) {
     const { timeoutMs = 10_000, hedgeMs = 200, readFrom = 'server' } = options;
-    if (!(hedgeMs >= 0)) throw new SynodError('invalid_argument', `hedgeMs: 0 or more, not ${hedgeMs}`);
+    if (!(hedgeMs >= 0)) throw new SynodError('invalid_argument', `hedgeMs: must be 0 or greater, got ${hedgeMs}`);
     if (!readSources.includes(readFrom)) {
-      throw new SynodError('invalid_argument', `readFrom: ${readSources.join(' or ')}, not ${String(readFrom)}`);
+      throw new SynodError(
+        'invalid_argument',
+        `readFrom: must be ${readSources.join(' or ')}, got ${String(readFrom)}`,
+      );
     }
     this.readsFromReplicas = readFrom === 'replicas';
     this.servers = new Servers(options);

@@ -36,7 +36,7 @@ export function connect(options: ConnectOptions | ConnectOptions['servers'] | st
   warnOfUnknownOptions('connect', given, connectOptions);
   const servers = typeof given?.servers === 'string' ? given.servers.split(',').map((it) => it.trim()) : given?.servers;
   if (!Array.isArray(servers) || !servers.every(isServer)) {
-    const problem = `servers: expected 'host:port' or a list of addresses, not ${inspect(servers ?? options)}`;
+    const problem = `servers: expected 'host:port' or a list of addresses, got ${inspect(servers ?? options)}`;
     throw new SynodError('invalid_argument', problem);
   }
   return new SynodClient((servers === given?.servers ? given : { ...given, servers }) as ConnectOptions);

@@ -19,7 +19,7 @@ function refuses(node: StandNode, type: string, errors: SynodError[]): void {
 
 const noQuorum = (definite: boolean): SynodError =>
   new SynodError('no_quorum', definite ? 'nothing was written' : 'it may still take effect', { definite });
-const notReady = new SynodError('not_ready', 'it must be known to its peers');
+const notReady = new SynodError('not_ready', 'it must first register with its peers');
 
 describe('a writer that is down', () => {
   test('a write waits for it, and is made when it comes', async () => {
@@ -95,7 +95,7 @@ describe('a session that ends under a write', () => {
     refuses(node('S1'), 'write', [noQuorum(false), new SynodError('resource_exhausted', 'too many')]);
     await expect(register.write('x', { retryIndefinite: true })).rejects.toMatchObject({
       code: 'resource_exhausted',
-      message: 'too many, but it was sent before and may have happened then',
+      message: 'too many, but an earlier attempt was sent and may have taken effect',
       definite: false,
     });
   });

@@ -120,7 +120,7 @@ describe('lifeSignMs', () => {
   });
 
   test.each([0, -1, NaN])('%d is none', (lifeSignMs) => {
-    expect(() => connect({ servers: ['127.0.0.1:1'], lifeSignMs })).toThrow(/^lifeSignMs: more than 0, not/);
+    expect(() => connect({ servers: ['127.0.0.1:1'], lifeSignMs })).toThrow(/^lifeSignMs: must be greater than 0, got/);
   });
 });
 

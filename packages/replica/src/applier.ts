@@ -50,7 +50,7 @@ export class Applier<Command, Result> {
   /** Throws `SynodError` `config` if the log ends at `height`, where the state is said to hold more: it is another log's. */
   mustReach(height: number): void {
     if (height >= this.#after) return;
-    const message = `after: the state is said to hold block ${this.#after}, but the log ends at block ${height}: it is not of this log`;
+    const message = `after: the state claims to include block ${this.#after}, but the log ends at block ${height}: the state does not belong to this log`;
     throw new SynodError('config', message, { definite: false });
   }
 

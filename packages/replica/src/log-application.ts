@@ -44,7 +44,7 @@ export function logApplication(
       configuration,
       difference: (before) => (before === configuration ? undefined : `servers ${before}, not ${configuration}`),
       whenDamaged:
-        'Restore the data directory as it was when the server last ran, or replace the server: it does not start with ' +
+        'Restore the data directory as it was when the server last ran, or replace the server: it cannot start with ' +
         'an empty one.',
     },
     definition: records.attach(log, () => applier.applyArrived()),

@@ -114,13 +114,17 @@ test('without a majority `submit` and `sync` end, and say whether anything may h
 });
 
 test.each([
-  ['a server of a new cluster', {}, 'start the others too: the servers of a new cluster must meet once'],
-  ['a replacement', { replacement: true }, 'give it its place with `synod cluster replace`'],
+  [
+    'a server of a new cluster',
+    {},
+    'start the others too: the servers of a new cluster must reach each other on first start',
+  ],
+  ['a replacement', { replacement: true }, 'accept it with `synod cluster replace`'],
 ])(
   '%s that the others do not know says what to do, as the error that the package exports',
   async (_, options, advice) => {
     const [s1] = await Promise.all([cluster.start('S1', { quorumTimeoutMs: 2000, ...options }), cluster.start('S2')]);
-    const message = `S1 is not known to a majority of its peers yet: ${advice}`;
+    const message = `S1 has not registered with a majority of its peers yet: ${advice}`;
     const refused = await Promise.all(
       [s1.submit('early'), s1.sync()].map((asked) => asked.catch((error: unknown) => error)),
     );
@@ -164,15 +168,15 @@ test('a state that is said to hold more than the log has is refused when that is
   const [, s2] = await cluster.startAll();
   await s2!.stop();
   const other = await cluster.start('S2', { after: 1000 });
-  const refused = { code: 'config', message: expect.stringContaining('it is not of this log') };
+  const refused = { code: 'config', message: expect.stringContaining('the state does not belong to this log') };
   await expect(other.submit('a')).rejects.toMatchObject(refused);
   await expect(other.sync()).rejects.toMatchObject(refused);
 });
 
 test.each([
-  ['undefined', undefined, 'a command is what JSON can hold, not undefined'],
-  ['a bigint', 5n, 'a command is what JSON can hold, not bigint: Do not know how to serialize a BigInt'],
-  ['1 MiB of text', 'x'.repeat(2 ** 20), 'a value of 1048578 bytes: at most 1048576 (messageBytes)'],
+  ['undefined', undefined, 'a command must be JSON-serializable, got undefined'],
+  ['a bigint', 5n, 'a command must be JSON-serializable, got bigint: Do not know how to serialize a BigInt'],
+  ['1 MiB of text', 'x'.repeat(2 ** 20), 'value is too large: 1048578 bytes, limit 1048576 (messageBytes)'],
 ])('a command that can not be sent is refused: %s', async (_, command, message) => {
   const replica = await cluster.start('S1');
   await expect(replica.submit(command as string)).rejects.toMatchObject({ code: 'invalid_argument', message });
@@ -180,12 +184,12 @@ test.each([
 
 test.each([
   [{ id: 'S9' }, 'id: there is no server "S9" in cluster words: write S1, S2, S3'],
-  [{ after: -1 }, 'after: a height is a whole number from 0, not -1'],
-  [{ quorumTimeoutMs: Number.NaN }, 'quorumTimeoutMs: milliseconds, from 2000 on, not NaN'],
-  [{ patienceMs: '5000' as unknown as number }, 'patienceMs: milliseconds, from 2000 on, not "5000"'],
-  [{ diskIo: 'fast' as 'auto' }, 'diskIo: one of auto, async-writes, async, not "fast"'],
-  [{ acceptChangedOutcomes: 'no' as unknown as boolean }, 'acceptChangedOutcomes: true or false, not "no"'],
-  [{ apply: undefined }, 'apply: a function, not undefined'],
+  [{ after: -1 }, 'after: must be a whole number of at least 0, got -1'],
+  [{ quorumTimeoutMs: Number.NaN }, 'quorumTimeoutMs: must be at least 2000 milliseconds, got NaN'],
+  [{ patienceMs: '5000' as unknown as number }, 'patienceMs: must be at least 2000 milliseconds, got "5000"'],
+  [{ diskIo: 'fast' as 'auto' }, 'diskIo: must be one of auto, async-writes, async, got "fast"'],
+  [{ acceptChangedOutcomes: 'no' as unknown as boolean }, 'acceptChangedOutcomes: must be true or false, got "no"'],
+  [{ apply: undefined }, 'apply: must be a function, got undefined'],
   [{ servers: [] }, 'options of the replica: servers: is empty, for example [{id: S1, address: 127.0.0.1:7001}]'],
   [
     { servers: [{ id: 'S1', address: 'here' }] },
@@ -217,6 +221,6 @@ describe('after a restart', () => {
     await (await cluster.start('S1')).stop();
     const servers = [...cluster.servers.slice(0, 2), { id: 'S9', address: cluster.servers[2]!.address }];
     const refused = cluster.start('S1', { servers });
-    await expect(refused).rejects.toThrow(/the store in .* was made with servers S1 S2 S3, not S1 S2 S9$/);
+    await expect(refused).rejects.toThrow(/the store in .* was created with servers S1 S2 S3, not S1 S2 S9$/);
   });
 });

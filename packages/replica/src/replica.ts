@@ -96,5 +96,7 @@ function toJson(command: unknown): string {
   }
   if (text !== undefined) return text;
   const why = cause instanceof Error ? `: ${cause.message}` : '';
-  throw new SynodError('invalid_argument', `a command is what JSON can hold, not ${typeof command}${why}`, { cause });
+  throw new SynodError('invalid_argument', `a command must be JSON-serializable, got ${typeof command}${why}`, {
+    cause,
+  });
 }

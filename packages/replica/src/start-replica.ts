@@ -72,19 +72,22 @@ export async function startReplica<Command, Result>(
   const timeoutOption =
     options.quorumTimeoutMs === undefined && 'patienceMs' in options ? 'patienceMs' : 'quorumTimeoutMs';
   const { [timeoutOption]: quorumTimeoutMs = defaultQuorumTimeoutMs } = options;
-  if (typeof apply !== 'function') throw new SynodError('config', `apply: a function, not ${String(apply)}`);
+  if (typeof apply !== 'function') throw new SynodError('config', `apply: must be a function, got ${String(apply)}`);
   if (!Number.isSafeInteger(after) || after < 0) {
-    throw new SynodError('config', `after: a height is a whole number from 0, not ${after}`);
+    throw new SynodError('config', `after: must be a whole number of at least 0, got ${after}`);
   }
   if (typeof quorumTimeoutMs !== 'number' || !(quorumTimeoutMs >= minQuorumTimeoutMs)) {
     const given = typeof quorumTimeoutMs === 'number' ? quorumTimeoutMs : JSON.stringify(quorumTimeoutMs);
-    throw new SynodError('config', `${timeoutOption}: milliseconds, from ${minQuorumTimeoutMs} on, not ${given}`);
+    throw new SynodError(
+      'config',
+      `${timeoutOption}: must be at least ${minQuorumTimeoutMs} milliseconds, got ${given}`,
+    );
   }
   const { acceptChangedOutcomes = false } = options;
   if (typeof acceptChangedOutcomes !== 'boolean') {
     throw new SynodError(
       'config',
-      `acceptChangedOutcomes: true or false, not ${JSON.stringify(acceptChangedOutcomes)}`,
+      `acceptChangedOutcomes: must be true or false, got ${JSON.stringify(acceptChangedOutcomes)}`,
     );
   }
   const cluster = checkCluster({ cluster: name, servers: options.servers }, 'options of the replica');
@@ -111,8 +114,8 @@ export async function startReplica<Command, Result>(
     throw error;
   }
   const whenUnknown = options.replacement
-    ? 'give it its place with `synod cluster replace`'
-    : 'start the others too: the servers of a new cluster must meet once';
+    ? 'accept it with `synod cluster replace`'
+    : 'start the others too: the servers of a new cluster must reach each other on first start';
   const advice = () => [whenUnknown, ...refusalsIn(events.last(refusalsAmong))].join('; ');
   return new Replica({ server, door, applier, advice });
 }

@@ -22,7 +22,7 @@ export class Thrown {
   tell(height: number, error: unknown): void {
     const now = performance.now();
     if (now - this.#saidAt < quietMs) return void this.#unsaid++;
-    const before = this.#unsaid === 0 ? '' : `, and ${this.#unsaid} times since the last line`;
+    const before = this.#unsaid === 0 ? '' : `, and ${this.#unsaid} times since the last log line`;
     const message = `apply threw for a command of block ${height}${before}: ${messageOf(error)}`;
     this.#events().add('warn', 'apply-threw', message, { height: String(height) });
     [this.#saidAt, this.#unsaid] = [now, 0];

@@ -52,7 +52,7 @@ export function askMany<Command, Outcome, Result>(
 
 /** A server that answers something else than it was asked is not believed. */
 export function strange({ type }: { readonly type: string }): SynodError {
-  return new SynodError('internal', `the server answered '${type}', which was not asked for`, { definite: false });
+  return new SynodError('internal', `unexpected '${type}' response from the server`, { definite: false });
 }
 
 /** One operation, and the promise of its result. */

@@ -30,7 +30,7 @@ export abstract class Call<Command, Outcome> implements Circumstances<Command, O
     const operations = commands.map((command, number) => this.#operation(command, number));
     this.#missing = commands.length;
     if (this.core.isClosed) return giveUp(operations, 'the client is closed');
-    if (signal?.aborted) return giveUp(operations, 'the caller gave up');
+    if (signal?.aborted) return giveUp(operations, 'cancelled by the caller');
     if (signal && operations.length > 0) this.#listen(signal, operations);
     for (const operation of operations) operation.start(start);
   }
@@ -53,7 +53,7 @@ export abstract class Call<Command, Outcome> implements Circumstances<Command, O
   }
 
   #listen(signal: AbortSignal, operations: readonly Running[]): void {
-    this.#abort = () => giveUp(operations, 'the caller gave up');
+    this.#abort = () => giveUp(operations, 'cancelled by the caller');
     signal.addEventListener('abort', this.#abort);
   }
 }

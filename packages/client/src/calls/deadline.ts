@@ -20,7 +20,7 @@ export class Deadline {
   /** Throws `SynodError` `invalid_argument`. */
   constructor({ timeoutMs, signal }: CallOptions, defaultMs: number, start = performance.now()) {
     const wanted = timeoutMs ?? defaultMs;
-    if (!(wanted > 0)) throw new SynodError('invalid_argument', `timeoutMs: more than 0, not ${wanted}`);
+    if (!(wanted > 0)) throw new SynodError('invalid_argument', `timeoutMs: must be greater than 0, got ${wanted}`);
     this.timeoutMs = Math.min(wanted, maxTimeoutMs);
     this.signal = signal;
     // A caller may give many calls one signal.
@@ -39,7 +39,7 @@ export class Deadline {
   async within<T>(shared: Promise<T>, what: string): Promise<T> {
     const over = new AbortController();
     const late = pause(this.rest().timeoutMs, this.signal, over.signal).then(() => {
-      throw new SynodError('deadline', `${what} did not come in ${this.timeoutMs} ms`);
+      throw new SynodError('deadline', `${what} timed out after ${this.timeoutMs} ms`);
     });
     try {
       return await Promise.race([shared, late]);

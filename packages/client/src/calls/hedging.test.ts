@@ -194,6 +194,6 @@ test('a server that works off what it was asked in order is asked alone, however
 
 test('options that can never work are refused at once', async () => {
   const { client } = await stand();
-  expect(() => client({ hedgeMs: -1 })).toThrow('hedgeMs: 0 or more, not -1');
-  expect(() => client({ hedgeMs: NaN })).toThrow('hedgeMs: 0 or more, not NaN');
+  expect(() => client({ hedgeMs: -1 })).toThrow('hedgeMs: must be 0 or greater, got -1');
+  expect(() => client({ hedgeMs: NaN })).toThrow('hedgeMs: must be 0 or greater, got NaN');
 });

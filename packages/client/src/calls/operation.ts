@@ -116,7 +116,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
       this.#place = place + 1;
       this.#send(link, nodes.length, now, this.#mustCheck(link, now));
     } else if (this.#tries.length === 0) {
-      this.#redirect(new SynodError('unknown_server', `nobody says where ${nodes.join(' or ')} can be reached`), 1);
+      this.#redirect(new SynodError('unknown_server', `no address is known for ${nodes.join(' or ')}`), 1);
     }
   }
 
@@ -235,7 +235,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     if (!waiting || this.#call.traffic.session(waiting.link).isOpen) return;
     const definite = !this.#withdraw(waiting);
     waiting.link.health.failed(now);
-    const message = `${waiting.link.address} did not take the connection in time`;
+    const message = `${waiting.link.address} did not accept the connection in time`;
     this.#failed(new SynodError('unavailable', message, { definite }), 2, now);
   }
 
@@ -278,7 +278,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #withCertainty(error: SynodError): SynodError {
     const definite = this.#isDefinite;
     if (error.definite === definite) return error;
-    const before = definite ? '' : ', but it was sent before and may have happened then';
+    const before = definite ? '' : ', but an earlier attempt was sent and may have taken effect';
     return new SynodError(error.code, `${error.message}${before}`, { definite, cause: error });
   }
 

@@ -7,7 +7,7 @@ export async function pause(ms: number, given: AbortSignal | undefined, closed: 
   try {
     await sleep(ms, undefined, { signal });
   } catch {
-    const who = closed.aborted ? 'the client was closed' : 'the caller gave up';
+    const who = closed.aborted ? 'the client was closed' : 'cancelled by the caller';
     throw new SynodError('cancelled', `${who} before anything was sent`);
   }
 }

@@ -18,7 +18,7 @@ export function tooLate({ what, timeoutMs, sent, isDefinite, problem }: Late): S
   const unanswered = `${what} was not answered in ${timeoutMs} ms`;
   if (!isDefinite) {
     // What an earlier try came to says nothing of the one that was lost.
-    const before = problem?.definite ? `; an earlier try: ${problem.message}` : because;
+    const before = problem?.definite ? `; an earlier attempt: ${problem.message}` : because;
     const message = `${unanswered}, its outcome is unknown${before}`;
     return new SynodError('deadline', message, { definite: false, cause: problem });
   }

@@ -176,15 +176,15 @@ describe('inspection', () => {
 });
 
 test.each([
-  [{ limit: 0 }, 'limit: a whole number from 1 on, not 0'],
-  [{ from: -1 }, 'from: a whole number from 1 on, not -1'],
+  [{ limit: 0 }, 'limit: must be a whole number of at least 1, got 0'],
+  [{ from: -1 }, 'from: must be a whole number of at least 1, got -1'],
 ])('blocks that there can not be are refused: %j', async (range, message) => {
   const { client } = await cluster(1);
   await expect(client().ledger.blocks('S1', range).next()).rejects.toMatchObject({ code: 'invalid_argument', message });
 });
 
 test('options that can never work are refused at once', () => {
-  expect(() => connect({ servers: [] })).toThrow('servers: at least one is needed');
+  expect(() => connect({ servers: [] })).toThrow('servers: at least one address is required');
   expect(() => connect({ servers: ['S1'] })).toThrow("servers: 'S1' is not host:port");
   for (const address of ['http://127.0.0.1:7001', '127.0.0.1:99999', '127.0.0.1:0']) {
     expect(() => connect({ servers: [address] })).toThrow(`servers: '${address}' is not host:port`);

@@ -188,13 +188,14 @@ export class LedgerClient {
     const deadline = this.#core.deadline(options);
     return retry(deadline, this.#core.closed, async () => {
       const known = this.#homes.known(account);
-      const home = known ?? (await deadline.within(this.#homes.of(account), `the home of ${account}`));
+      const home =
+        known ?? (await deadline.within(this.#homes.of(account), `looking up the home server of ${account}`));
       try {
         return await ask(home.calls.ledger, deadline.rest());
       } catch (error) {
         if (!(error instanceof SynodError) || error.code !== 'wrong_home') throw error;
         await this.#homes.relearn(home);
-        const { calls } = await deadline.within(this.#homes.of(account), `the home of ${account}`);
+        const { calls } = await deadline.within(this.#homes.of(account), `looking up the home server of ${account}`);
         return ask(calls.ledger, deadline.rest());
       }
     });
@@ -210,5 +211,5 @@ export class LedgerClient {
 /** Throws `SynodError` `invalid_argument`. */
 function mustBeWhole(name: string, value: number | undefined, least: number): void {
   if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
-  throw new SynodError('invalid_argument', `${name}: a whole number from ${least} on, not ${value}`);
+  throw new SynodError('invalid_argument', `${name}: must be a whole number of at least ${least}, got ${value}`);
 }

@@ -61,9 +61,9 @@ export class TransferCall implements Timed {
   start(): void {
     const { signal } = this.#deadline;
     if (this.#core.isClosed) return this.giveUp('the client is closed');
-    if (signal?.aborted) return this.giveUp('the caller gave up');
+    if (signal?.aborted) return this.giveUp('cancelled by the caller');
     if (signal) {
-      this.#abort = () => this.giveUp('the caller gave up');
+      this.#abort = () => this.giveUp('cancelled by the caller');
       signal.addEventListener('abort', this.#abort);
     }
     this.#wakeAt(this.#deadline.end);

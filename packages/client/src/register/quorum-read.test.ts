@@ -161,7 +161,7 @@ describe('a client that reads from the replicas', () => {
     const note = ({ message }: Error): number => ends.push(message);
     await Promise.all(reads.map((read) => read.catch(note)));
     const late = (key: string, ms: number): string => `the read of register "any/${key}" was not answered in ${ms} ms`;
-    expect(ends).toEqual(['the caller gave up', late('c', 100), late('d', 200), late('b', 400)]);
+    expect(ends).toEqual(['cancelled by the caller', late('c', 100), late('d', 200), late('b', 400)]);
   });
 
   test('can give up, before and after a replica was asked to read', async () => {
@@ -184,7 +184,7 @@ describe('a client that reads from the replicas', () => {
 test('a source of reads that there is not is refused', () => {
   const options = { servers: ['127.0.0.1:1'], readFrom: 'quorum' as 'replicas' };
   expect(() => connect(options)).toThrow(
-    expect.objectContaining({ code: 'invalid_argument', message: 'readFrom: server or replicas, not quorum' }),
+    expect.objectContaining({ code: 'invalid_argument', message: 'readFrom: must be server or replicas, got quorum' }),
   );
 });
 

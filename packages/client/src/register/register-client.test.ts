@@ -32,7 +32,7 @@ describe('a register', () => {
     await expect(client().register('one/a').write('half \uD800')).rejects.toMatchObject({
       code: 'invalid_argument',
       definite: true,
-      message: 'value: text is not well-formed Unicode; give bytes',
+      message: 'value: the string is not well-formed Unicode; pass a Uint8Array instead',
     });
     expect(asked(node('S1'), 'write')).toBe(0);
   });
@@ -44,7 +44,7 @@ describe('a register', () => {
       .write(value as never);
     await expect(write).rejects.toMatchObject({
       code: 'invalid_argument',
-      message: expect.stringContaining('value: text or a Uint8Array, not'),
+      message: expect.stringContaining('value: must be a string or a Uint8Array, got'),
     });
     expect(asked(node('S1'), 'write')).toBe(0);
   });

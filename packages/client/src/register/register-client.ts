@@ -187,11 +187,17 @@ function toCommand({ key, value }: RegisterWrite): KeyOperation | SynodError {
   if (value instanceof Uint8Array || types.isUint8Array(value)) return { type: 'write', key, value };
   // Other things would be written as what a buffer makes of them: nothing, mostly.
   if (typeof value !== 'string') {
-    return new SynodError('invalid_argument', `value: text or a Uint8Array, not ${inspect(value, { depth: 0 })}`);
+    return new SynodError(
+      'invalid_argument',
+      `value: must be a string or a Uint8Array, got ${inspect(value, { depth: 0 })}`,
+    );
   }
   // An encoder would write another text than this, without a word.
   if (/\p{Surrogate}/u.test(value)) {
-    return new SynodError('invalid_argument', 'value: text is not well-formed Unicode; give bytes');
+    return new SynodError(
+      'invalid_argument',
+      'value: the string is not well-formed Unicode; pass a Uint8Array instead',
+    );
   }
   return { type: 'write', key, value: Buffer.from(value) };
 }

@@ -105,8 +105,7 @@ class Replicas implements Chooser {
     this.replicas = access.readers;
     const place = choose(access.readers, this.#place, servers, this, performance.now());
     const link = servers.at(access.readers[place] ?? '');
-    if (!link)
-      throw new SynodError('unknown_server', `nobody says where ${access.readers.join(' or ')} can be reached`);
+    if (!link) throw new SynodError('unknown_server', `no address is known for ${access.readers.join(' or ')}`);
     this.#place = place + 1;
     this.#link = link;
     return link;

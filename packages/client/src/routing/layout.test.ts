@@ -233,7 +233,7 @@ describe('servers', () => {
     ).rejects.toMatchObject({
       code: 'unknown_server',
       definite: true,
-      message: 'nobody says where S2 can be reached',
+      message: 'no address is known for S2',
     });
   });
 });

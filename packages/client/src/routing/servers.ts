@@ -40,9 +40,9 @@ export class Servers {
 
   /** Throws `SynodError` `invalid_argument`. */
   constructor({ servers, cluster, lifeSignMs, useProxy }: ConnectOptions) {
-    if (servers.length === 0) throw new SynodError('invalid_argument', 'servers: at least one is needed');
+    if (servers.length === 0) throw new SynodError('invalid_argument', 'servers: at least one address is required');
     if (lifeSignMs !== undefined && !(lifeSignMs > 0)) {
-      throw new SynodError('invalid_argument', `lifeSignMs: more than 0, not ${lifeSignMs}`);
+      throw new SynodError('invalid_argument', `lifeSignMs: must be greater than 0, got ${lifeSignMs}`);
     }
     this.#options = { cluster, lifeSignMs, useProxy, unreachable: () => void this.#seek() };
     this.#given = servers.map((server) => {
@@ -90,7 +90,9 @@ export class Servers {
     if (!silent) throw new SynodError('unknown_server', `there is no server '${name}'; there are ${all}`);
     // Nothing was asked of the server that is meant, and the next try may find it: the caller's time is not up.
     const isSilent = silent instanceof SynodError && silent.code === 'deadline';
-    throw isSilent ? new SynodError('unavailable', `no server has said where '${name}' is`, { cause: silent }) : silent;
+    throw isSilent
+      ? new SynodError('unavailable', `no address is known for server '${name}'`, { cause: silent })
+      : silent;
   }
 
   /** A server has said who it is. */
