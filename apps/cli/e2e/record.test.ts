@@ -51,7 +51,7 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started 
   test('a file that can not be written', async () => {
     const output = captureOutput();
     expect(await main(['record', '--history', 'none/h.jsonl'])).toBe(exitCodes.usage);
-    expect(output.stderr).toMatch(/^synod: --history none\/h\.jsonl: there is no folder that takes it; .*\n$/);
+    expect(output.stderr).toMatch(/^synod: --history none\/h\.jsonl: the parent directory does not exist; .*\n$/);
   });
 
   test('nobody at the address', async () => {

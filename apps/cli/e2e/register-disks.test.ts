@@ -40,7 +40,7 @@ test('a server that lost its disk answers nothing before it recovered from all o
   await expect(registersOf('S3').read('r1')).rejects.toMatchObject({
     code: 'not_ready',
     definite: true,
-    message: expect.stringMatching(/^S3 takes no part yet: .*S1, S2.*nothing was done$/),
+    message: expect.stringMatching(/^S3 is not ready yet: .*S1, S2.*nothing was done$/),
   });
   // S1 and S3 would be a majority, but what S3 acknowledged in its former incarnation is gone.
   await expect(registersOf('S1').read('r1')).rejects.toMatchObject({ code: 'no_quorum', definite: true });
@@ -66,7 +66,7 @@ test('a server whose configuration gives a register another replica set than it 
   const { code, stderr } = await run(['--config', other, '--id', 'S3', '--data', local.directoryOf('S3')]);
   expect(code).toBe(dataDirectoryRefused);
   const told = expect.stringMatching(
-    /made with another configuration: key "r1" has writer S2, .*stored with writer S1, /,
+    /created with a different configuration: key "r1" has writer S2, .*stored with writer S1, /,
   );
   expect(stderr.trim().split('\n')).toEqual([told]);
 

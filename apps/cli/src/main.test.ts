@@ -61,7 +61,7 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started'
     [['run', '--config', 'none.yaml'], /^synod: .*none\.yaml/],
     [['run', '--config', 'x', '--servers', '3'], /^synod: --config names the servers and balances/],
     [['run', 'none.csv'], /^synod: none\.csv: there is no such file/],
-    [['up', 'bad.csv'], /^synod: bad\.csv: transaction file refused, nothing was run:\nline 2: S1 transfers to itself/],
+    [['up', 'bad.csv'], /^synod: bad\.csv: invalid transaction file, nothing was run:\nline 2: S1 transfers to itself/],
   ])('synod %j', async (args, message) => {
     await writeFile('bad.csv', '1,"(S1, S2, 3)","[S1, S2, S3]"\n,"(S1, S1, 3)",\n');
     expect(await main(args)).toBe(exitCodes.usage);
@@ -74,7 +74,7 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started'
 test('a dump that can not be written is refused before anything starts', async () => {
   expect(await main(['run', '--dump', 'none/dump.json'])).toBe(exitCodes.usage);
   expect(output.stderr).toBe(
-    'synod: --dump none/dump.json: there is no folder that takes it; a file that can be written is needed\n',
+    'synod: --dump none/dump.json: the parent directory does not exist; expected a writable file\n',
   );
   expect(await readdir(folder)).toEqual([]);
 });
@@ -84,7 +84,7 @@ test.each([['run'], ['up'], ['bench', 'register']])(
   async (...command) => {
     await writeFile('data', '');
     expect(await main([...command, '--data', 'data'])).toBe(exitCodes.usage);
-    expect(output.stderr).toMatch(/^synod: --data .*data: it is a file, .*; a folder that can be written is needed\n$/);
+    expect(output.stderr).toMatch(/^synod: --data .*data: it is a file, .*; expected a writable directory\n$/);
     expect(await readdir(folder)).toEqual(['data']);
   },
 );

@@ -39,15 +39,21 @@ describe('a wrong option is refused in one line', () => {
     [['--links', 'S2'], "option '--links <which>' argument 'S2' is invalid. Allowed choices are all, none."],
     [['--listen', 'here'], 'listen: "here" is not host:port, for example 127.0.0.1:7001'],
     [['--listen', '127.0.0.1:70000'], 'listen: "127.0.0.1:70000" is not host:port, for example 127.0.0.1:7001'],
-    [['--listen', '127.0.0.1:0'], 'listen: port 0 takes any port: the other servers could not find it'],
+    [
+      ['--listen', '127.0.0.1:0'],
+      'listen: port 0 picks a random port that the other servers cannot find: use a fixed port',
+    ],
     [['--id', 'S4'], 'id: there is no server "S4" in cluster test: write S1, S2, S3'],
     [['--data', ''], 'data directory: is empty: write its path'],
-    [['--failpoint', 'accept:after-write'], 'failpoints: only where faults are allowed (--allow-faults)'],
+    [['--failpoint', 'accept:after-write'], 'failpoints: requires fault injection to be enabled (--allow-faults)'],
     [
       ['--allow-faults', '--failpoint', 'accept'],
       '--failpoint: there is no failpoint "accept": write <type>:<point>, for example accept:after-release',
     ],
-    [['--allow-faults', '--failpoint', 'accept:after-write:0'], '--failpoint: hits are a number from 1 on, not 0'],
+    [
+      ['--allow-faults', '--failpoint', 'accept:after-write:0'],
+      '--failpoint: hits must be a number of at least 1, got 0',
+    ],
   ])('%j', async (args, line) => {
     expect(await refused(...required(), ...args)).toBe(line);
   });

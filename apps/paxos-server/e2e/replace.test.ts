@@ -92,15 +92,15 @@ test('what can not be replaced is refused in one line, who still runs above all'
       .catch(({ code, message }: SynodError) => `${code}: ${message}`);
   expect(await refused('S1', 'S9')).toBe('unknown_server: there is no server "S9": write S1, S2, S3, S4, S5');
   expect(await refused('S4', 'S4')).toBe(
-    'invalid_argument: S4 does not propose its own replacement: ask another server',
+    'invalid_argument: S4 cannot propose its own replacement: send the request to another server',
   );
   expect(await refused('S1', 'S4', { address: 'nowhere' })).toBe(
     'invalid_argument: address: "nowhere" is not host:port, for example 127.0.0.1:7001',
   );
   expect(await refused('S1', 'S4', { address: workspace.addressOf('S5') })).toBe(
-    `invalid_argument: address: ${workspace.addressOf('S5')} is that of S5`,
+    `invalid_argument: address: ${workspace.addressOf('S5')} already belongs to S5`,
   );
   expect(await refused('S1', 'S4')).toMatch(
-    /^unavailable: S4 still runs, on disk [0-9a-f]{16}: stop it first, for good$/,
+    /^unavailable: S4 is still running on disk [0-9a-f]{16}: stop it permanently first$/,
   );
 });

@@ -35,19 +35,19 @@ function yaml(ledger: string): string {
 }
 
 test.each([
-  ['{ initial: 50 }', 'account S1 holding 100 at first, not 50'],
-  ['{ accounts: [{ id: a, home: S1 }] }', 'an account S1, which is gone'],
+  ['{ initial: 50 }', 'account S1 with initial balance 100, not 50'],
+  ['{ accounts: [{ id: a, home: S1 }] }', 'account S1, which is no longer configured'],
   ['{ accounts: [{ id: S1, home: S1 }, { id: a, home: S1 }] }', 'no account a'],
-])('a store that was made with other accounts than %s is refused', async (ledger, why) => {
+])('a store that was created with other accounts than %s is refused', async (ledger, why) => {
   await used();
-  expect(await refusal(yaml(ledger))).toBe(`the store in …/data/S1/store was made with ${why}`);
+  expect(await refusal(yaml(ledger))).toBe(`the store in …/data/S1/store was created with ${why}`);
 });
 
 test('a store that was made with other servers is refused', async () => {
   await used();
   const two = `cluster: test\nservers: [{ id: S1, address: '${workspace.addressOf('S1')}' }, { id: S2, address: 'a:1' }]`;
   const accounts = '\nledger: { accounts: [{ id: S1, home: S1 }] }';
-  expect(await refusal(two + accounts)).toBe('the store in …/data/S1/store was made with servers S1, not S1, S2');
+  expect(await refusal(two + accounts)).toBe('the store in …/data/S1/store was created with servers S1, not S1, S2');
 });
 
 test('a store that another process has open is refused', async () => {

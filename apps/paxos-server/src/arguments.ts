@@ -18,23 +18,23 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
   return parseFlags<Arguments>(argv, {
     name: program,
     description: 'One server of a replicated bank ledger.',
-    configuration: 'cluster.yaml: the servers of the cluster, and what they start with',
+    configuration: 'path to cluster.yaml, which lists the servers and accounts',
     manifest: new URL('../package.json', import.meta.url),
     own: [
-      new Option('--id <server>', 'which of its servers this one is').makeOptionMandatory(),
-      new Option('--queue-rounds <when>', 'who starts rounds for pending transfers')
+      new Option('--id <server>', 'id of this server in the configuration').makeOptionMandatory(),
+      new Option('--queue-rounds <when>', 'when to start rounds for pending transfers')
         .choices(['automatic', 'on-request'])
         .default('automatic'),
       new Option(
         '--commit-interval-ms <ms>',
         'start a round this long after a local transfer; default: never',
       ).argParser(wholeNumber),
-      new Option('--snapshot-entries <number>', 'who lacks more is sent a snapshot')
+      new Option('--snapshot-entries <number>', 'send a snapshot to a peer that is more than this many entries behind')
         .argParser(wholeNumber)
         .default(defaultLimits.snapshotEntries),
       new Option(
         '--replacement',
-        'wait, on an empty data directory, to be accepted in the place of that server',
+        'start with an empty data directory and wait to be accepted as the replacement of server --id',
       ).default(false),
     ],
   });
@@ -43,5 +43,5 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
 function wholeNumber(text: string): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(number)) return number;
-  throw new InvalidArgumentError('A whole number from 0 on is needed.');
+  throw new InvalidArgumentError('Expected a whole number of at least 0.');
 }

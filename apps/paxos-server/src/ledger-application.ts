@@ -58,7 +58,7 @@ export function ledgerApplication(
 
 async function recovered(door: LedgerHandler): Promise<Recovered> {
   const { height, logLength, pending, waits, server, disk } = await door.status();
-  const waiting = waits ? `waits to be accepted as ${server} (disk ${disk}), ` : '';
+  const waiting = waits ? `waiting to be accepted as ${server} (disk ${disk}), ` : '';
   return {
     text: `${waiting}block ${height}, ${logLength} in the log, ${pending} pending`,
     fields: { height: String(height), logLength: String(logLength), pending: String(pending) },

@@ -59,7 +59,7 @@ test('a ledger has no registers and no phases: one server is silent as a whole',
   const admin = workspace.admin('S1');
   const refused = (what: string): { code: string; message: string } => ({
     code: 'invalid_argument',
-    message: `this server has no ${what}: only all of it can be silent`,
+    message: `this server has no ${what}: only the whole server can be silenced`,
   });
   await expect(admin.silence({ key: 'S1', phase: undefined, afterMs: 0 })).rejects.toMatchObject(refused('registers'));
   await expect(admin.silence({ token: '1', phase: undefined, afterMs: 0 })).rejects.toMatchObject(refused('tokens'));

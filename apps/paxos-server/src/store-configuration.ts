@@ -14,7 +14,7 @@ export function storeConfiguration(cluster: Cluster): StoreConfiguration {
       return fingerprint(before) === fingerprint(cluster) ? undefined : difference(before, cluster);
     },
     whenDamaged:
-      'Restore the data directory as it was when the server last ran, or replace the server: it does not start with ' +
+      'Restore the data directory as it was when the server last ran, or replace the server: it cannot start with ' +
       'an empty one.',
   };
 }
@@ -25,9 +25,9 @@ function difference(before: Cluster, now: Cluster): string {
   const accounts = new Map(now.ledger.accounts.map((account) => [account.id, account]));
   for (const { id, home, initial } of before.ledger.accounts) {
     const account = accounts.get(id);
-    if (!account) return `an account ${id}, which is gone`;
-    if (account.home !== home) return `account ${id} at home on ${home}, not on ${account.home}`;
-    if (account.initial !== initial) return `account ${id} holding ${initial} at first, not ${account.initial}`;
+    if (!account) return `account ${id}, which is no longer configured`;
+    if (account.home !== home) return `account ${id} with home server ${home}, not ${account.home}`;
+    if (account.initial !== initial) return `account ${id} with initial balance ${initial}, not ${account.initial}`;
     accounts.delete(id);
   }
   const [added] = accounts.keys();

@@ -34,10 +34,16 @@ describe('a wrong option is refused in one line', () => {
   test.each([
     [['--id', 'S1', '--colour'], "unknown option '--colour'"],
     [['--id', 'S1', '--listen', 'here'], 'listen: "here" is not host:port, for example 127.0.0.1:7001'],
-    [['--id', 'S1', '--listen', '127.0.0.1:0'], 'listen: port 0 takes any port: the other servers could not find it'],
+    [
+      ['--id', 'S1', '--listen', '127.0.0.1:0'],
+      'listen: port 0 picks a random port that the other servers cannot find: use a fixed port',
+    ],
     [['--id', 'S4'], 'id: there is no server "S4" in cluster test: write S1, S2, S3'],
-    [['--id', 'S1', '--host', '127.0.0.1'], '--port: is missing beside the other'],
-    [['--id', 'S1', '--failpoint', 'write:after-write'], 'failpoints: only where faults are allowed (--allow-faults)'],
+    [['--id', 'S1', '--host', '127.0.0.1'], '--port: is missing: --host and --port must be used together'],
+    [
+      ['--id', 'S1', '--failpoint', 'write:after-write'],
+      'failpoints: requires fault injection to be enabled (--allow-faults)',
+    ],
     [
       ['--id', 'S1', '--allow-faults', '--failpoint', 'accept:after-write'],
       '--failpoint: there is no failpoint "accept:after-write": write <type>:<point>, for example ack:after-release',
@@ -48,13 +54,13 @@ describe('a wrong option is refused in one line', () => {
 
   test('a node that is not named, by its id or by its address', async () => {
     expect(await refused('--config', workspace.configFile, ...data())).toBe(
-      `--listen: is missing: one of ${addresses()}`,
+      `--listen: is missing: expected one of ${addresses()}`,
     );
   });
 
   test('an address that is no node, where the id is not said', async () => {
     const args = ['--config', workspace.configFile, ...data(), '-ip', '127.0.0.1', '--port', '1'];
-    expect(await refused(...args)).toBe(`--listen: 127.0.0.1:1 is the address of no node: ${addresses()}`);
+    expect(await refused(...args)).toBe(`--listen: 127.0.0.1:1 is not the address of any node: ${addresses()}`);
   });
 
   test('a missing option is named', async () => {
@@ -67,7 +73,7 @@ describe('a wrong configuration is refused in one line with the file, the field 
     ['servers: 1', '…/wrong.yaml: cluster: is missing, for example bank'],
     ['cluster: a\nservers: [{ id: S1, address: "a:1" }]', /^…\/wrong\.yaml: names neither registers nor tokens/],
     ['- { token: 101, writer: here, readers: [] }', /^…\/wrong\.yaml: \[?0\]?\.writer: "here" is not host:port/],
-    ['[]', /^…\/wrong\.yaml: holds no token, for example/],
+    ['[]', /^…\/wrong\.yaml: contains no tokens, for example/],
   ])('%j', async (text, line) => {
     const said = await refused('--config', await written('wrong.yaml', text), ...data());
     if (typeof line === 'string') expect(said).toBe(line);
@@ -77,7 +83,7 @@ describe('a wrong configuration is refused in one line with the file, the field 
   test('an access point of the scheme that is no server of the cluster', async () => {
     await written('tokens.yaml', '- { token: 101, writer: "elsewhere:1", readers: [] }');
     const said = await refused('--config', workspace.configFile, '--id', 'S1', ...data());
-    expect(said).toBe(`…/tokens.yaml: token "101": elsewhere:1 is the address of no server: ${addresses()}`);
+    expect(said).toBe(`…/tokens.yaml: token "101": elsewhere:1 is not the address of any server: ${addresses()}`);
   });
 
   test('an initial domain that is longer than nodes search: it would never be written', async () => {

@@ -77,16 +77,18 @@ test('what can not be replaced is refused in one line, who still runs above all'
       .admin(asked)
       .replace({ server, disk, address, ...more })
       .catch(({ code, message }: SynodError) => `${code}: ${message}`);
-  expect(await refused('S1', 'S9')).toBe('unknown_server: node: no "S9" shares registers with S1');
-  expect(await refused('S4', 'S4')).toBe('invalid_argument: node: S4 does not replace itself: ask another node');
+  expect(await refused('S1', 'S9')).toBe('unknown_server: node: "S9" is not a node that shares registers with S1');
+  expect(await refused('S4', 'S4')).toBe(
+    'invalid_argument: node: S4 cannot replace itself: send the request to another node',
+  );
   expect(await refused('S1', 'S4', { address: workspace.addressOf('S5') })).toBe(
-    `invalid_argument: address: ${workspace.addressOf('S5')} is that of S5`,
+    `invalid_argument: address: ${workspace.addressOf('S5')} already belongs to S5`,
   );
   expect(await refused('S1', 'S4')).toMatch(
-    /^unavailable: S4 still runs, on disk [0-9a-f]{16}: stop it first, for good$/,
+    /^unavailable: S4 is still running on disk [0-9a-f]{16}: stop it permanently first$/,
   );
   await processes.get('S4')!.kill();
   await workspace.until('S1', ({ peers }) => peers.some(({ node, linked }) => node === 'S4' && !linked));
   const own = (await workspace.node('S5').describe()).disk;
-  expect(await refused('S1', 'S4', { disk: own })).toBe(`invalid_argument: disk: ${own} is that of S5`);
+  expect(await refused('S1', 'S4', { disk: own })).toBe(`invalid_argument: disk: ${own} already belongs to S5`);
 });

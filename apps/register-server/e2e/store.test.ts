@@ -71,7 +71,7 @@ test.each<[string, (config: RegisterConfig) => RegisterConfig, string]>([
 ])('a replica set that changed is refused, naming the key: %s', async (_, change, why) => {
   await used();
   expect(await refusal({ config: change(config) })).toBe(
-    `the store in …/data/S1/store was made with another configuration: ${why}`,
+    `the store in …/data/S1/store was created with a different configuration: ${why}`,
   );
 });
 

@@ -27,14 +27,14 @@ test('what the node is called, and how far it searches, are said or left to othe
 });
 
 test.each([
-  [['--host', 'here'], '--port: is missing beside the other'],
-  [['--port', '7001'], '--host: is missing beside the other'],
+  [['--host', 'here'], '--port: is missing: --host and --port must be used together'],
+  [['--port', '7001'], '--host: is missing: --host and --port must be used together'],
 ])('half an address is refused: %j', (flags, message) => {
   expect(() => addressIn(parse(...flags))).toThrow(expect.objectContaining({ code: 'config', message }));
 });
 
 test.each([
-  [['--max-range', '0'], '--max-range: is 0: no token has so short a range'],
+  [['--max-range', '0'], '--max-range: must be at least 1, got 0'],
   [['--max-range', '-1'], /^--max-range: "-1" is not /],
   [['--max-range', '1e3'], /^--max-range: "1e3" is not /],
   [['--max-range', '18446744073709551616'], /^--max-range: /],

@@ -27,18 +27,24 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
   return parseFlags<Arguments>(argv, {
     name: program,
     description: 'One node of replicated registers and tokens.',
-    configuration: 'cluster.yaml, or a token replication scheme: who holds which registers and tokens',
+    configuration: 'path to cluster.yaml or a token replication scheme, which assigns registers and tokens to nodes',
     manifest: new URL('../package.json', import.meta.url),
     defaults,
     aliases: { '-ip': '--host' },
     own: [
-      new Option('--id <node>', 'which of its nodes this one is; by default the one of the address to bind'),
-      new Option('--host <host>', 'with --port, the same as --listen; also written -ip').conflicts('listen'),
-      new Option('--port <port>', 'with --host, the same as --listen').conflicts('listen'),
-      new Option('--max-range <numbers>', 'the longest range of a token; the same on all nodes').argParser(readRange),
-      new Option('--replacement', 'wait, on an empty data directory, to be accepted in the place of that node').default(
-        false,
+      new Option('--id <node>', 'id of this node in the configuration; default: the node with the listen address'),
+      new Option('--host <host>', 'host to listen on; use with --port instead of --listen (alias: -ip)').conflicts(
+        'listen',
       ),
+      new Option('--port <port>', 'port to listen on; use with --host instead of --listen').conflicts('listen'),
+      new Option(
+        '--max-range <numbers>',
+        'maximum size of the range of a token; must be the same on all nodes',
+      ).argParser(readRange),
+      new Option(
+        '--replacement',
+        'start with an empty data directory and wait to be accepted as the replacement of node --id',
+      ).default(false),
     ],
   });
 }
@@ -46,7 +52,10 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
 /** What the flags say of the address to bind, `host:port`. Throws `SynodError` `config`. */
 export function addressIn({ listen, host, port }: Arguments): string | undefined {
   if ((host === undefined) !== (port === undefined)) {
-    throw new SynodError('config', `--${host === undefined ? 'host' : 'port'}: is missing beside the other`);
+    throw new SynodError(
+      'config',
+      `--${host === undefined ? 'host' : 'port'}: is missing: --host and --port must be used together`,
+    );
   }
   return host === undefined ? listen : `${bracketed(host)}:${port}`;
 }
@@ -58,7 +67,7 @@ function bracketed(host: string): string {
 
 function readRange(text: string): bigint {
   const range = asUint64(text);
-  if (range === 0n) throw new SynodError('config', '--max-range: is 0: no token has so short a range');
+  if (range === 0n) throw new SynodError('config', '--max-range: must be at least 1, got 0');
   return range;
 }
 

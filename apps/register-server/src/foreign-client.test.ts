@@ -37,8 +37,13 @@ describe('what makes no sense is refused, clearly, and nothing is stored', () =>
       invalid(expect.stringContaining('the range bound is 10000000')),
     ],
     ['no id', 'read', {}, invalid('id: is empty')],
-    ['an id with NUL', 'write', { ...abc, id: '101\0' }, invalid('id: holds a control character')],
-    ['an id of 1 MiB', 'write', { ...abc, id: '1'.repeat(2 ** 20) }, invalid('id: has 1048576 bytes: at most 256')],
+    ['an id with NUL', 'write', { ...abc, id: '101\0' }, invalid('id: contains a control character')],
+    [
+      'an id of 1 MiB',
+      'write',
+      { ...abc, id: '1'.repeat(2 ** 20) },
+      invalid('id: has 1048576 bytes: the limit is 256'),
+    ],
     [
       'an id that leads upwards',
       'drop',
@@ -73,7 +78,7 @@ describe('what makes no sense is refused, clearly, and nothing is stored', () =>
       'a value of more than 1 MiB',
       'write',
       { key: 'shared', value: Buffer.alloc(2 ** 20 + 1) },
-      invalid('value has 1048577 bytes: at most 1048576'),
+      invalid('value has 1048577 bytes: the limit is 1048576'),
     ],
   ])('%s', async (_, operation, request, refusal) => {
     const method = `${operation.charAt(0).toUpperCase()}${operation.slice(1)}`;

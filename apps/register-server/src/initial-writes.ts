@@ -17,7 +17,7 @@ export async function writeInitial(tokens: TokenManager, events: EventLog, signa
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       if (signal.aborted) return;
-      events.add('debug', 'initial-write-waits', `initial values of tokens wait: ${error.message}`);
+      events.add('debug', 'initial-write-waits', `initial token values are not written yet: ${error.message}`);
       await sleep(againMs, undefined, { signal }).catch(() => {});
     }
   }

@@ -23,7 +23,9 @@ export function main(argv: readonly string[]): Promise<number> {
     if (flags.data !== defaults.data) return startRegisterServer(options);
     const dataDirectory = resolve(defaultDataOf(nodeIn(options)));
     const server = await startRegisterServer({ ...options, dataDirectory });
-    process.stderr.write(escapeControls(`${program}: the data is in ${dataDirectory}; --data DIR changes that\n`));
+    process.stderr.write(
+      escapeControls(`${program}: storing data in ${dataDirectory}; use --data DIR to change this\n`),
+    );
     return server;
   });
 }

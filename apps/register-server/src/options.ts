@@ -22,8 +22,8 @@ export function nodeIn({ config, id, listen }: RegisterServerOptions): NodeId {
   throw new SynodError(
     'config',
     listen === undefined
-      ? `--listen: is missing: one of ${known}`
-      : `--listen: ${listen} is the address of no node: ${known}`,
+      ? `--listen: is missing: expected one of ${known}`
+      : `--listen: ${listen} is not the address of any node: ${known}`,
   );
 }
 

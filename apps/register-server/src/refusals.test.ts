@@ -108,14 +108,14 @@ describe('of a token, with an error of its own, by a call and on a session', () 
     ['an id with a slash', 'S1', write('a/b'), unknown('a/b')],
     ['an id that leads upwards', 'S1', write('../101'), unknown('../101')],
     ['an id that is a property of every object', 'S1', write('__proto__'), unknown('__proto__')],
-    ['an id with NUL', 'S1', write('101\0'), invalid('id: holds a control character')],
+    ['an id with NUL', 'S1', write('101\0'), invalid('id: contains a control character')],
     ['an id without text', 'S1', write(''), invalid('id: is empty')],
-    ['an id of 1 MiB', 'S1', write('1'.repeat(2 ** 20)), invalid('id: has 1048576 bytes: at most 256')],
+    ['an id of 1 MiB', 'S1', write('1'.repeat(2 ** 20)), invalid('id: has 1048576 bytes: the limit is 256')],
     [
       'a name of 1 MiB',
       'S1',
       { type: 'write', id: '101', name: 'a'.repeat(2 ** 20), domain: abc.domain },
-      invalid('name: has 1048576 bytes: at most 1024'),
+      invalid('name: has 1048576 bytes: the limit is 1024'),
     ],
   ])('%s', async (_, node, operation, refusal) => {
     await expect(byCall(node, operation)).rejects.toMatchObject(matching(refusal));
@@ -193,7 +193,7 @@ describe('of a register, with an error of its own, by a call and on a session', 
       'a value of more than 1 MiB',
       'S1',
       { type: 'write', key: 'config/a', value: Buffer.alloc(2 ** 20 + 1) },
-      invalid('value has 1048577 bytes: at most 1048576'),
+      invalid('value has 1048577 bytes: the limit is 1048576'),
     ],
   ])('%s', async (_, node, operation, refusal) => {
     const { registers } = workspace.at(node);

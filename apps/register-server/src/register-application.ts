@@ -99,7 +99,7 @@ export function registerApplication(
 
 async function recovered(door: RegisterHandler, { server, members: { disk } }: Instruments): Promise<Recovered> {
   const { cells } = await door.report();
-  const waiting = disk?.waits ? `waits to be accepted as ${server} (disk ${disk.identity}), ` : '';
+  const waiting = disk?.waits ? `waiting to be accepted as ${server} (disk ${disk.identity}), ` : '';
   return { text: `${waiting}${cells} registers`, fields: { registers: String(cells) } };
 }
 
@@ -116,7 +116,7 @@ function storeConfiguration({ servers }: RegisterConfig): StoreConfiguration {
     configuration: servers.map(({ id }) => id).join('\n'),
     difference: () => undefined,
     whenDamaged:
-      'Remove the data directory and start the node again: it copies its registers from its peers, of which all must run.',
+      'Remove the data directory and start the node again: it copies its registers from its peers, which must all be running.',
   };
 }
 

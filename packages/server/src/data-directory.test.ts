@@ -55,7 +55,7 @@ test.each([
 test('a store that was made with what the application can not go on from is refused, in its words', async () => {
   await used();
   expect(await refusal({ cluster: cluster('test', 'S1', 'S2') })).toBe(
-    'the store in …/S1/store was made with members S1',
+    'the store in …/S1/store was created with members S1',
   );
 });
 
@@ -88,7 +88,7 @@ test('a data directory that is a file is refused', async () => {
 // Only Linux has /proc, in which Node would try for ever to make it.
 (process.platform === 'linux' ? test : test.skip)('a data directory where there can be none is refused', async () => {
   expect(await refusal({ dataDirectory: '/proc/synod' })).toMatch(
-    /^the data directory \/proc\/synod: there is no folder/,
+    /^the data directory \/proc\/synod: the parent directory does not exist/,
   );
 });
 

@@ -60,7 +60,7 @@ export async function openStore(
 /** What a machine says that can not go on, as it is configured or at all, from what the store holds. */
 export function refusedByStore(error: unknown, directory: string, made: StoreConfiguration): unknown {
   if (!(error instanceof SynodError) || error.code !== 'config') return toldDamage(error, directory, made);
-  const message = `the store in ${storeIn(directory)} was made with another configuration: ${error.message}`;
+  const message = `the store in ${storeIn(directory)} was created with a different configuration: ${error.message}`;
   return new DataDirectoryError(error.code, message, { cause: error });
 }
 
@@ -85,7 +85,8 @@ async function requireConfiguration(storage: LevelStorage, location: string, mad
     return write(storage, configurationKey, new TextEncoder().encode(made.configuration));
   }
   const difference = made.difference(new TextDecoder().decode(before), location);
-  if (difference !== undefined) throw new SynodError('config', `the store in ${location} was made with ${difference}`);
+  if (difference !== undefined)
+    throw new SynodError('config', `the store in ${location} was created with ${difference}`);
 }
 
 function write(storage: LevelStorage, key: string, value: Uint8Array): Promise<void> {

@@ -70,7 +70,7 @@ test.each([
 
 test.each([
   ['write', '--failpoint: there is no failpoint "write": write <type>:<point>, for example nack:after-release'],
-  ['write:after-write:0', '--failpoint: hits are a number from 1 on, not 0'],
+  ['write:after-write:0', '--failpoint: hits must be a number of at least 1, got 0'],
 ])('%s arms nothing', (text, message) => {
   const { failpoints } = counting();
   expect(() => failpoints.arm(text)).toThrow(expect.objectContaining({ code: 'config', message }));

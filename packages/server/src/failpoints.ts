@@ -43,7 +43,8 @@ export class Failpoints<P extends ServedProtocol> implements FailpointsPort<P> {
   set({ name, action, hits }: Failpoint): void {
     const counter = this.#counters.get(name);
     if (!counter) throw new SynodError('invalid_argument', this.#unknown(name));
-    if (action === 'kill' && hits < 1) throw new SynodError('invalid_argument', `hits: from 1 on, not ${hits}`);
+    if (action === 'kill' && hits < 1)
+      throw new SynodError('invalid_argument', `hits: must be at least 1, got ${hits}`);
     counter.armed = action === 'kill' ? hits : 0;
   }
 
@@ -51,7 +52,8 @@ export class Failpoints<P extends ServedProtocol> implements FailpointsPort<P> {
   arm(text: string): void {
     const [, name = text, hits = '1'] = /^(.*):(\d+)$/.exec(text) ?? [];
     if (!this.#counters.has(name)) throw new SynodError('config', `--failpoint: ${this.#unknown(name)}`);
-    if (!(Number(hits) >= 1)) throw new SynodError('config', `--failpoint: hits are a number from 1 on, not ${hits}`);
+    if (!(Number(hits) >= 1))
+      throw new SynodError('config', `--failpoint: hits must be a number of at least 1, got ${hits}`);
     this.set({ name, action: 'kill', hits: Number(hits) });
   }
 

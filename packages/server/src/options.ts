@@ -50,18 +50,19 @@ export function checkOptions(options: ServerOptions): ClusterServer {
   if (!dataDirectory) throw wrong('data directory', 'is empty: write its path');
   const { diskIo = 'auto' } = options;
   if (!diskIoModes.includes(diskIo)) {
-    throw wrong('diskIo', `one of ${diskIoModes.join(', ')}, not ${JSON.stringify(diskIo)}`);
+    throw wrong('diskIo', `must be one of ${diskIoModes.join(', ')}, got ${JSON.stringify(diskIo)}`);
   }
   if (listen !== undefined) checkListen(listen, names.length);
   if (admin !== undefined) checkAddress('admin', admin);
   if (failpoints.length > 0 && !allowFaults)
-    throw wrong('failpoints', 'only where faults are allowed (--allow-faults)');
+    throw wrong('failpoints', 'requires fault injection to be enabled (--allow-faults)');
   return { ...own, admin: admin ?? own.admin };
 }
 
 function checkListen(listen: string, servers: number): void {
   const port = checkAddress('listen', listen);
-  if (port === 0 && servers > 1) throw wrong('listen', 'port 0 takes any port: the other servers could not find it');
+  if (port === 0 && servers > 1)
+    throw wrong('listen', 'port 0 picks a random port that the other servers cannot find: use a fixed port');
 }
 
 /** Returns its port. */

@@ -73,7 +73,7 @@ export class RunningServer {
   async #stop(): Promise<void> {
     const { host, page, application, loop, storage, events, metrics, silence } = this.#parts;
     try {
-      events.add('info', 'server-stopping', 'refusing new calls, finishing what is under way');
+      events.add('info', 'server-stopping', 'refusing new calls, finishing those in flight');
       host.setServing(false);
       application.door.close();
       await application.door.drained(drainMs);

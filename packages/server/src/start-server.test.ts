@@ -40,8 +40,11 @@ test.each<[Partial<ServerOptions>, string]>([
   [{ dataDirectory: '' }, 'data directory: is empty: write its path'],
   [{ admin: 'here' }, 'admin: "here" is not host:port, for example 127.0.0.1:7001'],
   [{ listen: 'here' }, 'listen: "here" is not host:port, for example 127.0.0.1:7001'],
-  [{ listen: '127.0.0.1:0' }, 'listen: port 0 takes any port: the other servers could not find it'],
-  [{ failpoints: ['add:after-write'] }, 'failpoints: only where faults are allowed (--allow-faults)'],
+  [
+    { listen: '127.0.0.1:0' },
+    'listen: port 0 picks a random port that the other servers cannot find: use a fixed port',
+  ],
+  [{ failpoints: ['add:after-write'] }, 'failpoints: requires fault injection to be enabled (--allow-faults)'],
   [
     { failpoints: ['add'], allowFaults: true },
     '--failpoint: there is no failpoint "add": write <type>:<point>, for example add:after-release',

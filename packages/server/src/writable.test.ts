@@ -14,7 +14,7 @@ afterEach(() => rm(folder, { recursive: true, force: true }));
 
 const refusal = (path: string, why: string, needed: string) => ({
   code: 'invalid_argument',
-  message: `--x ${path}: ${why}; a ${needed} that can be written is needed`,
+  message: `--x ${path}: ${why}; expected a writable ${needed}`,
 });
 
 describe('a folder', () => {
@@ -34,19 +34,19 @@ describe('a folder', () => {
   });
 
   test.each([
-    ['file', 'it is a file, or a link that leads nowhere'],
-    ['link', 'it is a file, or a link that leads nowhere'],
+    ['file', 'it is a file or a broken symbolic link'],
+    ['link', 'it is a file or a broken symbolic link'],
     ['file/below', 'a part of its path is a file'],
   ])('%s is refused in words', async (name, why) => {
     const path = join(folder, name);
-    await expect(ensureWritable('--x', path)).rejects.toMatchObject(refusal(path, why, 'folder'));
+    await expect(ensureWritable('--x', path)).rejects.toMatchObject(refusal(path, why, 'directory'));
   });
 
   // Only Linux has /proc, where not even root can write.
   const onLinux = process.platform === 'linux' ? test.each : test.skip.each;
   onLinux(['/proc', '/proc/x', '/proc/x/y'])('%s is refused at once', async (path) => {
-    const why = 'there is no folder that takes it';
-    await expect(ensureWritable('--x', path)).rejects.toMatchObject(refusal(path, why, 'folder'));
+    const why = 'the parent directory does not exist';
+    await expect(ensureWritable('--x', path)).rejects.toMatchObject(refusal(path, why, 'directory'));
   });
 });
 
@@ -70,10 +70,10 @@ describe('a file', () => {
   });
 
   test.each([
-    ['none/file', 'there is no folder that takes it'],
-    ['link', 'there is no folder that takes it'],
+    ['none/file', 'the parent directory does not exist'],
+    ['link', 'the parent directory does not exist'],
     ['file/below', 'a part of its path is a file'],
-    ['.', 'it is a folder'],
+    ['.', 'it is a directory'],
   ])('%s is refused in words', async (name, why) => {
     const path = join(folder, name);
     await expect(openWritable('--x', path)).rejects.toMatchObject(refusal(path, why, 'file'));

@@ -12,7 +12,7 @@ export async function ensureWritable(name: string, path: string): Promise<void> 
     // Permissions do not tell it all: a disk may be read-only, and /proc takes nothing from anybody.
     await rmdir(await mkdtemp(join(path, '.synod-')));
   } catch (error) {
-    throw refused(`${name} ${path}`, error, 'a folder that can be written');
+    throw refused(`${name} ${path}`, error, 'a writable directory');
   }
 }
 
@@ -24,7 +24,7 @@ export async function openWritable(name: string, path: string): Promise<FileHand
   try {
     return await open(path, constants.O_WRONLY | constants.O_CREAT);
   } catch (error) {
-    throw refused(`${name} ${path}`, error, 'a file that can be written');
+    throw refused(`${name} ${path}`, error, 'a writable file');
   }
 }
 
@@ -55,18 +55,18 @@ async function isFolder(path: string): Promise<boolean> {
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  ENOENT: 'there is no folder that takes it',
-  EEXIST: 'it is a file, or a link that leads nowhere',
-  EISDIR: 'it is a folder',
+  ENOENT: 'the parent directory does not exist',
+  EEXIST: 'it is a file or a broken symbolic link',
+  EISDIR: 'it is a directory',
   ENOTDIR: 'a part of its path is a file',
-  EACCES: 'you may not write there',
-  EPERM: 'you may not write there',
-  EROFS: 'that disk is read-only',
+  EACCES: 'permission denied',
+  EPERM: 'permission denied',
+  EROFS: 'the file system is read-only',
 };
 
 function refused(what: string, error: unknown, needed: string): SynodError {
   const { code = '', message } = error as NodeJS.ErrnoException;
-  return new SynodError('invalid_argument', `${what}: ${reasons[code] ?? message}; ${needed} is needed`, {
+  return new SynodError('invalid_argument', `${what}: ${reasons[code] ?? message}; expected ${needed}`, {
     cause: error,
   });
 }

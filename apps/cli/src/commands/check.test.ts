@@ -123,7 +123,11 @@ describe('what can not be read is refused in one line, and ends with 2', () => {
     ['a bad line', `${good}{"process":0}\n`, 'line 5: type: is missing: write invoke, ok, fail, info'],
     ['no JSON', `${good}\noops\n`, 'line 6: is not JSON'],
     ['a last line that was cut off', good.slice(0, -10), 'line 4: is not JSON'],
-    ['an order that can not be', line(0, 'ok', 'read', 'x', 1, 5), 'line 1: process 0 runs nothing that could end'],
+    [
+      'an order that can not be',
+      line(0, 'ok', 'read', 'x', 1, 5),
+      'line 1: process 0 has no pending operation to complete',
+    ],
   ])('%s', async (_, text, message) => {
     await writeFile('h.jsonl', text);
     expect(await main(['check', '--json', 'h.jsonl'])).toBe(exitCodes.usage);
@@ -196,7 +200,7 @@ describe('ledger dumps', () => {
   1 transfers, 0 blocks
 bad.json: violated
   1 transfers, 0 blocks
-  S1 says that S1 holds 40, and it is 100
+  S1 reports that S1 holds 40, but the correct balance is 100
   a (S1 → S2: 60) was acknowledged, and is in no block and not in the log of S1
 `);
   });

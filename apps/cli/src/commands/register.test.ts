@@ -137,7 +137,7 @@ describe('--file', () => {
     const { code, stderr } = await runMain('get', 'any/x', '--file', inFolder('none/x'), ...servers.at('S1'));
     expect(code).toBe(exitCodes.usage);
     expect(stderr).toMatch(
-      /^synod: --file .*none\/x: there is no folder that takes it; a file that can be written is needed\n$/,
+      /^synod: --file .*none\/x: the parent directory does not exist; expected a writable file\n$/,
     );
   });
 });

@@ -90,7 +90,7 @@ test('the timeline has every message with its times and fate, and who was down',
 });
 
 test.each([
-  ['{}', /bad\.json: schedule: system: the name of a system is needed/],
+  ['{}', /bad\.json: schedule: system: expected the name of a system/],
   [JSON.stringify({ ...schedule, system: 'tokens' }), /bad\.json: there is no system "tokens": register, ledger/],
   ['nonsense', /bad\.json: schedule: .*JSON/],
   [

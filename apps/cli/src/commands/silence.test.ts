@@ -116,7 +116,7 @@ describe('a server of the ledger', () => {
     expect(await runMain('silence', ...flags, ...at)).toEqual({
       code: exitCodes.usage,
       stdout: '',
-      stderr: `synod: this server has no ${what}: only all of it can be silent\n`,
+      stderr: `synod: this server has no ${what}: only the whole server can be silenced\n`,
     });
   });
 });

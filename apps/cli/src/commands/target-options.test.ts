@@ -32,10 +32,10 @@ describe('what can be no domain, id or name is refused with the words of the wir
   test.each<[string, Record<string, string>]>([
     ['domain: low > mid (2 > 1): low <= mid < high', { '--low': '2', '--high': '5' }],
     ['domain: mid >= high (2 >= 2): low <= mid < high', { '--mid': '2' }],
-    ['name: has 1025 bytes: at most 1024', { '--name': 'x'.repeat(1025) }],
+    ['name: has 1025 bytes: the limit is 1024', { '--name': 'x'.repeat(1025) }],
     ['id: is empty', { '--id': '' }],
-    ['id: has 1048576 bytes: at most 256', { '--id': 'x'.repeat(2 ** 20) }],
-    ['id: holds a control character', { '--id': 'a\u0000b' }],
+    ['id: has 1048576 bytes: the limit is 256', { '--id': 'x'.repeat(2 ** 20) }],
+    ['id: contains a control character', { '--id': 'a\u0000b' }],
   ])('%s', async (message, flags) => {
     for (const target of [at, ['--connect', '127.0.0.1:8000']]) {
       expect(await runMain(...write(flags), ...target)).toMatchObject({

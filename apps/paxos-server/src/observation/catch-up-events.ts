@@ -19,11 +19,11 @@ export class CatchUpEvents {
 
   #skipped(missing: LedgerRecord | undefined, input: Input<LedgerProtocol>): void {
     if (missing === undefined) {
-      this.#events.add('info', 'backfill-finished', 'all blocks that the snapshot skipped are filled in');
+      this.#events.add('info', 'backfill-finished', 'backfilled all blocks that the snapshot skipped');
     } else if (missing.kind === 'missing' && input.kind === 'deliver' && input.message.type === 'snapshot') {
       const { from } = input;
       const fields = { from, first: String(missing.from), last: String(missing.to) };
-      const message = `far behind ${from}: goes on from its snapshot of height ${missing.to}, and fills in blocks from ${missing.from} on`;
+      const message = `far behind ${from}: continuing from its snapshot at height ${missing.to} and backfilling from block ${missing.from}`;
       this.#events.add('info', 'snapshot-adopted', message, fields);
     }
   }
@@ -36,7 +36,7 @@ export class CatchUpEvents {
         this.#events.add(
           'info',
           'catch-up-started',
-          `behind ${fetch.to}: fetching blocks from ${fields.height} on`,
+          `behind ${fetch.to}: fetching blocks from height ${fields.height}`,
           fields,
         );
       }

@@ -37,7 +37,7 @@ export class DecisionEvents {
       // The chain grows by the block before it. One that is filled in after a snapshot was committed long ago.
       else if (value?.kind === 'head' && value.height === block?.height) this.#committed(block);
       else if (value?.kind === 'identity' && value.standing === 'established') {
-        this.#events.add('info', 'server-ready', 'known to a majority of the servers: taking part');
+        this.#events.add('info', 'server-ready', 'registered with a majority of the servers: ready');
       }
     }
     for (const decision of decisions) this.#decided(decision);

@@ -115,7 +115,7 @@ describe('catching up', () => {
     catchUp.released(fetching('S2', 4), wake);
     catchUp.released(fetching('S2', 7), deliver(page));
     catchUp.released(sending(), deliver(page));
-    expect(told()).toEqual(['info: behind S2: fetching blocks from 4 on', 'info: caught up with S2 at block 9']);
+    expect(told()).toEqual(['info: behind S2: fetching blocks from height 4', 'info: caught up with S2 at block 9']);
   });
 
   test('a snapshot ends it, and its gap is told until it is filled', () => {
@@ -141,8 +141,8 @@ describe('catching up', () => {
     catchUp.released(putting(undefined), deliver(history));
     expect(told().slice(1)).toEqual([
       'info: caught up with S2 at block 9',
-      'info: far behind S2: goes on from its snapshot of height 9, and fills in blocks from 4 on',
-      'info: all blocks that the snapshot skipped are filled in',
+      'info: far behind S2: continuing from its snapshot at height 9 and backfilling from block 4',
+      'info: backfilled all blocks that the snapshot skipped',
     ]);
   });
 
@@ -154,7 +154,7 @@ describe('catching up', () => {
     catchUp.released(fetching('S3', 4), wake);
     expect(told().slice(1)).toEqual([
       'info: lost S2 while fetching blocks',
-      'info: behind S3: fetching blocks from 4 on',
+      'info: behind S3: fetching blocks from height 4',
     ]);
   });
 });

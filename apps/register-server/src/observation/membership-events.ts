@@ -34,23 +34,28 @@ export class MembershipEvents {
     const events = this.#events;
     switch (standing) {
       case 'lost': {
-        const what = 'this disk lost what a former one held: copying registers from all peers, answering nothing';
+        const what = 'the previous disk was lost: copying registers from all peers, not serving requests yet';
         return events.add('warn', 'recovery-started', what);
       }
       case 'waiting':
-        return events.add('info', 'replacement-waiting', 'this disk waits until the operator replaces another by it');
+        return events.add(
+          'info',
+          'replacement-waiting',
+          'waiting for the operator to accept this disk as a replacement',
+        );
       case 'copying':
-        return events.add('info', 'replacement-started', 'this disk replaces another: copying what it must hold');
+        return events.add('info', 'replacement-started', 'accepted as a replacement: copying registers');
       case 'member':
-        if (former === 'lost') return events.add('info', 'recovery-finished', 'all that the lost disk held is copied');
-        return events.add('info', 'replacement-finished', 'all that this disk must hold is copied');
+        if (former === 'lost')
+          return events.add('info', 'recovery-finished', 'finished copying the registers of the lost disk');
+        return events.add('info', 'replacement-finished', 'finished copying registers to this disk');
     }
   }
 
   #checkReady(): void {
     this.#askReady().then(
       (ready) => {
-        if (ready && !this.#ready) this.#events.add('info', 'server-ready', 'known to all its peers: taking part');
+        if (ready && !this.#ready) this.#events.add('info', 'server-ready', 'registered with all peers: ready');
         this.#ready = ready;
       },
       () => {}, // the server stops

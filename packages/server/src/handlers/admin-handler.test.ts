@@ -55,9 +55,9 @@ test('whoever watches the report hears of a silence', async () => {
 });
 
 test.each<[SilenceOrder, string]>([
-  [{ ...everything, phase: 'read' }, 'this server has no phases: only all of it can be silent'],
-  [{ ...everything, key: 'a' }, 'this server has no registers: only all of it can be silent'],
-  [{ ...everything, token: '101' }, 'this server has no tokens: only all of it can be silent'],
+  [{ ...everything, phase: 'read' }, 'this server has no phases: only the whole server can be silenced'],
+  [{ ...everything, key: 'a' }, 'this server has no registers: only the whole server can be silenced'],
+  [{ ...everything, token: '101' }, 'this server has no tokens: only the whole server can be silenced'],
 ])('a server without registers is silent as a whole, or not at all: %j', async (order, message) => {
   const { counter } = await counters.start('S1', { allowFaults: true });
   await expect(admin.silence(order)).rejects.toMatchObject({ code: 'invalid_argument', message });

@@ -80,14 +80,14 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
   }
 
   async replace(replacement: Replacement): Promise<Replaced> {
-    if (!this.#replace) throw new SynodError('invalid_argument', 'servers of this kind can not be replaced');
+    if (!this.#replace) throw new SynodError('invalid_argument', 'this kind of server cannot be replaced');
     const { server, address } = replacement;
     if (!addressPattern.test(address)) {
       const example = 'for example 127.0.0.1:7001';
       throw new SynodError('invalid_argument', `address: ${JSON.stringify(address)} is not host:port, ${example}`);
     }
     const other = this.#members.addresses.find((member) => member.address === address && member.id !== server);
-    if (other) throw new SynodError('invalid_argument', `address: ${address} is that of ${other.id}`);
+    if (other) throw new SynodError('invalid_argument', `address: ${address} already belongs to ${other.id}`);
     this.#refuseRunning(replacement);
     return this.#replace(replacement);
   }
@@ -96,7 +96,7 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
   #refuseRunning({ server, disk }: Replacement): void {
     const running = this.#links.diskOf(server);
     if (running === undefined || running === disk) return;
-    throw new SynodError('unavailable', `${server} still runs, on disk ${running}: stop it first, for good`);
+    throw new SynodError('unavailable', `${server} is still running on disk ${running}: stop it permanently first`);
   }
 
   shutdown(): void {
@@ -111,5 +111,5 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
 }
 
 function noRegisters(what: string): SynodError {
-  return new SynodError('invalid_argument', `this server has no ${what}: only all of it can be silent`);
+  return new SynodError('invalid_argument', `this server has no ${what}: only the whole server can be silenced`);
 }

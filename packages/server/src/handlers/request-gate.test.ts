@@ -89,7 +89,7 @@ test('who still waits when the loop has ended is told why, and that the outcome 
   const cause = new Error('no disk');
   door.close(cause);
   door.abandon(cause);
-  const message = 'S1 ended before it answered (no disk); the outcome is unknown';
+  const message = 'S1 stopped before it answered (no disk); the outcome is unknown';
   await expect(asked).rejects.toMatchObject({ code: 'unavailable', definite: false, message, cause });
   const refusal = 'S1 has ended (no disk); nothing was done';
   await expect(door.ask(add, 'total')).rejects.toMatchObject({ definite: true, message: refusal, cause });

@@ -60,7 +60,7 @@ export class RequestGate<P extends ServedProtocol> {
   /** The loop has ended: who still waits is told that nobody will answer, and why. What was asked may have happened. */
   abandon(cause?: Error): void {
     const why = cause ? ` (${cause.message})` : '';
-    const message = `${this.instruments.server} ended before it answered${why}; the outcome is unknown`;
+    const message = `${this.instruments.server} stopped before it answered${why}; the outcome is unknown`;
     const error = new SynodError('unavailable', message, { definite: false, cause });
     const refusal: Refusal = { type: 'error', error };
     this.#loop?.abandon(refusal); // whoever entered here takes one

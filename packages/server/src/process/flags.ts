@@ -74,19 +74,23 @@ function parserOf({ name, description, configuration, manifest, own, defaults }:
     .requiredOption('--config <file>', configuration, defaults?.config);
   for (const option of own) parser.addOption(option);
   return parser
-    .requiredOption('--data <directory>', 'where the store and the log are; made if absent', defaults?.data)
+    .requiredOption(
+      '--data <directory>',
+      'directory for the store and the log file; created if missing',
+      defaults?.data,
+    )
     .option('--listen <host:port>', 'address to bind instead of the configured one')
-    .option('--admin <host:port>', 'the same for health and metrics')
+    .option('--admin <host:port>', 'address for health and metrics instead of the configured one')
     .option(
       '--allow-faults',
-      'let the admin service lose messages, silence the server and kill it at failpoints',
+      'allow fault injection through the admin service: message loss, silence and failpoints',
       false,
     )
-    .option('--failpoint <name[:hits]>', 'arm a failpoint from the start; can be repeated', gather, [])
-    .addOption(new Option('--links <which>', 'peers to be linked to at first').choices(['all', 'none']).default('all'))
-    .addOption(new Option('--log-level <level>', 'what is logged').choices(logLevels).default('info'))
+    .option('--failpoint <name[:hits]>', 'arm a failpoint at startup; can be repeated', gather, [])
+    .addOption(new Option('--links <which>', 'peers to connect to at startup').choices(['all', 'none']).default('all'))
+    .addOption(new Option('--log-level <level>', 'minimum level to log').choices(logLevels).default('info'))
     .addOption(new Option('--disk-io <mode>', 'keep writes, or all disk IO, off the event loop').choices(diskIoModes))
-    .option('--quiet', 'log to the file alone, not to standard output', false)
+    .option('--quiet', 'log only to the file, not to standard output', false)
     .allowExcessArguments(false)
     .exitOverride()
     .configureOutput({ writeErr: () => {} }); // runServer says it, in one line

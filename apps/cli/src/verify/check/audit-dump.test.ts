@@ -72,9 +72,13 @@ test('a server that was sent a snapshot lacks blocks, and holds what they say', 
 });
 
 test.each<[string, Parameters<typeof problemsOf>[0], RegExp]>([
-  ['chains that fork', ({ servers }) => (servers.S2.blocks[0]!.hash = 'b2'), /another block at height 1/],
+  ['chains that fork', ({ servers }) => (servers.S2.blocks[0]!.hash = 'b2'), /a different block at height 1/],
   ['an overdraft', ({ servers }) => (servers.S2.local[0] = { ...logged, amount: 161 }), /overdraws S2 by 1/],
-  ['a balance that does not follow', ({ servers }) => (servers.S1.balances['S1'] = 41), /S1 holds 41, and it is 40/],
+  [
+    'a balance that does not follow',
+    ({ servers }) => (servers.S1.balances['S1'] = 41),
+    /S1 holds 41, but the correct balance is 40/,
+  ],
   ['an acknowledged transfer that is nowhere', ({ servers }) => servers.S2.local.pop(), /1-2 .*in no block/],
   [
     'an acknowledged transfer that has no number, for it stands nowhere',
@@ -83,13 +87,21 @@ test.each<[string, Parameters<typeof problemsOf>[0], RegExp]>([
     },
     /1-5 \(S1 → S2: 1\) was acknowledged, and is in no block and no log/,
   ],
-  ['another block under the same hash', ({ servers }) => (servers.S2.blocks[0]!.txs = []), /another block at height 1/],
+  [
+    'another block under the same hash',
+    ({ servers }) => (servers.S2.blocks[0]!.txs = []),
+    /a different block at height 1/,
+  ],
   [
     'other content under an id',
     ({ submitted }) => (submitted[0] = { ...paid, amount: 6 }),
     /1-1 .*: 6\) was submitted/,
   ],
-  ['a balance below 0', ({ servers }) => (servers.S1.balances['S1'] = -5), /S1 holds -5, and it is 40/],
+  [
+    'a balance below 0',
+    ({ servers }) => (servers.S1.balances['S1'] = -5),
+    /S1 holds -5, but the correct balance is 40/,
+  ],
   ['a refused transfer that is executed', ({ rejected }) => rejected.push('1-1'), /1-1 .*refused/],
   [
     'a refusal of what was never asked',
