@@ -4,7 +4,7 @@ import type { Machine, Protocol } from './machine.js';
 import type { Clock, MachineBuilder, MachineDefinition, RecordCodec, RecordReader, Storage } from './ports.js';
 import { rollbackDetectorKey } from './disk/rollback-detector.js';
 
-/** What a machine is recovered with. */
+/** What a {@link Recovery} needs. */
 export interface RecoveryOptions<P extends Protocol> {
   readonly definition: MachineDefinition<P>;
   readonly storage: Pick<Storage, 'get'>;
@@ -12,8 +12,8 @@ export interface RecoveryOptions<P extends Protocol> {
 }
 
 /**
- * Makes a machine of what storage holds, and goes on to be its window on its own records: it shows what the machine has
- * persisted, written or not.
+ * Rebuilds a machine from storage. Afterwards it serves as that machine's {@link RecordReader}, which also sees records
+ * that are not written yet.
  */
 export class Recovery<P extends Protocol> implements RecordReader<P['record']> {
   /** What is to be written next. */
@@ -28,12 +28,12 @@ export class Recovery<P extends Protocol> implements RecordReader<P['record']> {
     this.#builder = definition.recover(this, clock.now());
   }
 
-  /** Takes what storage holds in the range `definition.live`, in key order. Throws `SynodError` `corrupt`. */
+  /** Receives one stored entry of the range `definition.live`, in key order. Throws `SynodError` `corrupt`. */
   take(key: string, bytes: Uint8Array): void {
     if (key !== rollbackDetectorKey) this.#builder.add(key, this.#codec.decode(key, bytes));
   }
 
-  /** Everything was taken. Called once. */
+  /** Returns the machine. Call it once, after the last entry. */
   machine(): Machine<P> {
     return this.#builder.build();
   }
@@ -45,7 +45,7 @@ export class Recovery<P extends Protocol> implements RecordReader<P['record']> {
   }
 }
 
-/** On a storage that is new. Throws `SynodError` `invalid_argument` if an earlier incarnation would be forgotten. */
+/** Returns the recovery for new storage. Throws `SynodError` `invalid_argument` if the storage holds earlier writes. */
 export function fromNothing<P extends Protocol>(
   options: RecoveryOptions<P> & { readonly storage: Pick<Storage, 'opening'> },
 ): Recovery<P> {

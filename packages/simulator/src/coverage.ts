@@ -3,7 +3,7 @@ import type { FaultKind } from './fault.js';
 import { crashPoints } from './crash-point.js';
 import type { PlanOptions, System } from './system.js';
 
-/** What many runs did together: the proof that they tried what they were meant to try. */
+/** Totals over many runs, which show that they exercised the intended faults and paths. */
 export interface Coverage {
   seeds: number;
   simulatedMs: number;
@@ -25,7 +25,7 @@ export function cover(coverage: Coverage, { simulatedMs, events, operations, ans
   addCoverage(coverage, { seeds: 1, simulatedMs, events, operations, faults, points, messages, answers });
 }
 
-/** Adds what other runs did. */
+/** Adds the totals of `other` to `coverage`. */
 export function addCoverage(coverage: Coverage, other: Readonly<Coverage>): void {
   for (const name of ['seeds', 'simulatedMs', 'events', 'operations'] as const) coverage[name] += other[name];
   for (const name of ['faults', 'points', 'messages', 'answers'] as const) {
@@ -33,7 +33,7 @@ export function addCoverage(coverage: Coverage, other: Readonly<Coverage>): void
   }
 }
 
-/** What should have occurred with these faults and never did, by name. */
+/** Names the faults, crash points, messages and answers that should have occurred with these faults but never did. */
 export function missing(coverage: Coverage, system: System, faults: readonly FaultKind[] = system.survives): string[] {
   // Some messages only follow some faults.
   const isWhole = system.survives.every((kind) => faults.includes(kind));
@@ -49,7 +49,7 @@ export function missing(coverage: Coverage, system: System, faults: readonly Fau
   );
 }
 
-/** What each seed must at least do. */
+/** The minimum that each run must do. */
 export interface Least {
   readonly simulatedMs: number;
   readonly operations: number;

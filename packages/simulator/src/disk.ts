@@ -15,10 +15,11 @@ import type { Process } from './process.js';
 import { drawFrom, type Range } from './random.js';
 import type { Scheduled, Timeline } from './timeline.js';
 
+/** The normal behaviour of a simulated disk. */
 export interface DiskConditions {
   /** How long one durable write takes. */
   readonly writeMs: Range;
-  /** The probability that a write which a crash interrupts had reached the disk though nobody was told. */
+  /** The probability that a write interrupted by a crash is on the disk, although it was never confirmed. */
   readonly survival: number;
 }
 
@@ -40,24 +41,25 @@ interface Unsynced {
   readonly batches: (readonly StorageWrite[])[];
 }
 
-/** What can be wrong with one node's disk. */
+/** Controls for injecting faults into a simulated disk. */
 export interface DiskFaults {
-  /** From now on writes take so many times as long, also those that are under way. */
+  /** Makes writes take `times` as long, including those in flight. */
   slowDown(times: number): void;
-  /** There is no space: every write fails. */
+  /** While true, every write fails. */
   full: boolean;
-  /** A stored bit has flipped; the next opening finds the record whose checksum contradicts it, and refuses. */
+  /** Whether `damage` has flipped a stored bit. */
   readonly damaged: boolean;
+  /** Flips a stored bit. The next start fails on its checksum. */
   damage(): void;
-  /** From now on writes are confirmed before they are durable. */
+  /** Starts confirming writes before they are durable. */
   lie(): void;
-  /** The lie ends: all that was confirmed is durable. */
+  /** Ends `lie` without loss: all confirmed writes become durable. */
   confess(): void;
-  /** The lie ends: of what was confirmed during it only this part is there, 0 to 1 of the writes. */
+  /** Ends `lie` and keeps only the fraction `kept`, from 0 to 1, of the writes confirmed meanwhile. */
   forget(kept: number): void;
-  /** The same, but the disk counts what is gone as if it were there. */
+  /** Like `forget`, but the disk still counts the lost writes. */
   loseWrites(kept: number): void;
-  /** It has forgotten what it confirmed. */
+  /** Whether the disk has lost confirmed writes. */
   readonly cut: boolean;
   /** A copy of what is durable now. */
   image(): DiskImage;
@@ -67,7 +69,7 @@ export interface DiskFaults {
   swap(image: DiskImage | undefined): void;
   /** Mounts the node's own disk again. */
   swapBack(): void;
-  /** The node's own disk is set aside. */
+  /** Whether another disk is mounted in place of the node's own. */
   readonly swapped: boolean;
 }
 

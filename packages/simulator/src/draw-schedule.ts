@@ -6,17 +6,17 @@ import { drawIndex, seededRandom } from './random.js';
 import type { Schedule } from './schedule.js';
 import type { PlanOptions, System } from './system.js';
 
-/** What operations are drawn from. */
+/** What {@link drawSchedule} passes to the function that generates the operations. */
 export interface OperationDraw {
   readonly random: Random;
   readonly nodes: readonly NodeId[];
-  /** How many operations to draw, of so many for 30 s. */
+  /** Scales a count of operations for 30 s to the length of this schedule. */
   readonly scaled: (count: number) => number;
-  /** A moment for an operation. They come in bursts, and half of the bursts as a fault begins. */
+  /** Draws a time for an operation. Times come in bursts, half of which coincide with the start of a fault. */
   readonly moment: () => number;
 }
 
-/** Draws a schedule for a seed: different nodes, networks, disks and mixes of faults for different seeds. */
+/** Generates the schedule of a seed. The nodes, network, disks and mix of faults all vary with the seed. */
 export function drawSchedule<O>(
   { name, survives }: Pick<System<O>, 'name' | 'survives'>,
   seed: number,

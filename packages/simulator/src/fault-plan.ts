@@ -3,18 +3,19 @@ import type { DiskStart, Fault, FaultKind, Timed } from './fault.js';
 import { crashPoints } from './crash-point.js';
 import { drawFrom, drawIndex } from './random.js';
 
+/** Options of {@link faultPlan}. */
 export interface FaultPlan {
   readonly nodes: readonly NodeId[];
-  /** Over which time to spread the faults, virtual ms. */
+  /** The period over which the faults are spread, in virtual ms. */
   readonly forMs: number;
-  /** Which kinds to draw from, and how many faults of each. */
+  /** The number of faults of each kind. */
   readonly counts: Partial<Record<FaultKind, number>>;
 }
 
 /** The longest part of the time that one fault lasts. */
 const longest = 1 / 8;
 
-/** Draws a schedule of faults, in order of time. */
+/** Generates random faults, sorted by time, for {@link runUnderFaults}. */
 export function faultPlan(random: Random, { nodes, forMs, counts }: FaultPlan): Timed<Fault>[] {
   const faults: Timed<Fault>[] = [];
   for (const [kind, count] of Object.entries(counts) as [FaultKind, number][]) {
@@ -27,7 +28,7 @@ export function faultPlan(random: Random, { nodes, forMs, counts }: FaultPlan): 
   return faults.sort((a, b) => a.at - b.at);
 }
 
-/** Draws how many faults of each kind there are: `total` of them, any kind as likely as any other. */
+/** Distributes `total` faults uniformly at random over `kinds`. */
 export function drawCounts(random: Random, kinds: readonly FaultKind[], total: number): FaultPlan['counts'] {
   const counts: Partial<Record<FaultKind, number>> = {};
   if (kinds.length === 0) return counts;

@@ -12,6 +12,7 @@ import { drawFrom, type Range } from './random.js';
 import type { Recorder } from './recorder.js';
 import type { Timeline } from './timeline.js';
 
+/** The behaviour of the simulated network. */
 export interface NetworkConditions {
   /** How long a message travels. */
   readonly delayMs: Range;
@@ -21,7 +22,7 @@ export interface NetworkConditions {
   readonly duplication: number;
   /** The probability that a message may overtake and be overtaken; the others keep their order, as on a stream. */
   readonly reordering: number;
-  /** How long it takes until the ends of a connection are told that it broke or came up. */
+  /** How long both ends take to notice that a connection went down or came up. */
   readonly detectionMs: Range;
 }
 

@@ -5,13 +5,20 @@ import type { NetworkConditions } from './network.js';
 import type { SimulationControls } from './simulation.js';
 
 /**
- * Whether a fault may happen now: who can lose its disk depends on what the others hold. Asked as it begins; of a disk
- * that confirms too early as its power fails: if it may not forget then, it forgets nothing. Of a swapped disk it is asked
- * before each start, with that disk mounted.
+ * Decides whether a fault may happen now; for example, whether a node may lose its disk depends on what the others
+ * hold.
+ *
+ * It is called when the fault begins. For a disk that confirms writes early, it is called when the power fails, and a
+ * refusal means that nothing is lost. For a swapped disk, it is called before each start, with that disk mounted.
  */
 export type AllowFault = (fault: Fault) => boolean;
 
-/** Lets `forMs` pass under these faults, timed from now. Then all of them end, and no later one begins. */
+/**
+ * Advances the simulation by `forMs` under the given faults, whose times count from now. Then it ends all of them;
+ * later ones never begin.
+ *
+ * @throws {@link Violation} if a check fails.
+ */
 export function runUnderFaults(
   simulation: SimulationControls,
   faults: readonly Timed<Fault>[],

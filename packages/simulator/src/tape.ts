@@ -7,15 +7,15 @@ import type { RunningSystem, System } from './system.js';
 import type { TraceEvent, TraceKind } from './trace.js';
 import { Violation } from './violation.js';
 
-/** How things stand after one event of a run that left a trace. */
+/** The state of a run after one traced event. */
 export interface Frame {
-  /** From 1. */
+  /** The frame number, starting at 1. */
   readonly number: number;
   readonly time: Time;
-  /** What the event left in the trace, as lines. */
+  /** The event's lines in the trace. */
   readonly lines: readonly string[];
   readonly nodes: readonly NodeState[];
-  /** Messages on their way, in order of sending. */
+  /** The messages in flight, in the order in which they were sent. */
   readonly inFlight: readonly Flight[];
 }
 
@@ -43,19 +43,19 @@ const landmarkKinds: ReadonlySet<TraceKind> = new Set([
 class Reached extends Error {}
 
 /**
- * A run that can be looked at frame by frame, in any direction. It keeps no states: the same schedule gives the same run,
- * so each look runs it again up to that frame.
+ * Steps through a run frame by frame, in either direction. It stores no states: because runs are deterministic, it
+ * replays the schedule up to the requested frame.
  */
 export class Tape<O> {
   readonly #system: System<O>;
   readonly #schedule: Schedule<O>;
   /** Of each frame: how many events the run had had, and which lines of the trace are its own. */
   readonly #marks: { readonly events: number; readonly lines: number }[] = [];
-  /** All that the run left in its trace. */
+  /** The whole trace of the run. */
   readonly trace: readonly TraceEvent[];
   /** The numbers of the frames in which an operation, an answer or a fault begins or ends. */
   readonly landmarks: readonly number[];
-  /** How the run ends, if not well. */
+  /** The violation that ended the run, if any. */
   readonly violation: Violation | undefined;
 
   constructor(system: System<O>, schedule: Schedule<O>) {
@@ -84,7 +84,7 @@ export class Tape<O> {
     return this.#marks.length;
   }
 
-  /** The frame of a number, from 1 to `length`; the nearest one for any other. */
+  /** Returns the frame with this number, clamped to the range from 1 to `length`. */
   frame(wanted: number): Frame {
     const number = Math.min(Math.max(1, wanted), this.length);
     const { events, lines } = this.#marks[number - 1]!;
