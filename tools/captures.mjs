@@ -1,5 +1,5 @@
 // `npm run captures`: pictures of the terminal interface in docs/samples, from one real session of a newcomer: a set is
-// played, the server that led is killed, the others go on, it is started again and catches up.
+// played, the server that led was killed, the others go on, it is started again and catches up.
 //
 // Times, ports and hashes are those of the run.
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -38,21 +38,21 @@ async function session() {
   keep('terminal-cluster.svg');
   const leader = /led by (\S+)/.exec(pty.screen.join('\n'))[1];
 
-  await command(`6 ${leader}`, `${leader} is killed`);
+  await command(`6 ${leader}`, `${leader} was killed`);
   await close();
   await command('5', 'Set 2, live');
   await close();
   await pty.shows('down: killed');
   keep('terminal-failover.svg');
-  await command(`RestartServer ${leader}`, 'has caught up');
+  await command(`RestartServer ${leader}`, 'and caught up');
   await close();
 
   pty.press('t');
   await pty.shows(`${leader} up`);
-  await pty.until((screen) => !screen.some((line) => line.includes('under way')));
+  await pty.until((screen) => !screen.some((line) => line.includes('in flight')));
   keep('terminal-timeline.svg');
   pty.press('x');
-  await pty.shows('written:');
+  await pty.shows('exported:');
   const picture = readdirSync(folder).find((name) => name.endsWith('.svg'));
   write('timeline.svg', readFileSync(join(folder, picture), 'utf8'));
 

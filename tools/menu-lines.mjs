@@ -3,7 +3,7 @@
 /** What a piece of a line is, by the first pattern that it matches. */
 const kinds = [
   [/^> .*/, 'strong'],
-  [/\bS\d+ is killed.*|^Set \d+: .* has crashed\.$/, 'bad'],
+  [/\bS\d+ was killed.*|^Set \d+: .* has crashed\.$/, 'bad'],
   [/(?<= {2})local$/, 'good'],
   [/(?<= {2})consensus$/, 'accent'],
   [/(?<= {2})(pending|rejected|skipped)\b.*/, 'warn'],

@@ -50,15 +50,15 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started'
     [['bench', 'register', '--writer', 'all'], 'Allowed choices are any, each, one.'],
     [['bench', 'register', '--read-from', 'quorum'], 'Allowed choices are server, replicas.'],
     [['bench', 'register', '--unary', '--read-from', 'replicas'], "cannot be used with option '--unary'"],
-    [['bench', 'ledger', '--embedded'], '--embedded: is for registers'],
-    [['bench', 'register', '--servers', '0'], "'0' is invalid. From 1 to 99."],
+    [['bench', 'ledger', '--embedded'], '--embedded applies only to the register benchmark'],
+    [['bench', 'register', '--servers', '0'], "'0' is invalid. Expected a number from 1 to 99."],
     [
       ['bench', 'register', '--in-flight', '2', '--clients', '3'],
-      '--in-flight: 2 for 3 clients: one for each at least',
+      '--in-flight 2 must be at least the number of clients (3)',
     ],
-    [['bench', 'storage', '--clients', '2'], '--clients: there is nothing here that a second one could reach'],
-    [['bench', 'transport', '--servers', '1'], '--servers: links need 2 servers or more'],
-    [['bench', 'paxos', '--value-bytes', '129'], '--value-bytes: entries have 1 to 128'],
+    [['bench', 'storage', '--clients', '2'], '--clients must be 1, because this benchmark runs in a single process'],
+    [['bench', 'transport', '--servers', '1'], '--servers: the transport benchmark needs at least 2 servers'],
+    [['bench', 'paxos', '--value-bytes', '129'], '--value-bytes must be from 1 to 128 for the paxos benchmark'],
   ])('synod %j', async (args, message) => {
     const { code, stderr } = await runMain(...args);
     expect(stderr).toContain(message);

@@ -31,11 +31,11 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started 
 
   test.each([
     [[], "required option '--history <out>' not specified"],
-    [['--servers', '0'], "'0' is invalid. From 1 to 99."],
-    [['--servers', '100'], "'100' is invalid. From 1 to 99."],
-    [['--clients', 'many'], "'many' is invalid. A whole number is needed."],
-    [['--read-share', '2'], "'2' is invalid. A number from 0 to 1 is needed"],
-    [['--faults', 'kill,fire'], '"fire" is none of kill, pause, silence, partition, disk, or all.'],
+    [['--servers', '0'], "'0' is invalid. Expected a number from 1 to 99."],
+    [['--servers', '100'], "'100' is invalid. Expected a number from 1 to 99."],
+    [['--clients', 'many'], "'many' is invalid. Expected a whole number."],
+    [['--read-share', '2'], "'2' is invalid. Expected a number from 0 to 1"],
+    [['--faults', 'kill,fire'], '"fire" is not one of kill, pause, silence, partition, disk, or all.'],
     [['--connect', 'here'], '"here" is not host:port, for example'],
     [['--connect', '127.0.0.1:1', '--servers', '3'], "cannot be used with option '--servers <n>'"],
     [['--connect', '127.0.0.1:1', '--faults', 'kill'], "cannot be used with option '--faults <kinds>'"],
@@ -127,7 +127,7 @@ describe('with real servers', () => {
     const synod = bench.start('record', '--history', 'h.jsonl', '--seconds', '600', '--faults', 'all');
     await synod.shows('clients', 'stderr');
     expect(await synod.kill('SIGINT')).toEqual({ code: exitCodes.failed, signal: null });
-    expect(synod.stderr).toMatch(/\nsynod: ended by SIGINT\n$/);
+    expect(synod.stderr).toMatch(/\nsynod: terminated by SIGINT\n$/);
     expect(bench.servers()).toEqual([]);
     expect(bench.files()).toEqual(['h.jsonl']);
   });
@@ -137,7 +137,7 @@ describe('with real servers', () => {
     await synod.shows('clients', 'stderr');
     process.kill(bench.servers()[0]!, 'SIGKILL');
     expect((await synod.exit).code).toBe(exitCodes.failed);
-    expect(synod.stderr).toMatch(/\nsynod: server S[123] ended: signal SIGKILL\n$/);
+    expect(synod.stderr).toMatch(/\nsynod: server S[123] exited: signal SIGKILL\n$/);
     expect(bench.servers()).toEqual([]);
   });
 });

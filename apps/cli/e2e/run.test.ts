@@ -33,7 +33,7 @@ async function play(...args: string[]): Promise<string> {
 test('a file without rows is no error, and the run says so', async () => {
   await bench.write('file.csv', 'set,transaction,live\n');
   const { code, stdout } = await bench.run('run', 'file.csv', '--servers', '1');
-  expect([code, stdout]).toEqual([0, expect.stringContaining('file.csv holds no set: nothing was played')]);
+  expect([code, stdout]).toEqual([0, expect.stringContaining('file.csv contains no sets; nothing was played')]);
 });
 
 describe('a run leaves what the rules of the file say, to the last number', () => {

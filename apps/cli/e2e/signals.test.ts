@@ -16,7 +16,7 @@ describe.each(['SIGINT', 'SIGTERM'] as const)('%s', (signal) => {
     await synod.shows('7. BalanceMap');
     expect(bench.servers()).toHaveLength(5);
     expect(await synod.kill(signal)).toEqual({ code: 1, signal: null });
-    expect(synod.stderr).toBe(`synod: ended by ${signal}\n`);
+    expect(synod.stderr).toBe(`synod: terminated by ${signal}\n`);
     expect(bench.servers()).toEqual([]);
     expect(kept()).toEqual([]);
   });
@@ -26,7 +26,7 @@ test('a signal while servers start leaves none of them, and no data', async () =
   const synod = bench.start('run');
   while (bench.servers().length === 0) await pause(5);
   expect(await synod.kill('SIGTERM')).toEqual({ code: 1, signal: null });
-  expect(synod.stderr).toBe('synod: ended by SIGTERM\n');
+  expect(synod.stderr).toBe('synod: terminated by SIGTERM\n');
   expect(bench.servers()).toEqual([]);
   expect(kept()).toEqual([]);
 });
@@ -37,7 +37,7 @@ test('a signal in the middle of a run ends it at once, and it does not count as 
   const synod = bench.start('run', 'file.csv', '--servers', '3', '--dump', 'dump.json');
   await synod.shows('Set 1');
   expect(await synod.kill('SIGINT')).toEqual({ code: 1, signal: null });
-  expect(synod.stderr).toBe('synod: ended by SIGINT\n');
+  expect(synod.stderr).toBe('synod: terminated by SIGINT\n');
   expect(bench.servers()).toEqual([]);
   expect(kept()).toEqual(['dump.json', 'file.csv']);
 });

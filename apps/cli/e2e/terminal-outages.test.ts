@@ -84,9 +84,9 @@ describe('servers that were started here', () => {
     pty.press('j');
     await whole(pty, '>S2');
     process.kill(bench.server('S2'), 'SIGKILL');
-    await whole(pty, '2 of 3 up', '✗ S2 down', 'S2  ✗ down: signal SIGKILL', ': RestartServer S2 starts it again');
+    await whole(pty, '2 of 3 up', '✗ S2 down', 'S2  ✗ down: signal SIGKILL', ': RestartServer S2 restarts it');
     pty.press(':RestartServer S2\r');
-    await whole(pty, '3 of 3 up', 'S2 runs again on its data');
+    await whole(pty, '3 of 3 up', 'S2 restarted from its data');
   });
 
   test('a server that stands still is silent, and answers again when it goes on', async () => {
@@ -117,7 +117,7 @@ describe.each(['SIGTERM', 'SIGHUP'] as const)('%s', (signal) => {
       await whole(pty, '2 of 2 up');
       process.kill(bench.launcher(), signal);
       await untilRestored(pty, 1);
-      expect(pty.screen.join('\n')).toContain(`synod: ended by ${signal}`);
+      expect(pty.screen.join('\n')).toContain(`synod: terminated by ${signal}`);
       expect(bench.servers()).toEqual([]);
       expect(bench.files().filter((name) => !/^(output_.*|file\.csv|state)$/.test(name))).toEqual([]);
     } finally {
@@ -199,10 +199,10 @@ describe('servers that run elsewhere', () => {
       '✗ S1 down',
       '✗ S2 down',
       '✗ S3 down',
-      'Next  no server answers. Start them where they were started.',
+      'Next  no server is responding. Restart them where they were started.',
     );
     pty.press(':PrintBalance all\r');
-    await whole(pty, 'S3 does not answer, and its data is not on this machine');
+    await whole(pty, 'S3 is not responding, and its data is not on this machine');
     pty.press(esc);
     await pty.until((screen) => isWhole(screen) && !screen.some((line) => line.includes('Esc close')));
     for (const server of ['S1', 'S2', 'S3']) owner.type(`RestartServer ${server}`);

@@ -35,7 +35,7 @@ describe('synod up on a terminal', () => {
     expect(leftovers()).toEqual([]);
     const [log] = bench.logs();
     expect(log).toMatch(
-      /^3 servers run: .*\n.*\n.*\n> 5\nSet 1, live S1, S2, S3: 1 transfer\n[^]*\n> 6 S2\nS2 is killed /,
+      /^3 servers running: .*\n.*\n.*\n> 5\nSet 1, live S1, S2, S3: 1 transfer\n[^]*\n> 6 S2\nS2 was killed /,
     );
     expect(bench.read('state/synod/history')).toBe('5\n6 S2\n');
   });
@@ -53,7 +53,7 @@ describe('synod up on a terminal', () => {
 
   test('what is wrong is told by its one line, and nothing is started', async () => {
     const pty = bench.open('up', 'none.csv');
-    await pty.shows('synod: none.csv: there is no such file; a transaction file (CSV) is needed');
+    await pty.shows('synod: none.csv: no such file; expected a transaction file (CSV)');
     await untilRestored(pty, 2);
     expect(leftovers()).toEqual([]);
   });
@@ -65,7 +65,7 @@ describe('synod up on a terminal', () => {
     await pty.shows('3 of 3 up');
     process.kill(bench.keeper(), 'SIGKILL');
     await untilRestored(pty, 137);
-    expect(pty.screen.join('\n')).toContain('synod: ended by SIGKILL');
+    expect(pty.screen.join('\n')).toContain('synod: terminated by SIGKILL');
     await bench.untilNoServers();
     expect(leftovers()).toEqual([]);
   });
@@ -75,7 +75,7 @@ describe('synod up on a terminal', () => {
     await pty.shows('3 of 3 up');
     process.kill(bench.keeper(), 'SIGTERM');
     await untilRestored(pty, 1);
-    expect(pty.screen.join('\n')).toContain('synod: ended by SIGTERM');
+    expect(pty.screen.join('\n')).toContain('synod: terminated by SIGTERM');
     expect(bench.servers()).toEqual([]);
     expect(leftovers()).toEqual([]);
   });
@@ -91,15 +91,15 @@ describe('synod tui', () => {
     pty.press('6 S2');
     await pty.shows('S2 was started elsewhere: kill its process there');
     pty.press('\u001b');
-    await pty.shows('A number or : begins a command.');
+    await pty.shows('Type a number or : to start a command.');
     pty.press('5\r');
     await pty.shows('balances: S1 55, S2 100, S3 100');
     pty.press(':Disconnect S3\r');
     await pty.shows('S3 is cut off from S1, S2, until Connect S3 or the next set.');
-    expect(await owner.ask('CrashServer S3')).toMatch(/^S3 is killed/);
+    expect(await owner.ask('CrashServer S3')).toMatch(/^S3 was killed/);
     await pty.shows('✗ S3 down');
     pty.press(':PrintLog S3\r');
-    await pty.shows('S3 does not answer, and its data is not on this machine');
+    await pty.shows('S3 is not responding, and its data is not on this machine');
     pty.press('q');
     await untilRestored(pty, 0);
     expect(await owner.ask('PrintBalance S1')).toMatch(/S1 +55 {2}S1/);

@@ -167,7 +167,7 @@ describe('every command tells the same on the terminal, in the line menu and as 
 
   test('RestartServer', async () => {
     const found = await inMenu('RestartServer S3');
-    expect(found).toEqual(['S3 runs again on its data and has caught up: 1 block.']);
+    expect(found).toEqual(['S3 restarted from its data and caught up: 1 block.']);
     expect(await onTerminal('RestartServer S3', owner)).toEqual(found);
     await inMenu('CrashServer S3');
     expectSameFacts(found, await inJson('RestartServer S3'));

@@ -38,10 +38,16 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started 
 
   test.each<[string[], string]>([
     [['bank'], "'bank' is invalid for argument 'system'. Allowed choices are register, ledger."],
-    [['register', '--servers', '2'], "'2' is invalid. From 3 to 9."],
-    [['register', '--faults', 'fire'], '"fire" is none of kill, pause, silence, partition, disk, or all.'],
-    [['register', '--dump', 'd.json'], '--dump: a torture of a register writes a history: --history OUT'],
-    [['ledger', '--history', 'h.jsonl'], '--history: a torture of a ledger writes a dump: --dump OUT'],
+    [['register', '--servers', '2'], "'2' is invalid. Expected a number from 3 to 9."],
+    [['register', '--faults', 'fire'], '"fire" is not one of kill, pause, silence, partition, disk, or all.'],
+    [
+      ['register', '--dump', 'd.json'],
+      '--dump does not apply to torture register, which writes a history; use --history OUT',
+    ],
+    [
+      ['ledger', '--history', 'h.jsonl'],
+      '--history does not apply to torture ledger, which writes a dump; use --dump OUT',
+    ],
   ])('synod torture %j', async (args, message) => {
     const output = captureOutput();
     expect(await main(['torture', ...args])).toBe(exitCodes.usage);
@@ -115,7 +121,7 @@ describe('with real servers', () => {
     const synod = bench.start('torture', 'register', '--seconds', '600');
     await synod.shows('killed', 'stderr');
     expect(await synod.kill('SIGINT')).toEqual({ code: exitCodes.failed, signal: null });
-    expect(synod.stderr).toMatch(/\nsynod: ended by SIGINT\n$/);
+    expect(synod.stderr).toMatch(/\nsynod: terminated by SIGINT\n$/);
     expect(bench.servers()).toEqual([]);
     expect(bench.files()).toEqual([]);
   }, 60_000);
@@ -125,7 +131,7 @@ describe('with real servers', () => {
     await synod.shows('  pause S', 'stderr');
     process.kill(bench.server('S1'), 'SIGKILL');
     expect((await synod.exit).code).toBe(exitCodes.failed);
-    expect(synod.stderr).toMatch(/\nsynod: server S1 ended: signal SIGKILL\. Its data is in .*\n$/);
+    expect(synod.stderr).toMatch(/\nsynod: server S1 exited: signal SIGKILL\. Its data is in .*\n$/);
     expect(bench.servers()).toEqual([]);
     expect(bench.files()).toEqual([expect.stringMatching(/^synod-record-/)]);
   }, 60_000);

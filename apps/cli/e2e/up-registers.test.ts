@@ -36,14 +36,16 @@ describe('register servers alone', () => {
   test('begin with where everything is, and the commands that can be used', () => {
     expect(synod.stdout).toMatch(
       new RegExp(
-        `^3 register servers run: ${a}, ${b}, ${c}\nData: .* \\(removed at the end; .*\\)\nOutput: .*\\.log\n\n4\\. `,
+        `^3 register servers running: ${a}, ${b}, ${c}\nData: .* \\(removed at the end; .*\\)\nOutput: .*\\.log\n\n4\\. `,
       ),
     );
     expect(bench.servers()).toHaveLength(3);
   });
 
   test('what belongs to the ledger says so', async () => {
-    expect(await synod.ask('5')).toBe('NextIteration needs the ledger, which does not run here: leave out --no-ledger');
+    expect(await synod.ask('5')).toBe(
+      'NextIteration needs the ledger, which is not running here: start without --no-ledger',
+    );
   });
 
   test('a token is written, and read; all replicas hold it', async () => {
@@ -59,34 +61,34 @@ describe('register servers alone', () => {
 
   test('a replica that is silent about a token is not needed, and told as silent', async () => {
     expect(await synod.ask(`Silence ${c} 101`)).toBe(
-      `${c} is silent: it sends nothing about token 101, until Unsilence ${c} 101 or its restart.`,
+      `${c} is silent: it sends no messages about token 101, until Unsilence ${c} 101 or its restart.`,
     );
     expect(await synod.ask('WriteToken 101 abc 10 20 100')).toMatch(/tag 2@/);
     expect(await synod.ask('ReadToken 101')).toMatch(/final x=70 \(hash 60570345165277511\) {2}tag 2@/);
     const tokens = await synod.ask('Tokens');
     expect(tokens).toContain(`token 101: 2 of 3 replicas hold tag 2@${a}, a majority; 1 does not tell\n`);
-    expect(tokens).toMatch(new RegExp(`${c} +reader +not told \\(silent\\)`));
+    expect(tokens).toMatch(new RegExp(`${c} +reader +unknown \\(silent\\)`));
     expect(tokens).toContain(`token 102: all 2 replicas hold tag 1@${b}\n`);
-    expect(await synod.ask(`Unsilence ${c} 101`)).toBe(`${c} speaks about token 101 again.`);
+    expect(await synod.ask(`Unsilence ${c} 101`)).toBe(`${c} sends messages about token 101 again.`);
     expect(await synod.ask('Tokens')).not.toContain('silent');
   });
 
   test('a server that is silent about everything', async () => {
     expect(await synod.ask(`Silence ${c}`)).toBe(
-      `${c} is silent: it sends nothing to anybody, until Unsilence ${c} or its restart.`,
+      `${c} is silent: it sends no messages, until Unsilence ${c} or its restart.`,
     );
     expect(await synod.ask('Tokens')).toMatch(
       new RegExp(
         `token 102: 1 of 2 replicas holds .*; 1 does not tell\n(.*\n)+.*${c} .*\\(silent about everything\\)$`,
       ),
     );
-    expect(await synod.ask(`Unsilence ${c}`)).toBe(`${c} speaks again.`);
+    expect(await synod.ask(`Unsilence ${c}`)).toBe(`${c} sends messages again.`);
     expect(await synod.ask('ReadToken 102')).toMatch(/partial x=12 \(hash 1315358797943274660\)/);
   });
 
   test('what a crashed server holds is told from its data directory', async () => {
     expect(await synod.ask(`CrashServer ${a}`)).toBe(
-      `${a} is killed (SIGKILL). What it holds is still told by Tokens; RestartServer ${a} starts it again.`,
+      `${a} was killed (SIGKILL). Tokens still shows its data; RestartServer ${a} restarts it.`,
     );
     expect(bench.servers()).toHaveLength(2);
     expect(await synod.ask('Tokens')).toMatch(
@@ -94,11 +96,11 @@ describe('register servers alone', () => {
     );
     expect(await synod.ask('ReadToken 101')).toMatch(/tag 2@/);
     expect(await synod.ask('WriteToken 101 x 1 2 3')).toBe(
-      `only ${a} changes token 101: ${a} has crashed: RestartServer ${a} starts it again`,
+      `only ${a} can change token 101: ${a} has crashed: RestartServer ${a} restarts it`,
     );
-    expect(await synod.ask(`Silence ${a}`)).toBe(`${a} has crashed: RestartServer ${a} starts it again`);
-    expect(await synod.ask(`Performance ${a}`)).toBe(`${a} (crashed): no figures, they are not kept on disk`);
-    expect(await synod.ask(`RestartServer ${a}`)).toBe(`${a} runs again on its data and takes part.`);
+    expect(await synod.ask(`Silence ${a}`)).toBe(`${a} has crashed: RestartServer ${a} restarts it`);
+    expect(await synod.ask(`Performance ${a}`)).toBe(`${a} (crashed): no stats, because they are not stored on disk`);
+    expect(await synod.ask(`RestartServer ${a}`)).toBe(`${a} restarted from its data and is ready.`);
     expect(await synod.ask('WriteToken 101 abc 1 5 25')).toMatch(/tag 3@/);
   });
 
@@ -117,7 +119,7 @@ describe('register servers alone', () => {
     expect(tokens).toMatch(new RegExp(`${c} +reader .* \\(disconnected\\)\n`));
     await synod.ask(`CrashServer ${c}`);
     expect(await synod.ask(`RestartServer ${c}`)).toBe(
-      `${c} runs again on its data, without links until Connect ${c}.`,
+      `${c} restarted from its data, without links until Connect ${c}.`,
     );
     expect(await synod.ask(`Connect ${c}`)).toBe(`${c} is linked to ${a}, ${b}.`);
   });
@@ -142,16 +144,16 @@ describe('with a ledger', () => {
     const [a, b] = addresses as [string, string];
     const synod = bench.start('up', '--servers', '2', '--registers', 'tokens.yaml', '--data', 'data');
     await synod.shows('   Unsilence <server> [token]\n');
-    expect(synod.stdout).toMatch(/^2 servers run: S1 .*\n3 register servers run: /);
+    expect(synod.stdout).toMatch(/^2 servers running: S1 .*\n3 register servers running: /);
     expect(synod.stdout).toContain('7. BalanceMap <server>\n   Tokens\n');
     expect(bench.servers()).toHaveLength(5);
     expect(await synod.ask('NextIteration')).toMatch(/^Set 1, live /);
     expect(await synod.ask('WriteToken 101 abc 1 5 25')).toBe(`token 101 ${abc}  tag 1@${a}`);
     expect((await synod.ask('Performance all')).match(/^(S\d|127\S+)$/gm)).toEqual(['S1', 'S2', ...addresses]);
-    expect(await synod.ask('CrashServer S2')).toMatch(/^S2 is killed/);
-    expect(await synod.ask(`CrashServer ${b}`)).toMatch(new RegExp(`^${b} is killed`));
+    expect(await synod.ask('CrashServer S2')).toMatch(/^S2 was killed/);
+    expect(await synod.ask(`CrashServer ${b}`)).toMatch(new RegExp(`^${b} was killed`));
     expect(await synod.ask('ReadToken 101')).toMatch(/final x=15/);
-    expect(await synod.ask('RestartServer S2')).toMatch(/^S2 runs again on its data and has caught up/);
+    expect(await synod.ask('RestartServer S2')).toMatch(/^S2 restarted from its data and caught up/);
     synod.end();
     expect(await synod.exit).toEqual({ code: 0, signal: null });
     expect(bench.servers()).toEqual([]);
@@ -172,12 +174,12 @@ describe('what can not be started is told in one line', () => {
     [
       'nothing is left',
       ['--no-ledger'],
-      /^synod: --no-ledger: nothing is left to start: --registers <file> is missing\n$/,
+      /^synod: --no-ledger requires --registers <file>; otherwise there is nothing to start\n$/,
     ],
     [
       'a file that nobody plays',
       ['file.csv', '--no-ledger', '--registers', 'tokens.yaml'],
-      /^synod: --no-ledger: nobody plays file\.csv: leave it out\n$/,
+      /^synod: cannot play file\.csv with --no-ledger; omit the file or the flag\n$/,
     ],
     [
       'flags of the ledger',
@@ -188,7 +190,7 @@ describe('what can not be started is told in one line', () => {
     [
       'a name that two servers have',
       ['--registers', 'cluster.yaml'],
-      /^synod: --registers: S1 is also a server of the ledger: rename one of them, or start the registers alone with --no-ledger\n$/,
+      /^synod: --registers: S1 is also the name of a ledger server; rename one of them, or start the registers alone with --no-ledger\n$/,
     ],
   ])('%s', async (_, args, message) => {
     const [address] = addresses;

@@ -8,7 +8,7 @@ beforeEach(async () => {
 });
 afterEach(() => bench.close());
 
-const unattended = 'Nobody types here, and there is no set to play: the servers run until SIGINT or SIGTERM.\n';
+const unattended = 'No input and no sets to play; the servers keep running until SIGINT or SIGTERM.\n';
 
 test('a cluster that the bundled example does not fit starts without sets, and says so', async () => {
   const [port] = await freePorts(1);
@@ -19,7 +19,7 @@ test('a cluster that the bundled example does not fit starts without sets, and s
   const synod = bench.start('up', '--config', 'cluster.yaml');
   await synod.shows('7. BalanceMap <server>\n');
   expect(synod.stdout).toMatch(/^Transactions: none, the bundled example does not fit this cluster\. Output: /m);
-  expect(await synod.ask('5')).toBe('there is no file to play: give one, as in synod up FILE');
+  expect(await synod.ask('5')).toBe('no transaction file to play; pass one, as in synod up FILE');
   expect(await synod.ask('PrintBalance bob')).toMatch(/bob +100 +a$/);
   synod.end();
   expect(await synod.exit).toEqual({ code: 0, signal: null });
@@ -30,7 +30,7 @@ test('run has nothing to do on such a cluster, and starts nothing', async () => 
     code: 2,
     signal: null,
     stdout: '',
-    stderr: 'synod: which transaction file? The bundled example does not fit this cluster: name one that does\n',
+    stderr: 'synod: no transaction file given, and the bundled example does not fit this cluster; pass a file\n',
   });
   expect(bench.files()).toEqual([]);
 });
@@ -52,11 +52,11 @@ describe('where nobody can type', () => {
     const synod = bench.startUnattended('r', 'up', '--registers', 'tokens.yaml', '--no-ledger');
     await synod.shows(unattended);
     process.kill(bench.server(a), 'SIGKILL');
-    await synod.shows(`${a} ended: signal SIGKILL\n`);
+    await synod.shows(`${a} exited: signal SIGKILL\n`);
     expect(bench.servers()).toEqual([bench.server(b)]);
     process.kill(bench.server(b), 'SIGKILL');
     expect(await synod.exit).toEqual({ code: 1, signal: null });
-    expect(synod.stderr).toBe('synod: no server runs any more\n');
+    expect(synod.stderr).toBe('synod: all servers have exited\n');
     expect(bench.files().filter((name) => !name.startsWith('output_'))).toEqual(['tokens.yaml']);
   });
 

@@ -24,7 +24,7 @@ describe('the menu, line by line', () => {
 
   test('begins with where everything is, and the commands by number', () => {
     expect(synod.stdout).toMatch(
-      /^5 servers run: S1 127\.0\.0\.1:\d+, .*S5 127\.0\.0\.1:\d+\nData: .* \(removed at the end; --data DIR keeps it\)\nTransactions: file\.csv, 5 sets\. Output: .*output_\d{8}_\d\d_\d\d\.log\n/,
+      /^5 servers running: S1 127\.0\.0\.1:\d+, .*S5 127\.0\.0\.1:\d+\nData: .* \(removed at the end; --data DIR keeps it\)\nTransactions: file\.csv, 5 sets\. Output: .*output_\d{8}_\d\d_\d\d\.log\n/,
     );
     expect(synod.stdout).toContain(`1. PrintBalance <client> or all
 2. PrintLog <server> or all
@@ -40,11 +40,11 @@ describe('the menu, line by line', () => {
     expect(await synod.ask('hello')).toBe(
       'unknown command "hello": a number from 1 to 7, PrintBalance, PrintLog, PrintDB, Performance, NextIteration, CrashServer, BalanceMap, RestartServer, Disconnect, Connect, all, help, quit',
     );
-    expect(await synod.ask('printlog S7')).toBe(`there is no server "S7": ${all}, or all`);
-    expect(await synod.ask('RestartServer S1')).toBe('S1 runs already');
+    expect(await synod.ask('printlog S7')).toBe(`unknown server "S7": ${all}, or all`);
+    expect(await synod.ask('RestartServer S1')).toBe('S1 is already running');
   });
 
-  test('help tells every command', async () => {
+  test('help lists all commands', async () => {
     const help = await synod.ask('help');
     for (const name of ['PrintBalance', 'RestartServer', 'Disconnect', 'Connect', 'quit']) {
       expect(help).toMatch(new RegExp(`^ +${name}\\b`, 'm'));
@@ -53,7 +53,7 @@ describe('the menu, line by line', () => {
 
   test('NextIteration plays one set', async () => {
     expect(await synod.ask('5')).toBe(`Set 1, live ${all}: 5 transfers
-  id   transfer     fate
+  id   transfer     outcome
   1-1  S1 → S3: 45  local
   1-2  S3 → S5: 55  local
   1-3  S2 → S4: 30  local
@@ -99,17 +99,17 @@ S5: 0 transfers in the log, 0 pending`);
 
   test('sets go on without a crashed server, whose log and blocks can still be read', async () => {
     expect(await synod.ask('CrashServer S4')).toBe(
-      'S4 is killed (SIGKILL). Its log and blocks can still be printed; RestartServer S4 starts it again.',
+      'S4 was killed (SIGKILL). Its log and blocks can still be printed; RestartServer S4 restarts it.',
     );
     expect(bench.servers()).toHaveLength(4);
-    expect(await synod.ask('6 s4')).toBe('S4 has crashed: RestartServer S4 starts it again');
+    expect(await synod.ask('6 s4')).toBe('S4 has crashed: RestartServer S4 restarts it');
     expect(await synod.ask('PrintLog S4')).toBe(
       'S4 (crashed, from its data directory): 0 transfers in the log, 0 pending',
     );
     expect(await synod.ask('PrintDB S4')).toMatch(/^S4 \(crashed, from its data directory\): 1 block\n/);
     expect(await synod.ask('BalanceMap S4')).toMatch(/S4 \(crashed, from its data directory\) +1 +105 /);
     expect(await synod.ask('PrintBalance S4')).toMatch(/130 {2}S4 \(crashed, from its data directory\)/);
-    expect(await synod.ask('Performance S4')).toBe('S4 (crashed): no figures, they are not kept on disk');
+    expect(await synod.ask('Performance S4')).toBe('S4 (crashed): no stats, because they are not stored on disk');
 
     expect(await synod.ask('NextIteration')).toMatch(
       /^Set 2: S4 should be live, but has crashed\.\nSet 2, live S1, S2, S3: 1/,
@@ -126,7 +126,7 @@ S5: 0 transfers in the log, 0 pending`);
   test('RestartServer catches up at once, without a transfer', async () => {
     const [, blocks] = /S1 +(\d+) /.exec(await synod.ask('BalanceMap S1'))!;
     expect(Number(blocks)).toBeGreaterThan(1);
-    expect(await synod.ask('RestartServer S4')).toBe(`S4 runs again on its data and has caught up: ${blocks} blocks.`);
+    expect(await synod.ask('RestartServer S4')).toBe(`S4 restarted from its data and caught up: ${blocks} blocks.`);
     expect(await synod.ask('BalanceMap S4')).toMatch(new RegExp(`S4 +${blocks} `));
     expect(bench.servers()).toHaveLength(5);
   });
@@ -151,10 +151,10 @@ S5: 0 transfers in the log, 0 pending`);
     await synod.ask('CrashServer S4');
     await synod.ask('CrashServer S5');
     expect(await synod.ask('RestartServer S4')).toMatch(
-      /^S4 runs again .* it has no links: it is not live in this set, or Disconnect took them\.$/,
+      /^S4 restarted .* It has no links, because it is not live in this set or was disconnected\.$/,
     );
     expect(await synod.ask('RestartServer S5')).toMatch(
-      /^S5 runs again .* it has no links: it is not live in this set, or Disconnect took them\.$/,
+      /^S5 restarted .* It has no links, because it is not live in this set or was disconnected\.$/,
     );
     expect(await synod.ask('Connect S4')).toBe('S4 is linked to S1, S2, S3.');
     expect(await synod.ask('Connect S5')).toBe('S5 is linked to S1, S2, S3, S4.');
@@ -184,7 +184,7 @@ S5: 0 transfers in the log, 0 pending`);
       if (performance.now() - began > 3000) slow.push(line);
     }
     expect(slow).toEqual([]);
-    expect(await synod.ask('Disconnect S3')).toBe('S3 has crashed: RestartServer S3 starts it again');
+    expect(await synod.ask('Disconnect S3')).toBe('S3 has crashed: RestartServer S3 restarts it');
   });
 
   test('all prints commands 1 to 4 and 7 for every server, also a crashed one', async () => {

@@ -59,8 +59,8 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started'
     [['run', '--initial', '99999999999999999999'], /^synod: .*18446744073709551615/],
     [['run', '--short', 'wait'], /'wait' is invalid.*queue, reject/],
     [['run', '--config', 'none.yaml'], /^synod: .*none\.yaml/],
-    [['run', '--config', 'x', '--servers', '3'], /^synod: --config names the servers and balances/],
-    [['run', 'none.csv'], /^synod: none\.csv: there is no such file/],
+    [['run', '--config', 'x', '--servers', '3'], /^synod: --config already defines the servers and balances/],
+    [['run', 'none.csv'], /^synod: none\.csv: no such file/],
     [['up', 'bad.csv'], /^synod: bad\.csv: invalid transaction file, nothing was run:\nline 2: S1 transfers to itself/],
   ])('synod %j', async (args, message) => {
     await writeFile('bad.csv', '1,"(S1, S2, 3)","[S1, S2, S3]"\n,"(S1, S1, 3)",\n');
@@ -105,7 +105,7 @@ describe('--json says on stdout what failed, as one object, beside the message o
 
   test('not where --json is no flag', async () => {
     expect(await main(['check', '--', '--json'])).toBe(exitCodes.usage);
-    expect(output.stderr).toBe('synod: --json: there is no such file; a history (JSON lines) is needed\n');
+    expect(output.stderr).toBe('synod: --json: no such file; expected a history (JSON lines)\n');
     expect(output.stdout).toBe('');
   });
 });

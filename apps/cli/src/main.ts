@@ -19,7 +19,7 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
       writeErr,
       outputError: (text, write) => write(text.replace(/^error: /, 'synod: ')),
     })
-    .showHelpAfterError('(synod --help tells all)')
+    .showHelpAfterError('(run synod --help for usage)')
     .addHelpText('after', exitCodeHelp);
   let code: ExitCode = exitCodes.done;
   for (const { load } of groupsFor(args[0])) {

@@ -24,7 +24,7 @@ export function untilSignal(): Promise<never> {
 
 /** Some of what was under way was done. */
 function endedBy(what: string): SynodError {
-  return new SynodError('cancelled', `ended by ${what}`, { definite: false });
+  return new SynodError('cancelled', `terminated by ${what}`, { definite: false });
 }
 
 function endAtOnce(signal: NodeJS.Signals): void {

@@ -40,7 +40,7 @@ export async function auditCluster(cluster: LocalCluster, { executed, refused }:
     holdings.set(server, { height: last?.height ?? 0, log: log.entries, balances });
     if (last?.hash !== audit.chain.at(-1)?.hash) more.push(`${server} ends with block ${last?.height}`);
     for (const { id, from } of coveredHeads(log, (account) => balances.get(account)!)) {
-      more.push(`${id} heads the queue of ${from}, and is covered`);
+      more.push(`${id} is still first in the queue of ${from} although funds suffice`);
     }
   }
   for (const entry of executed) audit.acknowledged(entry);

@@ -13,7 +13,7 @@ export const registerNames = {
   tokenIds: ['101', '007', 'Key', 'key', 'two words', '{}'],
 };
 
-const hints = { ledger: 'leave out --no-ledger', registers: 'start with --registers <file>' };
+const hints = { ledger: 'start without --no-ledger', registers: 'start with --registers <file>' };
 
 export const ledgerAlone: KnownNames = { ledger: ledgerNames, registers: undefined, hints };
 export const registersAlone: KnownNames = { ledger: undefined, registers: registerNames, hints };

@@ -109,7 +109,7 @@ test('commands are remembered for the next run', async () => {
 test('the timeline is written where one is', async () => {
   await open();
   pty.press('tx');
-  await pty.shows('✓ written:');
+  await pty.shows('✓ exported:');
   expect(
     readdirSync(folder)
       .map((name) => name.replace(/.*\./, ''))

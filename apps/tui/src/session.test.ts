@@ -289,7 +289,7 @@ describe('export', () => {
     await settle();
     const stem = `synod-timeline-${new Date(noonMs).toISOString().replace(/[:.]/g, '-')}`;
     expect(saved).toEqual([`${stem}.svg`, `${stem}.json`]);
-    expect(last(2)).toContain('✓ written: /here/synod-timeline-');
+    expect(last(2)).toContain('✓ exported: /here/synod-timeline-');
   });
 
   test('that fails says why', async () => {
@@ -306,7 +306,7 @@ describe('export', () => {
     );
     press('tx');
     await settle();
-    expect(last(2)).toBe('✗ not written: EACCES: permission denied');
+    expect(last(2)).toBe('✗ export failed: EACCES: permission denied');
   });
 });
 
@@ -317,7 +317,7 @@ test('help is opened with ?, scrolled, and closed with Esc', () => {
   press('<down><down>');
   expect(seen()[3]).not.toBe('In Blocks');
   press('<pagedown><pagedown><pagedown><pagedown><pagedown>');
-  expect(seen().join('\n')).toContain('Signs: ● up');
+  expect(seen().join('\n')).toContain('Symbols: ● up');
   press('<esc>');
   expect(session.shown().ui).toMatchObject({ mode: 'view', view: 'blocks' });
 });

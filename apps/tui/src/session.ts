@@ -153,9 +153,9 @@ export class Session {
     try {
       const svg = await this.#around.save(`${name}.svg`, timelineSvg(this.#model));
       const json = await this.#around.save(`${name}.json`, timelineJson(this.#model));
-      this.#note(`✓ written: ${svg} and ${json}`);
+      this.#note(`✓ exported: ${svg} and ${json}`);
     } catch (error) {
-      this.#note(`✗ not written: ${error instanceof Error ? error.message : String(error)}`);
+      this.#note(`✗ export failed: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
 

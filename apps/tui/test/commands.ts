@@ -14,13 +14,13 @@ const row = (number: number | undefined, name: string, argument: string, summary
 /** A table like that of the line menu. */
 export const rows: readonly CommandRow[] = [
   row(1, 'PrintBalance', '<client> or all', 'the spendable balance of an account on its home server'),
-  row(2, 'PrintLog', '<server> or all', 'the local log of a server, and what is pending'),
+  row(2, 'PrintLog', '<server> or all', 'the local log and pending transfers of a server'),
   row(3, 'PrintDB', '<server> or all', 'the committed blocks of a server'),
-  row(4, 'Performance', '<server> or all', 'figures per RPC method and per transfer'),
+  row(4, 'Performance', '<server> or all', 'stats per RPC method and per transfer'),
   row(5, 'NextIteration', '', 'play the next set of the file'),
   row(6, 'CrashServer', '<server>', 'kill the process of a server (SIGKILL)'),
   row(7, 'BalanceMap', '<server>', 'every account as a server knows it'),
-  row(undefined, 'RestartServer', '<server>', 'start a crashed server on its data'),
+  row(undefined, 'RestartServer', '<server>', 'restart a crashed server from its data'),
   row(undefined, 'Disconnect', '<server>', 'cut the links of a server to all others, until Connect or the next set'),
   row(undefined, 'Connect', '<server>', 'link a server to all others that are connected'),
 ];

@@ -44,7 +44,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
 
   await person.sees(
     '5 of 5 up',
-    'You see a bank on 5 servers',
+    'This is a bank on 5 servers',
     'File file.csv  2 sets',
     'Next  5 Enter plays set 1 of 2',
   );
@@ -61,9 +61,9 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
     'height 1',
     'Set 1 (1 of 2)  done  5 transfers',
     /1-1 +S2 → S4: 150 +… pending +insufficient funds: S2 holds 100/,
-    'g shows what waits',
+    'g shows pending transfers',
   );
-  person.press('g', 'g shows what waits');
+  person.press('g', 'g shows pending transfers');
   await person.sees('[g Log]', '1 transfer in local logs, 1 pending', /S2 +… pending +S2 → S4: 150 +1-1/);
   person.press('c', 'c Cluster');
 
@@ -80,13 +80,17 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
     `✗ ${leader} down`,
     '4 of 5 up',
     `${leader}  ✗ down: killed (SIGKILL)`,
-    `${leader} is killed (SIGKILL).`,
+    `${leader} was killed (SIGKILL).`,
   );
   expect(bench.servers()).toHaveLength(4);
   await person.closes();
 
   // The others go on.
-  await person.sees(`Next  ${leader} is down; the others go on.`, '5. NextIteration', 'A number or : begins a command');
+  await person.sees(
+    `Next  ${leader} is down; the others continue.`,
+    '5. NextIteration',
+    'Type a number or : to start a command',
+  );
   person.press('5', '5. NextIteration');
   await person.sees(`✓ Enter plays set 2 of 2: 4 transfers, live S1 S2 S3 S4 S5; ${leader} has crashed`);
   person.press('\r', 'Enter plays set 2');
@@ -98,18 +102,18 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
     /promised 4 of 5: .* {3}accepted [34] of 5/,
     /2-4 +S4 → S3: 120 +◆ consensus/,
     /1-1 +S2 → S4: 150 +◆ consensus +pending since an earlier set/,
-    `: RestartServer ${leader} starts it again`,
+    `: RestartServer ${leader} restarts it`,
   );
   const successor = /^Round .* led by (S\d) /m.exec(after)![1]!;
   expect(successor).toBe('S4');
 
   // It comes back, and catches up.
   person.press(':', ': RestartServer');
-  await person.sees('RestartServer <server>', 'start a crashed server on its data', 'Enter do it');
+  await person.sees('RestartServer <server>', 'restart a crashed server from its data', 'Enter submit');
   person.press(`RestartServer ${leader}`, 'RestartServer <server>');
-  await person.sees(`✓ Enter starts ${leader} again on its data`);
-  person.press('\r', 'Enter starts');
-  await person.sees(`${leader} runs again on its data and has caught up: 2 blocks.`, '5 of 5 up', 'Esc closes');
+  await person.sees(`✓ Enter restarts ${leader} from its data`);
+  person.press('\r', 'Enter restarts');
+  await person.sees(`${leader} restarted from its data and caught up: 2 blocks.`, '5 of 5 up', 'Esc closes');
   await person.closes();
   const heights = await person.sees('5 of 5 up', 'all sets have been played', 't the last round');
   expect(heights.match(/^.S\d +● up +· +\d+ /gm)!.map((row) => row.trim().split(/\s+/).at(-1))).toEqual(
@@ -122,7 +126,7 @@ test('who has read nothing but the screen plays a set, sees why a transfer waits
   await person.movesUpTo(`${leader} down`);
   await person.sees(`${leader} down`, `, ${successor}), height 2 ──`, 'x export');
   person.press('x', 'x export');
-  await person.sees('✓ written: ', 'q quit');
+  await person.sees('✓ exported: ', 'q quit');
   const names = bench.files().filter((name) => name.startsWith('synod-timeline-'));
   expect(names.map((name) => name.replace(/.*\./, ''))).toEqual(['json', 'svg']);
   expectFailover(JSON.parse(bench.read(names[0]!)) as Timeline, leader, successor);

@@ -35,7 +35,7 @@ test('the example shows what it says, and leaves nothing behind', async () => {
     `${small}  tag 1@127.0.0.1:P1`,
     `${small}  final x=15 (hash 902613196918738813)  tag 1@127.0.0.1:P1`,
     'server 127.0.0.1:P2 silent about token 101, now',
-    'synod: 127.0.0.1:P2 did not answer in 2 s',
+    'synod: 127.0.0.1:P2 did not respond within 2 s',
     '(exit code 5)',
     `${large}  tag 2@127.0.0.1:P1`,
     `${large}  final x=70 (hash 60570345165277511)  tag 2@127.0.0.1:P1`,

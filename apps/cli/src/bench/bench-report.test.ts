@@ -63,7 +63,7 @@ describe('a report', () => {
     expect(report.processes).toHaveLength(1);
     expect(report.processes[0]).toMatchObject({ name: 'client', peakBytes: 2 ** 20 });
     expect(report.processes[0]!.cpuMicrosecondsPerOperation).toBeCloseTo(475_000);
-    expect(report.notes[0]).toContain('client: busy all the time');
+    expect(report.notes[0]).toContain('client: CPU saturated');
   });
 
   test('says that data in memory is not durable', () => {

@@ -152,7 +152,7 @@ function notesOn(processes: readonly ProcessReport[]): string[] {
   const busy = processes.filter(({ role, cpuShare }) => role === 'client' && cpuShare > busyShare);
   if (busy.length === 0) return [];
   return [
-    `${busy.map(({ name }) => name).join(', ')}: busy all the time, the servers may be able to do more (--clients)`,
+    `${busy.map(({ name }) => name).join(', ')}: CPU saturated, so the servers may be able to do more; raise --clients`,
   ];
 }
 

@@ -10,7 +10,7 @@ export function renderReport(report: BenchReport): string[] {
   return [
     describe(plan),
     `  ${report.date.slice(0, 10)}, Synod ${synod}, Node ${node.slice(1)}, ${cores} cores (${processor})`,
-    ...(disk ? [`  the disk by itself: ${whole(disk.syncsPerSecond)} synced appends of 4 KiB/s`] : []),
+    ...(disk ? [`  raw disk: ${whole(disk.syncsPerSecond)} synced appends of 4 KiB/s`] : []),
     '',
     `  ${whole(perSecond)} operations/s (${whole(operations)} in ${seconds.toFixed(1)} s)`,
     ...Object.entries(rates).map(([name, rate]) => `  ${whole(rate)} ${name}/s`),
@@ -20,11 +20,9 @@ export function renderReport(report: BenchReport): string[] {
     ...processTable(report.processes),
     '',
     ...(refused.length > 0 ? [`  FAILED: ${refused.join(', ')}`] : []),
-    ...(waiting > 0 ? [`  ${whole(waiting)} arrivals still waited at the end: this is more than it can take`] : []),
+    ...(waiting > 0 ? [`  ${whole(waiting)} operations were still queued at the end: the rate exceeds capacity`] : []),
     ...verified.lost.map((line) => `  LOST: ${line}`),
-    ...(verified.lost.length === 0
-      ? [`  ${whole(verified.checked)} looked at again, nothing acknowledged is lost`]
-      : []),
+    ...(verified.lost.length === 0 ? [`  ${whole(verified.checked)} verified, no acknowledged write was lost`] : []),
     ...notes.map((note) => `  note: ${note}`),
   ];
 }
@@ -44,7 +42,7 @@ function describe(plan: BenchPlan): string {
   if (system === 'ledger') parts.push(`load: ${plan.load}`);
   else parts.push(`${valueBytes} bytes`);
   if (clients > 1) parts.push(`${clients} clients`);
-  if (unary) parts.push('one call an operation');
+  if (unary) parts.push('one call per operation');
   return parts.join(', ');
 }
 
@@ -62,7 +60,7 @@ function processTable(processes: readonly ProcessReport[]): string[] {
     cpuMicrosecondsPerOperation.toFixed(1),
     `${(peakBytes / 2 ** 20).toFixed(0)} MiB`,
   ]);
-  return table(['process', 'of a core', 'µs/operation', 'peak memory'], rows, [1, 2, 3]);
+  return table(['process', 'CPU', 'µs/operation', 'peak memory'], rows, [1, 2, 3]);
 }
 
 function whole(count: number): string {

@@ -50,7 +50,7 @@ async function runIn(directory: string, run: BenchRun): Promise<BenchReport> {
   tell('starting …');
   return onStage(plan, directory, interrupted, async (stage) => {
     const stretch = await measure(stage, plan, tell);
-    tell('looking at what was acknowledged …');
+    tell('verifying acknowledged writes …');
     const verification = await stage.verify();
     const disk = hasDisk
       ? {
@@ -129,7 +129,7 @@ async function keepToCores(processes: readonly BenchProcess[]): Promise<void> {
   for (const [i, { pid }] of [...servers, ...clients].entries()) {
     const args = ['--all-tasks', '--cpu-list', '--pid', String(i % cores), String(pid)];
     await promisify(execFile)('taskset', args).catch((cause: Error) => {
-      throw new SynodError('config', `--pin: needs taskset of util-linux: ${cause.message.trim()}`, { cause });
+      throw new SynodError('config', `--pin requires taskset (util-linux): ${cause.message.trim()}`, { cause });
     });
   }
 }

@@ -109,7 +109,7 @@ export abstract class LedgerCluster {
    * `unavailable` if either takes longer than `withinMs`.
    */
   async settle(servers: readonly NodeId[], withinMs = waitLimitMs): Promise<void> {
-    await this.board.until(servers, (_, server) => this.#hasLinks(server), 'link up', withinMs);
+    await this.board.until(servers, (_, server) => this.#hasLinks(server), 'connect', withinMs);
     const heightOf = (server: NodeId) => this.board.get(server)?.status.height ?? 0;
     const goals = new Map(servers.map((server) => [server, Math.max(0, ...this.linksOf(server).map(heightOf))]));
     const hasAllOf = (height: number, peer: NodeId, goal: number) => height >= Math.min(goal, heightOf(peer));

@@ -49,11 +49,12 @@ function refuseOther(next: NodeDescription, server: string, address: string): vo
   const { server: id, servers, disk, cluster, waits, since } = next;
   const wrong = (what: string) => new SynodError('invalid_argument', `${address}: ${what}`);
   const names = servers.map((one) => one.id);
-  if (!names.includes(server)) throw wrong(`cluster ${cluster} has no ${server}: write ${names.join(', ')}`);
+  if (!names.includes(server))
+    throw wrong(`cluster ${cluster} has no server ${server}; expected one of ${names.join(', ')}`);
   if (id !== server) throw wrong(`is ${id} of cluster ${cluster}, not ${server}: start the new server as ${server}`);
-  if (disk === '') throw wrong(`servers of this kind can not be replaced`);
+  if (disk === '') throw wrong(`servers of this kind cannot be replaced`);
   if (waits || since > 0) return;
-  throw wrong(`${id} does not wait for a place there: start it on an empty data directory, with --replacement`);
+  throw wrong(`${id} was not started as a replacement; start it on an empty data directory, with --replacement`);
 }
 
 /** Whoever still runs would be ended, and what it answers until then lost. One that nobody can reach is taken for gone. */
@@ -68,7 +69,7 @@ async function refuseAlive(
   for (const place of places) {
     const found = await describe(place, waitLimitMs).catch(() => undefined);
     if (found?.cluster !== cluster || found.server !== server || found.disk === disk) continue;
-    throw new SynodError('invalid_argument', `${server} still runs at ${place}: stop it first, for good`);
+    throw new SynodError('invalid_argument', `${server} is still running at ${place}; stop it permanently first`);
   }
 }
 

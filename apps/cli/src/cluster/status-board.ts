@@ -67,7 +67,7 @@ export class StatusBoard<Report> {
         else resolve();
       };
       const late = () =>
-        finish(new SynodError('unavailable', `${missing().join(', ')} did not ${what} in ${withinMs / 1000} s`));
+        finish(new SynodError('unavailable', `${missing().join(', ')} did not ${what} within ${withinMs / 1000} s`));
       const timer = setTimeout(late, withinMs);
       const waiting = {
         check: () => {

@@ -3,7 +3,7 @@ import { parseUint64 } from '@synod/tokens/vocabulary';
 
 /** Reads a count of things. */
 export function wholeNumber(text: string): number {
-  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('A whole number is needed.');
+  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
   return Number(text);
 }
 
@@ -11,7 +11,7 @@ export function wholeNumber(text: string): number {
 export function wholeNumberFrom(least: number, most: number): (text: string) => number {
   return (text) => {
     const n = wholeNumber(text);
-    if (n < least || n > most) throw new InvalidArgumentError(`From ${least} to ${most}.`);
+    if (n < least || n > most) throw new InvalidArgumentError(`Expected a number from ${least} to ${most}.`);
     return n;
   };
 }
@@ -19,7 +19,7 @@ export function wholeNumberFrom(least: number, most: number): (text: string) => 
 /** Reads a part of a whole. */
 export function share(text: string): number {
   const part = /^\d(\.\d+)?$/.test(text) ? Number(text) : NaN;
-  if (!(part <= 1)) throw new InvalidArgumentError('A number from 0 to 1 is needed, for example 0.5.');
+  if (!(part <= 1)) throw new InvalidArgumentError('Expected a number from 0 to 1, for example 0.5.');
   return part;
 }
 
@@ -27,14 +27,14 @@ export function share(text: string): number {
 export function countOf(things: string): (text: string) => number {
   return (text) => {
     const count = wholeNumber(text);
-    if (count === 0) throw new InvalidArgumentError(`At least 1 of ${things} is needed.`);
+    if (count === 0) throw new InvalidArgumentError(`The number of ${things} must be at least 1.`);
     return count;
   };
 }
 
 /** Reads an amount of money; whether it is below 2^64 is seen where all balances are. */
 export function amount(text: string): bigint {
-  if (!/^\d{1,20}$/.test(text)) throw new InvalidArgumentError('A whole number from 0 to 2^64-1 is needed.');
+  if (!/^\d{1,20}$/.test(text)) throw new InvalidArgumentError('Expected a whole number from 0 to 2^64-1.');
   return BigInt(text);
 }
 
@@ -48,6 +48,6 @@ export function milliseconds({ least, most }: { readonly least: number; readonly
   return (text: string): number => {
     const seconds = /^\d{1,10}(\.\d{1,10})?$/.test(text) ? Number(text) : NaN;
     if (seconds >= least && seconds <= most) return Math.round(seconds * 1000);
-    throw new InvalidArgumentError(`Seconds are needed, from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`Expected a number of seconds from ${least} to ${most}.`);
   };
 }

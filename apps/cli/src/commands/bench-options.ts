@@ -49,57 +49,72 @@ const defaultKeys: Record<BenchSystem, number> = {
 
 export function withBenchOptions(command: Command): Command {
   return command
-    .addArgument(new Argument('<system>', 'what to measure').choices(benchSystems))
-    .addOption(option('--servers <n>', 'how many servers; default 3, of the ledger 5', 1, 99))
+    .addArgument(new Argument('<system>', 'system to measure').choices(benchSystems))
+    .addOption(option('--servers <n>', 'number of servers (default: 3; ledger: 5)', 1, 99))
     .addOption(
-      new Option('--connect <host:port,…>', 'register: on servers that run already')
+      new Option('--connect <host:port,…>', 'register: measure a running cluster')
         .argParser(addressesIn)
         .conflicts(['servers', 'embedded', 'data']),
     )
-    .addOption(new Option('--embedded', 'register: replicas in one process, instead of servers').default(false))
-    .addOption(option('--in-flight <n>', 'operations under way at a time', 1, 100_000).default(64))
-    .addOption(option('--seconds <n>', 'for how long it is measured', 1, 3600).default(5))
-    .addOption(option('--warm-up <seconds>', 'for how long it runs before that', 0, 3600).default(5))
-    .addOption(option('--clients <n>', 'client processes', 1, 99).default(1))
-    .option('--pin', 'keep each process to one core, in turn (Linux)', false)
+    .addOption(
+      new Option('--embedded', 'register: run the replicas in one process instead of as servers').default(false),
+    )
+    .addOption(option('--in-flight <n>', 'number of concurrent operations', 1, 100_000).default(64))
+    .addOption(option('--seconds <n>', 'duration of the measurement', 1, 3600).default(5))
+    .addOption(option('--warm-up <seconds>', 'duration of the warm-up before the measurement', 0, 3600).default(5))
+    .addOption(option('--clients <n>', 'number of client processes', 1, 99).default(1))
+    .option('--pin', 'pin each process to one CPU core, round robin (Linux only)', false)
     .addOption(
       option(
         '--rate <n>',
-        'arrivals a second, whatever was answered; default: one begins when one ends',
+        'start this many operations per second (open loop); by default, each starts when another completes',
         1,
         10_000_000,
       ),
     )
     .addOption(
-      new Option('--unary', 'register: one call an operation, instead of a session')
+      new Option('--unary', 'register: use one gRPC call per operation instead of a session')
         .conflicts(['connect', 'embedded'])
         .default(false),
     )
     .addOption(
-      option('--keys <n>', 'register, storage: keys, default 10000; ledger: accounts, default 50', 1, 10_000_000),
+      option(
+        '--keys <n>',
+        'number of keys (register, storage; default: 10000) or accounts (ledger; default: 50)',
+        1,
+        10_000_000,
+      ),
     )
     .addOption(
-      new Option('--read-share <part>', 'register: the part that is reads, 0 to 1').argParser(share).default(0),
+      new Option('--read-share <part>', 'register: fraction of operations that are reads, 0 to 1')
+        .argParser(share)
+        .default(0),
     )
     .addOption(
-      new Option('--read-from <whom>', 'register: reads ask one server, or the replicas themselves')
+      new Option('--read-from <whom>', 'register: read through one server, or directly from the replicas')
         .choices(readSources)
         .conflicts(['embedded', 'unary'])
         .default('server'),
     )
-    .addOption(option('--value-bytes <n>', 'size of a value', 1, 1_000_000).default(16))
+    .addOption(option('--value-bytes <n>', 'size of each value in bytes', 1, 1_000_000).default(16))
     .addOption(
-      new Option('--writer <who>', 'register: any server writes any key, each its own, or one all')
+      new Option(
+        '--writer <who>',
+        'register: any server writes any key, each server writes its own keys, or one server writes all keys',
+      )
         .choices(writerChoices)
         .default('any'),
     )
     .addOption(
-      new Option('--load <kind>', 'ledger: money suffices, is often short, or goes around')
+      new Option(
+        '--load <kind>',
+        'ledger: funds always suffice, often run short, or every transfer needs a consensus round',
+      )
         .choices(ledgerLoads)
         .default('covered'),
     )
-    .addOption(option('--seed <n>', 'of keys and amounts; default: a random one', 0, 2 ** 32))
-    .option('--data <dir>', 'where the data goes for the time of the run; default: the temporary folder')
+    .addOption(option('--seed <n>', 'seed for keys and amounts (default: random)', 0, 2 ** 32))
+    .option('--data <dir>', 'directory for data during the run (default: the system temporary directory)')
     .option('--json', 'print one JSON object on stdout', false);
 }
 
@@ -109,11 +124,12 @@ export function planOf(system: BenchSystem, choices: BenchChoices): BenchPlan {
   const { connect, embedded, unary, inFlight, clients, valueBytes } = rest;
   if (system !== 'register') {
     const flag = connect ? 'connect' : embedded ? 'embedded' : unary ? 'unary' : undefined;
-    if (flag) throw new SynodError('config', `--${flag}: is for registers`);
+    if (flag) throw new SynodError('config', `--${flag} applies only to the register benchmark`);
   }
   if (inFlight < clients)
-    throw new SynodError('config', `--in-flight: ${inFlight} for ${clients} clients: one for each at least`);
-  if (system === 'paxos' && valueBytes > 128) throw new SynodError('config', '--value-bytes: entries have 1 to 128');
+    throw new SynodError('config', `--in-flight ${inFlight} must be at least the number of clients (${clients})`);
+  if (system === 'paxos' && valueBytes > 128)
+    throw new SynodError('config', '--value-bytes must be from 1 to 128 for the paxos benchmark');
   return {
     system,
     ...rest,

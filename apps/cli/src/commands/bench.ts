@@ -9,7 +9,7 @@ import { planOf, withBenchOptions, type BenchChoices } from './bench-options.js'
 /** `synod bench`: how much a cluster of real processes does on this machine, and whether it keeps what it says. */
 export function addBench(program: Command, end: (code: ExitCode) => void): void {
   withBenchOptions(program.command('bench'))
-    .description('measure a cluster of real processes on real disks, and look whether it lost anything')
+    .description('benchmark a real cluster and verify that no acknowledged write was lost')
     .action(async (system: BenchSystem, choices: BenchChoices) => end(await bench(system, choices)));
 }
 

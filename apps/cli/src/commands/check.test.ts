@@ -70,7 +70,9 @@ test('tags that go back end with 1, also where the values are linearizable', asy
 test('what the limit leaves undecided is unknown, and ends with 4', async () => {
   await writeFile('h.jsonl', repeated);
   expect(await main(['check', 'h.jsonl', '--max-steps', '1'])).toBe(exitCodes.unknown);
-  expect(output.stdout).toMatch(/^h\.jsonl: unknown\n.*\n {2}key x: unknown, not decided within the limit\n$/);
+  expect(output.stdout).toMatch(
+    /^h\.jsonl: unknown\n.*\n {2}key x: unknown, search limit reached \(raise --max-steps\)\n$/,
+  );
   expect(await main(['check', 'h.jsonl'])).toBe(exitCodes.done);
 });
 
@@ -145,7 +147,7 @@ describe('what can not be read is refused in one line, and ends with 2', () => {
       .map((text) => JSON.parse(text) as unknown);
     expect(first).toMatchObject({ verdict: 'violated' });
     expect(second).toMatchObject({
-      error: { message: 'none.jsonl: there is no such file; a history (JSON lines) is needed' },
+      error: { message: 'none.jsonl: no such file; expected a history (JSON lines)' },
     });
   });
 });
@@ -213,14 +215,14 @@ bad.json: violated
     expect(await main(['check', '--ledger', 'd.json'])).toBe(exitCodes.done);
   });
 
-  const needed = 'a ledger dump is needed, as --dump writes it';
+  const needed = 'expected a ledger dump, as written by --dump';
   test.each([
     ['{}', 'initial: is missing; ' + needed],
-    ['[', 'it is no JSON: '],
-    [dump({ initial: { S1: 1, S2: 1, alice: 1 } }), 'homes: does not say which server "alice" is at home on'],
-    [dump({ initial: { S1: 100 } }), 'initial: lacks "S2", which transfer a names'],
+    ['[', 'invalid JSON: '],
+    [dump({ initial: { S1: 1, S2: 1, alice: 1 } }), 'homes: no home server for account "alice"'],
+    [dump({ initial: { S1: 100 } }), 'initial: missing account "S2", used by transfer a'],
     [dump({ servers: { S1: { blocks: [], local: [] } } }), 'servers.S1.balances: is missing; ' + needed],
-    [dump({ initial: { S1: '1e3', S2: 1 } }), 'initial.S1: is no whole number; ' + needed],
+    [dump({ initial: { S1: '1e3', S2: 1 } }), 'initial.S1: is not a whole number; ' + needed],
   ])('%s is refused', async (text, message) => {
     await writeFile('d.json', text);
     expect(await main(['check', '--ledger', 'd.json'])).toBe(exitCodes.usage);

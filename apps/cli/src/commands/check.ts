@@ -19,15 +19,15 @@ interface CheckChoices {
 export function addCheck(program: Command, end: (code: ExitCode) => void): void {
   program
     .command('check')
-    .description('decide whether recorded histories are linearizable, and draw what is not; or audit ledger dumps')
-    .argument('<history...>', 'histories (JSON lines), one file each; - reads one from stdin')
-    .option('--ledger', 'the files are ledger dumps, as run and torture write them', false)
+    .description('check recorded histories for linearizability and draw any violation, or audit ledger dumps')
+    .argument('<history...>', 'history files (JSON lines); - reads from stdin')
+    .option('--ledger', 'treat the files as ledger dumps, as written by run and torture', false)
     .option(
       '--max-steps <n>',
-      'how long to search where values were written more than once; beyond: unknown',
+      'search limit for histories with repeated values; beyond it the verdict is unknown',
       wholeNumber,
     )
-    .option('--json', 'print one JSON object a history', false)
+    .option('--json', 'print one JSON object per file', false)
     .action(async (histories: readonly string[], choices: CheckChoices) => end(await check(histories, choices)));
 }
 

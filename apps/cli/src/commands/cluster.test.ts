@@ -28,7 +28,7 @@ describe('a server of registers', () => {
     await servers.start('S3', { dataDirectory: join(servers.folder, 'S3-new'), listen: address, replacement: true });
     const { code, stdout, stderr } = await runMain('cluster', 'replace', 'S3', address);
     expect({ code, stderr }).toEqual({ code: exitCodes.done, stderr: '' });
-    expect(stdout).toMatch(new RegExp(`^S3 is at ${address}, on disk [0-9a-f]{16}; it takes part\n$`));
+    expect(stdout).toMatch(new RegExp(`^S3 is at ${address}, on disk [0-9a-f]{16}; it is ready\n$`));
     const again = await runMain('cluster', 'replace', 'S3', address, '--json', '--connect', servers.addressOf('S1'));
     expect(JSON.parse(again.stdout)).toEqual({
       server: 'S3',
@@ -43,11 +43,11 @@ describe('a server of registers', () => {
 
   test.each([
     ['by one that runs under another name', 'S2', 'is S1 of cluster test, not S2: start the new server as S2'],
-    ['if there is none of that name', 'S9', 'cluster test has no S9: write S1, S2, S3'],
+    ['if there is none of that name', 'S9', 'cluster test has no server S9; expected one of S1, S2, S3'],
     [
       'by one that was not started for it, such as itself',
       'S1',
-      'S1 does not wait for a place there: start it on an empty data directory, with --replacement',
+      'S1 was not started as a replacement; start it on an empty data directory, with --replacement',
     ],
   ])('is not replaced %s', async (_, server, why) => {
     const address = servers.addressOf('S1');
@@ -96,7 +96,7 @@ describe('a server of the ledger', () => {
     expect(await runMain('cluster', 'replace', 'S3', address)).toEqual({
       code: exitCodes.usage,
       stdout: '',
-      stderr: `synod: S3 still runs at ${former}: stop it first, for good\n`,
+      stderr: `synod: S3 is still running at ${former}; stop it permanently first\n`,
     });
   });
 
@@ -107,8 +107,8 @@ describe('a server of the ledger', () => {
     const { code, stdout } = await runMain('cluster', 'replace', 'S3', address);
     expect(code).toBe(exitCodes.done);
     expect(stdout.split('\n')).toEqual([
-      expect.stringMatching(new RegExp(`^S3 is at ${address} since block 1, on disk [0-9a-f]{16}; it takes part$`)),
-      'of the former disk, none of its transfers is in a block; what it answered beyond, what waited there and what it refused is lost',
+      expect.stringMatching(new RegExp(`^S3 is at ${address} since block 1, on disk [0-9a-f]{16}; it is ready$`)),
+      'old disk: none of its transfers is in a block; later acknowledged transfers, pending transfers and rejections are lost',
       '',
     ]);
   });
@@ -127,8 +127,8 @@ test('a server of a replicated log has no transfers: nothing that it answered is
   try {
     const { stdout } = await runMain('cluster', 'replace', 'S1', address, '--connect', address);
     expect(stdout.split('\n')).toEqual([
-      `S1 is at ${address} since block 2, on disk aaaaaaaaaaaaaaaa; it takes part`,
-      'of the former disk, nothing that it answered is lost: that is in blocks, on a majority',
+      `S1 is at ${address} since block 2, on disk aaaaaaaaaaaaaaaa; it is ready`,
+      'old disk: no acknowledged write is lost, because a majority holds its blocks',
       '',
     ]);
   } finally {

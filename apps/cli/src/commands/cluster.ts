@@ -23,21 +23,19 @@ const defaultTimeoutMs = 30_000;
 
 /** `synod cluster replace`: another server, on another disk, takes the place of one that is gone. */
 export function addCluster(program: Command, end: End): void {
-  const cluster = program.command('cluster').description('who the servers of a cluster are');
+  const cluster = program.command('cluster').description('manage cluster membership');
   cluster
     .command('replace')
-    .argument('<server>', 'the name that both have, such as S4')
-    .argument('<host:port>', 'where the new one runs')
-    .description(
-      'give the place of a server that is gone for good to the one at host:port, which was started with --replacement',
-    )
-    .option('--connect <host:port,…>', 'servers to ask; by default those that the new one is configured with')
+    .argument('<server>', 'name of the server to replace, such as S4')
+    .argument('<host:port>', 'address of the new server')
+    .description('replace a permanently lost server with a new one that was started with --replacement')
+    .option('--connect <host:port,…>', 'servers to contact (default: those in the configuration of the new server)')
     .option(
       '--timeout <seconds>',
-      `how long to go on asking (default: ${defaultTimeoutMs / 1000})`,
+      `how long to keep retrying (default: ${defaultTimeoutMs / 1000})`,
       milliseconds({ least: 1, most: maxTimeout }),
     )
-    .option('--json', 'print the answer, or the failure, as one JSON object', false)
+    .option('--json', 'print the result or the error as one JSON object', false)
     .addHelpText('after', exitCodeHelp)
     .action((server: string, address: string, choices: ReplaceChoices) => replace(server, address, choices, end));
 }

@@ -9,6 +9,6 @@ export function inFile(path: string, error: unknown, needed: string): unknown {
   if (error instanceof SynodError) return new SynodError(error.code, `${name}: ${error.message}`, { cause: error });
   const { code } = error as NodeJS.ErrnoException;
   if (code === undefined) return error;
-  const why = code === 'ENOENT' ? 'there is no such file' : code === 'EISDIR' ? 'it is a folder' : code;
-  return new SynodError('invalid_argument', `${name}: ${why}; ${needed} is needed`);
+  const why = code === 'ENOENT' ? 'no such file' : code === 'EISDIR' ? 'is a directory' : code;
+  return new SynodError('invalid_argument', `${name}: ${why}; expected ${needed}`);
 }

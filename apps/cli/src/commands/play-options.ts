@@ -15,20 +15,27 @@ export interface PlayChoices extends RunOptions, PolicyChoices {}
 /** The file and the flags that `synod up` and `synod run` share. */
 export function withPlayOptions(command: Command): Command {
   return withPolicy(command)
-    .argument('[file]', 'transaction file (CSV); default: test.csv in this folder, then the bundled example')
-    .option('--servers <n>', 'how many servers, S1 to Sn, each the home of one account of its name', wholeNumber)
-    .option('--config <cluster.yaml>', 'servers, accounts and balances from a file')
-    .option('--initial <amount>', 'what every account starts with', amount)
-    .option('--data <dir>', 'keep the data here, and go on with what is there already');
+    .argument(
+      '[file]',
+      'transaction file in CSV format (default: ./test.csv if it exists, otherwise the bundled example)',
+    )
+    .option(
+      '--servers <n>',
+      'number of servers, named S1 to Sn; each is the home of one account with the same name',
+      wholeNumber,
+    )
+    .option('--config <cluster.yaml>', 'read servers, accounts and balances from this file')
+    .option('--initial <amount>', 'initial balance of every account', amount)
+    .option('--data <dir>', 'keep data in this directory, and resume from any data already there');
 }
 
 /** The flags that say how a file is played. */
 export function withPolicy(command: Command): Command {
   return command
     .addOption(
-      new Option('--short <policy>', 'a transfer that stays short waits, or is refused')
+      new Option('--short <policy>', 'whether to queue or reject a transfer with insufficient funds')
         .choices(['queue', 'reject'])
         .default('queue'),
     )
-    .option('--concurrent', 'accounts in parallel, each in its own order; not reproducible', false);
+    .option('--concurrent', 'run accounts in parallel, each in file order; results are not reproducible', false);
 }

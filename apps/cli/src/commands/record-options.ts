@@ -24,31 +24,36 @@ export interface RecordChoices {
 
 export function withRecordOptions(command: Command): Command {
   return command
-    .requiredOption('--history <out>', 'where the history goes (JSON lines)')
-    .addOption(new Option('--servers <n>', 'how many servers to start').argParser(wholeNumberFrom(1, 99)).default(3))
+    .requiredOption('--history <out>', 'file to write the history to (JSON lines)')
+    .addOption(new Option('--servers <n>', 'number of servers to start').argParser(wholeNumberFrom(1, 99)).default(3))
     .addOption(
-      new Option('--connect <host:port,…>', 'work on a cluster that runs, instead of starting one')
+      new Option('--connect <host:port,…>', 'use a running cluster instead of starting one')
         .argParser(addressesIn)
         .conflicts(['servers', 'faults']),
     )
     .addOption(
-      new Option('--clients <n>', 'how many work at the same time').argParser(wholeNumberFrom(1, 10_000)).default(16),
+      new Option('--clients <n>', 'number of concurrent clients').argParser(wholeNumberFrom(1, 10_000)).default(16),
     )
-    .addOption(new Option('--keys <n>', 'on how many keys').argParser(wholeNumberFrom(1, 10_000)).default(5))
-    .addOption(new Option('--seconds <n>', 'for how long').argParser(wholeNumberFrom(1, 86_400)).default(10))
-    .addOption(new Option('--read-share <part>', 'the part that is reads, 0 to 1').argParser(share).default(0.5))
+    .addOption(new Option('--keys <n>', 'number of keys').argParser(wholeNumberFrom(1, 10_000)).default(5))
+    .addOption(new Option('--seconds <n>', 'duration of the run').argParser(wholeNumberFrom(1, 86_400)).default(10))
     .addOption(
-      new Option('--rate <n>', 'at most so many operations a second; default: no limit').argParser(
+      new Option('--read-share <part>', 'fraction of operations that are reads, 0 to 1').argParser(share).default(0.5),
+    )
+    .addOption(
+      new Option('--rate <n>', 'maximum operations per second (default: unlimited)').argParser(
         wholeNumberFrom(1, 1_000_000),
       ),
     )
     .addOption(
-      new Option('--faults <kinds>', `what to do to a minority of the servers: ${faultClassNames.join(', ')}, or all`)
+      new Option(
+        '--faults <kinds>',
+        `faults to inject into a minority of the servers: ${faultClassNames.join(', ')}, or all`,
+      )
         .argParser(faultsIn)
         .default([], 'none'),
     )
-    .option('--seed <n>', 'of operations and faults; default: a random one, which is told', wholeNumber)
-    .option('--no-check', 'leave out the verdict')
+    .option('--seed <n>', 'seed for operations and faults (default: random, printed at the start)', wholeNumber)
+    .option('--no-check', 'skip the linearizability check')
     .option('--json', 'print one JSON object on stdout', false);
 }
 
@@ -57,7 +62,7 @@ export function faultsIn(text: string): readonly FaultClass[] {
   const kinds = text.split(',').map((kind) => kind.trim());
   const strange = kinds.find((kind) => !(faultClassNames as readonly string[]).includes(kind));
   if (strange !== undefined) {
-    throw new InvalidArgumentError(`${quote(strange)} is none of ${faultClassNames.join(', ')}, or all.`);
+    throw new InvalidArgumentError(`${quote(strange)} is not one of ${faultClassNames.join(', ')}, or all.`);
   }
   return kinds as FaultClass[];
 }

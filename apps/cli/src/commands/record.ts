@@ -17,7 +17,7 @@ import { withRecordOptions, type RecordChoices } from './record-options.js';
 /** `synod record`: a history of registers under clients, and faults if wanted, and its verdict. */
 export function addRecord(program: Command, end: (code: ExitCode) => void): void {
   withRecordOptions(program.command('record'))
-    .description('let clients read and write registers while servers fail, record what they see, and decide it')
+    .description('record a history of register operations, optionally under faults, and check it for linearizability')
     .action(async (choices: RecordChoices) => end(await recordAndCheck(choices)));
 }
 

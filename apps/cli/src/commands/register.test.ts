@@ -117,18 +117,16 @@ describe('--file', () => {
     await writeFile(inFolder('long'), Buffer.alloc(2 ** 20 + 1));
     expect(await runMain('put', 'any/long', '--file', inFolder('long'), ...servers.at('S1'))).toMatchObject({
       code: exitCodes.usage,
-      stderr: `synod: ${inFolder('long')}: has more than 1048576 bytes: a value has at most so many\n`,
+      stderr: `synod: ${inFolder('long')}: the value is too large (limit 1048576 bytes)\n`,
     });
   });
 
   test('is left alone where there is no value', async () => {
     const before = await readdir(servers.folder);
     const get = () => runMain('get', 'any/none', '--file', inFolder('none'), ...servers.at('S1'));
-    expect(await get()).toEqual(
-      refused('register "any/none" was never written: there is nothing to write into a file'),
-    );
+    expect(await get()).toEqual(refused('register "any/none" was never written, so there is no value to save'));
     await runMain('delete', 'any/none', ...servers.at('S1'));
-    expect(await get()).toEqual(refused('register "any/none" was deleted: there is nothing to write into a file'));
+    expect(await get()).toEqual(refused('register "any/none" was deleted, so there is no value to save'));
     expect(await readdir(servers.folder)).toEqual(before);
   });
 

@@ -22,16 +22,16 @@ export function addRegister(program: Command, end: End): void {
   const toGet = program
     .command('get')
     .description('read a register')
-    .argument('<key>', 'the register')
-    .option('--file <file>', 'write the bytes of the value there, instead of showing it; - for stdout');
+    .argument('<key>', 'register key')
+    .option('--file <file>', 'save the raw value to this file instead of printing it; - for stdout');
   withTarget(toGet).action((key: string, choices: FileChoices) => get(key, choices, end));
 
   const toPut = program
     .command('put')
     .description('write a register')
-    .argument('<key>', 'the register')
+    .argument('<key>', 'register key')
     .argument('[value]', 'text to write; - reads bytes from stdin')
-    .option('--file <file>', 'write the bytes of this file');
+    .option('--file <file>', 'read the value from this file');
   withTarget(toPut).action((key: string, value: string | undefined, choices: FileChoices) =>
     put(key, value, choices, end),
   );
@@ -39,7 +39,7 @@ export function addRegister(program: Command, end: End): void {
   const toDelete = program
     .command('delete')
     .description('delete the value of a register')
-    .argument('<key>', 'the register');
+    .argument('<key>', 'register key');
   withTarget(toDelete).action((key: string, choices: TargetChoices) => remove(key, choices, end));
 }
 
@@ -57,7 +57,8 @@ function get(key: string, choices: FileChoices, end: End): Promise<void> {
 
 /** A file is touched only if there is a value for it. */
 async function save(key: string, file: string, choices: FileChoices): Promise<void> {
-  if (file === '-' && choices.json) throw new SynodError('invalid_argument', '--file -: stdout is taken by --json');
+  if (file === '-' && choices.json)
+    throw new SynodError('invalid_argument', '--file - cannot be used with --json, because both write to stdout');
   const { value, tag } = await reach<RegisterValue>(await targetIn(choices), {
     server: ({ registers }, options) => registers.read(key, options),
     cluster: (client, options) => client.register(key).read(options),
@@ -71,8 +72,8 @@ async function save(key: string, file: string, choices: FileChoices): Promise<vo
 
 function nothingToSave(key: string, deleted: boolean): SynodError {
   const name = `register ${JSON.stringify(key)}`;
-  if (deleted) return new SynodError('dropped', `${name} was deleted: there is nothing to write into a file`);
-  return new SynodError('never_written', `${name} was never written: there is nothing to write into a file`);
+  if (deleted) return new SynodError('dropped', `${name} was deleted, so there is no value to save`);
+  return new SynodError('never_written', `${name} was never written, so there is no value to save`);
 }
 
 function put(key: string, value: string | undefined, choices: FileChoices, end: End): Promise<void> {

@@ -68,7 +68,7 @@ describe('step by step', () => {
   });
 
   test('says what can be said', () => {
-    expect(step('jump', 'q').stderr).toContain('n or → next, p or ← previous');
+    expect(step('jump', 'q').stderr).toContain('n/→ next, p/← previous');
   });
 });
 
@@ -91,11 +91,14 @@ test('the timeline has every message with its times and fate, and who was down',
 
 test.each([
   ['{}', /bad\.json: schedule: system: expected the name of a system/],
-  [JSON.stringify({ ...schedule, system: 'tokens' }), /bad\.json: there is no system "tokens": register, ledger/],
+  [
+    JSON.stringify({ ...schedule, system: 'tokens' }),
+    /bad\.json: unknown system "tokens"; expected one of register, ledger/,
+  ],
   ['nonsense', /bad\.json: schedule: .*JSON/],
   [
     JSON.stringify({ ...schedule, operations: [{ at: 1, type: 'foo' }] }),
-    /bad\.json: schedule: operations\[0\]\.type: "foo" is none of read, write, /,
+    /bad\.json: schedule: operations\[0\]\.type: "foo" is not one of read, write, /,
   ],
 ])('%.40s is refused', async (text, complaint) => {
   const bad = join(folder, 'bad.json');

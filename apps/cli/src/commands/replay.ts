@@ -20,10 +20,10 @@ interface ReplayChoices {
 export function addReplay(program: Command, end: (code: ExitCode) => void): void {
   program
     .command('replay')
-    .description('run a simulated schedule again, exactly as it was')
-    .argument('<trace>', 'a schedule, as synod simulate writes it')
-    .option('--step', 'walk through it, forwards and backwards', false)
-    .option('--timeline <out>', 'write its messages and states as JSON, in the form in which the timeline is exported')
+    .description('replay a simulation schedule deterministically')
+    .argument('<trace>', 'schedule file written by synod simulate')
+    .option('--step', 'step through the run interactively, forwards and backwards', false)
+    .option('--timeline <out>', 'write messages and states as JSON, in the timeline export format')
     .action(async (trace: string, choices: ReplayChoices) => end(await replay(trace, choices)));
 }
 
@@ -47,7 +47,7 @@ async function load(path: string): Promise<Schedule> {
     const { operations } = systemNamed(schedule.system);
     for (const [i, { type }] of (schedule.operations as readonly { readonly type?: string }[]).entries()) {
       if (type !== undefined && operations.includes(type)) continue;
-      const none = `operations[${i}].type: ${quote(type)} is none of ${operations.join(', ')}`;
+      const none = `operations[${i}].type: ${quote(type)} is not one of ${operations.join(', ')}`;
       throw new SynodError('invalid_argument', `schedule: ${none}`);
     }
     return schedule;

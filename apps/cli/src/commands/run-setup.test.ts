@@ -46,9 +46,9 @@ describe('the transaction file', () => {
   });
 
   test.each([
-    ['none.csv', 'none.csv: there is no such file; a transaction file (CSV) is needed'],
-    ['sub', 'sub: it is a folder; a transaction file (CSV) is needed'],
-    ['sub/x.csv/y', 'sub/x.csv/y: ENOTDIR; a transaction file (CSV) is needed'],
+    ['none.csv', 'none.csv: no such file; expected a transaction file (CSV)'],
+    ['sub', 'sub: is a directory; expected a transaction file (CSV)'],
+    ['sub/x.csv/y', 'sub/x.csv/y: ENOTDIR; expected a transaction file (CSV)'],
   ])('%s is refused', async (given, message) => {
     await mkdir('sub');
     await writeFile('sub/x.csv', '');
@@ -96,7 +96,7 @@ ledger: { accounts: [{ id: alice, home: north }, { id: bob, home: north, initial
   test.each([{ servers: 3 }, { initial: 5n }])('--config leaves no room for %p', async (more) => {
     await expect(setUp(undefined, { ...nothing, config: 'cluster.yaml', ...more })).rejects.toMatchObject({
       code: 'config',
-      message: '--config names the servers and balances: leave out --servers and --initial',
+      message: '--config already defines the servers and balances; omit --servers and --initial',
     });
   });
 
@@ -127,7 +127,7 @@ describe('on data of an earlier run', () => {
 
   test.each([
     [{ servers: 5 }, /^--servers 5: .*data holds a cluster of 3 servers$/],
-    [{ initial: 100n }, /^--initial 100: .*data holds a cluster that began with 20$/],
+    [{ initial: 100n }, /^--initial 100: .*data holds a cluster with an initial balance of 20$/],
   ])('flags that say otherwise are refused: %p', async (more, message) => {
     await expect(setUp(undefined, { ...options, ...more })).rejects.toMatchObject({
       code: 'config',

@@ -43,7 +43,7 @@ async function chooseCluster(options: RunOptions, remembered: string | undefined
   const { servers, config, initial } = options;
   if (config !== undefined) {
     if (servers !== undefined || initial !== undefined) {
-      throw new SynodError('config', '--config names the servers and balances: leave out --servers and --initial');
+      throw new SynodError('config', '--config already defines the servers and balances; omit --servers and --initial');
     }
     return loadCluster(config);
   }
@@ -63,7 +63,7 @@ async function rememberedCluster(path: string, { servers, initial }: RunOptions)
   if (initial !== undefined && initial !== cluster.ledger.initial) {
     throw new SynodError(
       'config',
-      `--initial ${initial}: ${dirname(path)} holds a cluster that began with ${cluster.ledger.initial}`,
+      `--initial ${initial}: ${dirname(path)} holds a cluster with an initial balance of ${cluster.ledger.initial}`,
     );
   }
   const isFree = await refuseTaken(cluster.servers).then(

@@ -28,9 +28,9 @@ interface RunChoices extends PlayChoices {
 /** `synod run [FILE]`: plays all sets without questions. */
 export function addRun(program: Command): void {
   withPlayOptions(program.command('run'))
-    .description('play all sets of a transaction file without questions')
+    .description('play all sets of a transaction file non-interactively')
     .option('--json', 'print the run result as JSON on stdout, everything else on stderr', false)
-    .option('--dump <out>', 'write the ledger of every server, and what clients were told, as JSON')
+    .option('--dump <out>', 'write the ledger of every server and the outcome of every transfer to this file (JSON)')
     .action(run);
 }
 
@@ -40,7 +40,7 @@ async function run(file: string | undefined, choices: RunChoices): Promise<void>
   if (!transactions) {
     throw new SynodError(
       'invalid_argument',
-      'which transaction file? The bundled example does not fit this cluster: name one that does',
+      'no transaction file given, and the bundled example does not fit this cluster; pass a file',
     );
   }
   if (setup.data !== undefined) await ensureWritable('--data', setup.data);
@@ -54,7 +54,7 @@ async function run(file: string | undefined, choices: RunChoices): Promise<void>
     const menu = new Menu(new Interpreter(operator), screen);
     const sets: SetResult[] = [];
     for (let result = await menu.playSet(); result; result = await menu.playSet()) sets.push(result);
-    if (sets.length === 0) screen.print(`${escapeLine(transactions.source)} holds no set: nothing was played`);
+    if (sets.length === 0) screen.print(`${escapeLine(transactions.source)} contains no sets; nothing was played`);
     if (dumpFile) {
       const dump = await dumpLedger(new LedgerView(local), player.played, {
         shortId: (id) => player.shortId(id),

@@ -53,16 +53,16 @@ test('a history with CR line ends is checked, and one JSON array is refused with
 
 test('a line feed in a file name does not split the error', async () => {
   const path = join(folder, 'a\nb');
-  await expect(transfersIn(path)).rejects.toThrow('a\\u000ab: there is no such file');
+  await expect(transfersIn(path)).rejects.toThrow('a\\u000ab: no such file');
   await expect(loadCluster(path)).rejects.toThrow('a\\u000ab: there is no such file');
 });
 
 test('a dump that is not JSON is refused in one line', () => {
-  expect(() => readDump('```json\n{\n}')).toThrow(/^it is no JSON: .*$/);
+  expect(() => readDump('```json\n{\n}')).toThrow(/^invalid JSON: .*$/);
 });
 
 test('a history without operations is refused', async () => {
-  await expect(judge(saved('\n', 'utf8'), {})).rejects.toThrow('the history holds no operation');
+  await expect(judge(saved('\n', 'utf8'), {})).rejects.toThrow('the history contains no operations');
 });
 
 test('piped commands may be UTF-16, and their pipe may be destroyed while it is open', async () => {

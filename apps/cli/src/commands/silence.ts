@@ -26,19 +26,19 @@ const maxAfter = Math.floor((2 ** 32 - 1) / 1000);
 /** `synod silence` and `synod unsilence`: whether a server that allows faults says anything. */
 export function addSilence(program: Command, end: End): void {
   const toSilence = withSubject(program.command('silence'))
-    .description('let a server say nothing more, or nothing of one register; needs --allow-faults there')
-    .addOption(new Option('--phase <phase>', 'only in this phase of operations').choices(['read', 'write']))
-    .option('--after <seconds>', 'begin after so long', milliseconds({ least: 0, most: maxAfter }), 0);
+    .description('make a server stop sending messages, entirely or for one register (the server needs --allow-faults)')
+    .addOption(new Option('--phase <phase>', 'apply only to this phase of each operation').choices(['read', 'write']))
+    .option('--after <seconds>', 'delay before the silence starts', milliseconds({ least: 0, most: maxAfter }), 0);
   withServer(toSilence).action((choices: SilenceChoices) => silence(choices, end));
 
-  const toUnsilence = withSubject(program.command('unsilence')).description('lift such a silence, or all of them');
+  const toUnsilence = withSubject(program.command('unsilence')).description('lift one or all silences of a server');
   withServer(toUnsilence).action((choices: SubjectChoices) => unsilence(choices, end));
 }
 
 function withSubject(command: Command): Command {
   return command
-    .option('--token <id>', 'only about this token')
-    .addOption(new Option('--key <key>', 'only about this register').conflicts('token'));
+    .option('--token <id>', 'apply only to this token')
+    .addOption(new Option('--key <key>', 'apply only to this register').conflicts('token'));
 }
 
 function silence({ token, key, phase, after: afterMs, json, ...choices }: SilenceChoices, end: End): Promise<void> {

@@ -44,7 +44,7 @@ describe('synod simulate', () => {
       expect(stdout).toMatch(/^VIOLATED in seed \d+, at \d+\.\d{3} ms: /m);
       expect(stdout).toMatch(/^1 faults and [1-6] operations lead to it, on S1, S2, S3:$/m);
       expect(stdout).toMatch(/ {"kind":"lost-write",/);
-      expect(stdout).toContain('written to found.json; to see it again: synod replay found.json\n');
+      expect(stdout).toContain('written to found.json; to replay it: synod replay found.json\n');
       const [, what] = /VIOLATED in seed \d+, at [\d.]+ ms: (.*)/.exec(stdout)!;
       const again = await runMain('replay', 'found.json');
       expect([again.code, again.stdout.split('\n')[0]]).toEqual([exitCodes.failed, what]);
@@ -58,10 +58,10 @@ describe('synod simulate', () => {
 
   test.each([
     [['tokens'], /Allowed choices are register, ledger/],
-    [['register', '--seeds', '5..2'], /One seed or a range is needed, for example 1\.\.10000/],
-    [['register', '--servers', '1'], /From 2 to 9/],
+    [['register', '--seeds', '5..2'], /Expected one seed or a range, for example 1\.\.10000/],
+    [['register', '--servers', '1'], /Expected a number from 2 to 9/],
     [['register', '--seconds', '5'], /from 30 to 3600/],
-    [['register', '--faults', 'crash,flood'], /"flood" is none of crash, crash-point, /],
+    [['register', '--faults', 'crash,flood'], /"flood" is not one of crash, crash-point, /],
   ])('%j is refused with what would be right', async (args, complaint) => {
     const { code, stderr } = await runMain('simulate', ...args);
     expect([code, stderr]).toEqual([exitCodes.usage, expect.stringMatching(complaint)]);

@@ -27,25 +27,30 @@ const seedsThatMeetAll = 100;
 export function addSimulate(program: Command, end: (code: ExitCode) => void): void {
   program
     .command('simulate')
-    .description('run a whole system on simulated time, network and disks, under faults, and judge all it does')
-    .addArgument(new Argument('<system>', 'what to simulate').choices(Object.keys(systems)))
+    .description('run a system under faults with simulated time, network and disks, and check its invariants')
+    .addArgument(new Argument('<system>', 'system to simulate').choices(Object.keys(systems)))
     .addOption(
-      new Option('--seeds <a..b>', 'which runs: one seed, or a range')
+      new Option('--seeds <a..b>', 'seed or range of seeds to run')
         .argParser(seedRange)
         .default({ from: 1, to: 100 }, '1..100'),
     )
-    .addOption(new Option('--servers <n>', 'how many, 2 to 9; default: 3, 4 or 5, by the seed').argParser(servers))
     .addOption(
-      new Option('--faults <kinds>', `of ${faultKinds.join(', ')}; default: all that the system survives`).argParser(
-        faults,
+      new Option('--servers <n>', 'number of servers, 2 to 9 (default: 3, 4 or 5, depending on the seed)').argParser(
+        servers,
       ),
     )
     .addOption(
-      new Option('--seconds <n>', 'how long each run is, simulated; default 30').argParser(
+      new Option(
+        '--faults <kinds>',
+        `faults to inject: ${faultKinds.join(', ')} (default: all that the system tolerates)`,
+      ).argParser(faults),
+    )
+    .addOption(
+      new Option('--seconds <n>', 'simulated duration of each run (default: 30)').argParser(
         milliseconds({ least: 30, most: 3600 }),
       ),
     )
-    .option('--trace <out>', 'where the schedule of a violation goes; without one, that of the first seed')
+    .option('--trace <out>', 'file for the schedule of a violation, or of the first seed if there is no violation')
     .option('--json', 'print one JSON object on stdout', false)
     .action(async (system: string, choices: SimulateChoices) => end(await simulate(system, choices)));
 }
@@ -85,7 +90,7 @@ function tellProgress({ seeds }: Coverage, { from, to }: SeedRange, began: numbe
   if (!process.stderr.isTTY) return;
   const perSecond = Math.round(seeds / ((performance.now() - began) / 1000));
   process.stderr.write(
-    `\r\u001b[K${grouped(seeds)} of ${grouped(to - from + 1)} seeds, ${grouped(perSecond)} a second`,
+    `\r\u001b[K${grouped(seeds)} of ${grouped(to - from + 1)} seeds, ${grouped(perSecond)} per second`,
   );
 }
 
@@ -97,19 +102,20 @@ function seedRange(text: string): SeedRange {
   const [first = '', last = first, ...more] = text.split('..');
   const [from, to] = [wholeNumber(first), wholeNumber(last)];
   if (more.length > 0 || from > to)
-    throw new InvalidArgumentError('One seed or a range is needed, for example 1..10000.');
+    throw new InvalidArgumentError('Expected one seed or a range, for example 1..10000.');
   return { from, to };
 }
 
 function servers(text: string): number {
   const count = wholeNumber(text);
-  if (count < 2 || count > 9) throw new InvalidArgumentError('From 2 to 9.');
+  if (count < 2 || count > 9) throw new InvalidArgumentError('Expected a number from 2 to 9.');
   return count;
 }
 
 function faults(text: string): readonly FaultKind[] {
   const kinds = text.split(',').map((kind) => kind.trim());
   const strange = kinds.find((kind) => !(faultKinds as readonly string[]).includes(kind));
-  if (strange !== undefined) throw new InvalidArgumentError(`${quote(strange)} is none of ${faultKinds.join(', ')}.`);
+  if (strange !== undefined)
+    throw new InvalidArgumentError(`${quote(strange)} is not one of ${faultKinds.join(', ')}.`);
   return kinds as FaultKind[];
 }

@@ -48,9 +48,9 @@ describe('what can be no domain, id or name is refused with the words of the wir
 
 describe('where to go is said in one way, or refused', () => {
   test.each<[string[], string]>([
-    [[], 'a server is needed: --host and --port, or --connect or --config for the right one of a cluster'],
-    [['--host', 'x'], '--port: is missing, for example --port 8000'],
-    [['--port', '8000'], '--host: is missing, for example --host 127.0.0.1'],
+    [[], 'no server given: use --host and --port for one server, or --connect or --config for a cluster'],
+    [['--host', 'x'], '--port is required, for example --port 8000'],
+    [['--port', '8000'], '--host is required, for example --host 127.0.0.1'],
     [['--host', 'x', '--port', '0'], '--port: "0" is not a port from 1 to 65535'],
     [['--host', 'x', '--port', '65536'], '--port: "65536" is not a port from 1 to 65535'],
     [['--host', 'x', '--port', '-1'], '--port: "-1" is not a port from 1 to 65535'],
@@ -79,7 +79,7 @@ describe('where to go is said in one way, or refused', () => {
     [['--config', 'none.yaml'], /^synod: none\.yaml: /],
     [
       [...at, '--timeout', '0'],
-      /--timeout <seconds>' argument '0' is invalid. Seconds are needed, from 0.001 to 86400/,
+      /--timeout <seconds>' argument '0' is invalid. Expected a number of seconds from 0.001 to 86400/,
     ],
     [[...at, '--timeout', '-1'], /'-1' is invalid/],
     [[...at, '--timeout', '1s'], /'1s' is invalid/],
@@ -98,17 +98,23 @@ describe('what the other flags mean is checked before anything is sent', () => {
     [['token', 'destroy'], /unknown command 'destroy'/],
     [['token'], /^Usage: synod token/],
     [['get'], /missing required argument 'key'/],
-    [['get', 'a', '--file', '-', '--json'], /^synod: --file -: stdout is taken by --json\n$/],
-    [['put', 'a'], /^synod: a value is needed: text, - for stdin, or --file\n$/],
-    [['put', 'a', 'b', '--file', 'c'], /^synod: --file: stands beside a value: write one of them\n$/],
-    [['put', 'a', 'b\uFFFD'], /^synod: value: is not valid Unicode: give bytes by --file, or - for stdin\n$/],
-    [['put', 'a', '--file', 'none'], /^synod: none: there is no such file; a value is needed\n$/],
-    [['put', 'a', '--file', '.'], /^synod: \.: it is a folder; a value is needed\n$/],
-    [['watch', 'a', '--count', '0'], /argument '0' is invalid. At least 1 of values is needed/],
-    [['watch', 'a', '--count', 'x'], /argument 'x' is invalid. A whole number is needed/],
+    [
+      ['get', 'a', '--file', '-', '--json'],
+      /^synod: --file - cannot be used with --json, because both write to stdout\n$/,
+    ],
+    [['put', 'a'], /^synod: no value given: pass text, - for stdin, or --file\n$/],
+    [['put', 'a', 'b', '--file', 'c'], /^synod: --file cannot be combined with a value argument; pass only one\n$/],
+    [
+      ['put', 'a', 'b\uFFFD'],
+      /^synod: the value is not valid Unicode; pass binary data with --file, or - for stdin\n$/,
+    ],
+    [['put', 'a', '--file', 'none'], /^synod: none: no such file; expected a value\n$/],
+    [['put', 'a', '--file', '.'], /^synod: \.: is a directory; expected a value\n$/],
+    [['watch', 'a', '--count', '0'], /argument '0' is invalid. The number of values must be at least 1/],
+    [['watch', 'a', '--count', 'x'], /argument 'x' is invalid. Expected a whole number/],
     [['silence', '--token', 'a', '--key', 'b'], /'--key <key>' cannot be used with option '--token <id>'/],
     [['silence', '--phase', 'both'], /argument 'both' is invalid. Allowed choices are read, write/],
-    [['silence', '--after', '-1'], /'-1' is invalid. Seconds are needed, from 0 to 4294967/],
+    [['silence', '--after', '-1'], /'-1' is invalid. Expected a number of seconds from 0 to 4294967/],
     [['silence', '--after', '4294968'], /'4294968' is invalid/],
   ])('synod %j', async (command, message) => {
     const { code, stderr } = await runMain(...command, ...(command[1] === 'destroy' || command.length === 1 ? [] : at));

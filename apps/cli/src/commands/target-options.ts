@@ -30,14 +30,14 @@ const defaultTimeout = 10;
 /** The flags of a command that goes to exactly one server. */
 export function withServer(command: Command): Command {
   return command
-    .option('--host <host>', 'exactly this server, with --port: one request, no other server, no retry')
-    .option('--port <port>', 'its port')
+    .option('--host <host>', 'send one request to this server only, without retries (requires --port)')
+    .option('--port <port>', 'port of the server given by --host')
     .addOption(
-      new Option('--timeout <seconds>', 'how long to wait for the answer')
+      new Option('--timeout <seconds>', 'how long to wait for a response')
         .argParser(milliseconds({ least: 0.001, most: maxTimeout }))
         .default(defaultTimeout * 1000, String(defaultTimeout)),
     )
-    .option('--json', 'print the answer, or the failure, as one JSON object', false)
+    .option('--json', 'print the result or the error as one JSON object', false)
     .addHelpText('after', exitCodeHelp);
 }
 
@@ -45,17 +45,16 @@ export function withServer(command: Command): Command {
 export function withTarget(command: Command): Command {
   return withServer(command)
     .addOption(
-      new Option('--connect <host:port,…>', 'some servers of a cluster: the right one is found').conflicts([
-        'host',
-        'port',
-        'config',
-      ]),
+      new Option(
+        '--connect <host:port,…>',
+        'addresses of one or more servers; the request is routed to the right one',
+      ).conflicts(['host', 'port', 'config']),
     )
     .addOption(
-      new Option('--config <file>', 'the cluster of a cluster.yaml or token scheme: the right one is found').conflicts([
-        'host',
-        'port',
-      ]),
+      new Option(
+        '--config <file>',
+        'cluster.yaml or token scheme; the request is routed to the right server',
+      ).conflicts(['host', 'port']),
     );
 }
 
@@ -69,15 +68,15 @@ export async function targetIn(choices: TargetChoices): Promise<Target> {
     return { kind: 'cluster', cluster, servers: servers.map(({ id, address }) => ({ id, address })), timeoutMs };
   }
   if (host === undefined && port === undefined) {
-    throw wrong('a server is needed: --host and --port, or --connect or --config for the right one of a cluster');
+    throw wrong('no server given: use --host and --port for one server, or --connect or --config for a cluster');
   }
   return { kind: 'server', ...serverIn(choices) };
 }
 
 /** Throws `SynodError` `invalid_argument`. */
 export function serverIn({ host, port, timeout: timeoutMs }: RequestChoices): ServerTarget {
-  if (host === undefined) throw wrong('--host: is missing, for example --host 127.0.0.1');
-  if (port === undefined) throw wrong('--port: is missing, for example --port 8000');
+  if (host === undefined) throw wrong('--host is required, for example --host 127.0.0.1');
+  if (port === undefined) throw wrong('--port is required, for example --port 8000');
   if (!isAddress(`127.0.0.1:${port}`)) throw wrong(`--port: ${quote(port)} is not a port from 1 to 65535`);
   const address = `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${port}`;
   if (!isAddress(address)) throw wrong(`--host: ${quote(host)} is not a host, for example 127.0.0.1`);

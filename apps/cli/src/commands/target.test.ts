@@ -9,7 +9,7 @@ describe('where a server has not answered, the error names it, and stays as cert
   test.each([true, false])('definite: %s', async (definite) => {
     await expect(failing(new SynodError('deadline', 'Deadline exceeded after …', { definite }))).rejects.toMatchObject({
       code: 'deadline',
-      message: '127.0.0.1:8000 did not answer in 1.5 s',
+      message: '127.0.0.1:8000 did not respond within 1.5 s',
       definite,
     });
     await expect(failing(new SynodError('unavailable', 'Connection dropped', { definite }))).rejects.toMatchObject({

@@ -53,6 +53,6 @@ export async function reachServer<T>({ address, timeoutMs }: ServerTarget, make:
 function withAddress(error: SynodError, address: string, timeoutMs: number): SynodError {
   const { code, message, definite } = error;
   const again = (words: string) => new SynodError(code, words, { definite, cause: error });
-  if (code === 'deadline') return again(`${address} did not answer in ${timeoutMs / 1000} s`);
+  if (code === 'deadline') return again(`${address} did not respond within ${timeoutMs / 1000} s`);
   return code === 'unavailable' && !message.includes(address) ? again(`${address}: ${message}`) : error;
 }

@@ -157,7 +157,7 @@ describe('where one server is silent', () => {
   test('a read was not answered, a write is of unknown outcome and says so; other tokens are served', async () => {
     expect((await runMain('silence', '--token', 'silent', ...servers.at('S1'))).code).toBe(exitCodes.done);
     const soon = ['--timeout', '0.2', ...servers.at('S1')];
-    const late = `${servers.addressOf('S1')} did not answer in 0.2 s`;
+    const late = `${servers.addressOf('S1')} did not respond within 0.2 s`;
     expect(await token('read', 'silent', ...soon)).toEqual({
       code: exitCodes.unreachable,
       stdout: '',

@@ -24,24 +24,22 @@ interface WriteChoices extends IdChoices {
 export function addToken(program: Command, end: End): void {
   const token = program.command('token').description('create, drop, write, read or list tokens');
   const about = (name: string, description: string): Command =>
-    token.command(name).description(description).requiredOption('--id <id>', 'the token', idOf);
+    token.command(name).description(description).requiredOption('--id <id>', 'token ID', idOf);
 
-  withTarget(about('create', 'create a token anew that was dropped')).action((choices: IdChoices) =>
-    create(choices, end),
-  );
-  withTarget(about('drop', 'drop a token: it has no name, domain and state any more')).action((choices: IdChoices) =>
+  withTarget(about('create', 're-create a dropped token')).action((choices: IdChoices) => create(choices, end));
+  withTarget(about('drop', 'drop a token, deleting its name, domain and state')).action((choices: IdChoices) =>
     drop(choices, end),
   );
-  const toWrite = about('write', 'give a token its name and domain, and tell its partial state')
-    .requiredOption('--name <name>', 'its name', nameOf)
-    .requiredOption('--low <n>', 'both states are searched from here', uint64('--low'))
-    .requiredOption('--mid <n>', 'the partial state up to here, not included; low <= mid', uint64('--mid'))
-    .requiredOption('--high <n>', 'the final state up to here, not included; mid < high', uint64('--high'));
+  const toWrite = about('write', 'set the name and domain of a token, and print its partial state')
+    .requiredOption('--name <name>', 'token name', nameOf)
+    .requiredOption('--low <n>', 'start of the search range for both states (inclusive)', uint64('--low'))
+    .requiredOption('--mid <n>', 'end of the range for the partial state (exclusive); low <= mid', uint64('--mid'))
+    .requiredOption('--high <n>', 'end of the range for the final state (exclusive); mid < high', uint64('--high'));
   withTarget(toWrite).action((choices: WriteChoices) => write(choices, end));
-  withTarget(about('read', 'tell all of a token, with its final state')).action((choices: IdChoices) =>
+  withTarget(about('read', 'print a token, including its final state')).action((choices: IdChoices) =>
     read(choices, end),
   );
-  withTarget(token.command('list').description('list the tokens that a server holds, or all of a cluster')).action(
+  withTarget(token.command('list').description('list the tokens of one server or of the whole cluster')).action(
     (choices: TargetChoices) => list(choices, end),
   );
 }

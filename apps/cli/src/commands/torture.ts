@@ -33,23 +33,23 @@ const systems = {
 export function addTorture(program: Command, end: (code: ExitCode) => void): void {
   program
     .command('torture')
-    .description('kill, pause, silence and cut off real servers under clients, take their disks away, and judge them')
-    .addArgument(new Argument('<system>', 'what the servers serve').choices(Object.keys(systems)))
-    .addOption(new Option('--servers <n>', 'how many servers to start').argParser(wholeNumberFrom(3, 9)).default(3))
-    .addOption(new Option('--seconds <n>', 'for how long').argParser(wholeNumberFrom(1, 86_400)).default(60))
+    .description('inject faults into a real cluster under load and verify the result')
+    .addArgument(new Argument('<system>', 'system to test').choices(Object.keys(systems)))
+    .addOption(new Option('--servers <n>', 'number of servers to start').argParser(wholeNumberFrom(3, 9)).default(3))
+    .addOption(new Option('--seconds <n>', 'duration of the run').argParser(wholeNumberFrom(1, 86_400)).default(60))
     .addOption(
-      new Option('--faults <kinds>', `what is done to the servers: ${faultClassNames.join(', ')}, or all`)
+      new Option('--faults <kinds>', `faults to inject: ${faultClassNames.join(', ')}, or all`)
         .argParser(faultsIn)
         .default(faultClassNames, 'all'),
     )
     .addOption(
-      new Option('--rate <n>', 'at most so many operations a second; default: 200, of a ledger 60').argParser(
+      new Option('--rate <n>', 'maximum operations per second (default: 200; ledger: 60)').argParser(
         wholeNumberFrom(1, 100_000),
       ),
     )
-    .option('--history <out>', 'where the history of registers goes (JSON lines)')
-    .option('--dump <out>', 'where the dump of a ledger goes (JSON)')
-    .option('--seed <n>', 'of operations and faults; default: a random one, which is told', wholeNumber)
+    .option('--history <out>', 'register: file to write the history to (JSON lines)')
+    .option('--dump <out>', 'ledger: file to write the dump to (JSON)')
+    .option('--seed <n>', 'seed for operations and faults (default: random, printed at the start)', wholeNumber)
     .option('--json', 'print one JSON object on stdout', false)
     .action(async (system: keyof typeof systems, choices: TortureChoices) => end(await torture(system, choices)));
 }
@@ -59,7 +59,7 @@ async function torture(system: keyof typeof systems, choices: TortureChoices): P
   if (choices[other] !== undefined) {
     throw new SynodError(
       'invalid_argument',
-      `--${other}: a torture of a ${system} writes a ${output}: --${output} OUT`,
+      `--${other} does not apply to torture ${system}, which writes a ${output}; use --${output} OUT`,
     );
   }
   const { servers, seconds, faults: classes, rate = perSecond, seed = randomInt(2 ** 32), json } = choices;

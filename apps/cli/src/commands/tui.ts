@@ -30,12 +30,14 @@ interface Source {
 /** `synod tui`: the terminal interface of a cluster that runs already. */
 export function addTui(program: Command): void {
   withPolicy(program.command('tui'))
-    .description('open a cluster that runs already, on a terminal; whatever it finds stays as it is')
-    .argument('[file]', 'transaction file (CSV) to be played there')
+    .description('open the terminal UI on a running cluster, without starting or stopping servers')
+    .argument('[file]', 'transaction file (CSV) to play on the cluster')
     .addOption(
-      new Option('--connect <host:port,…>', 'some servers of a cluster; one tells of the others').conflicts('config'),
+      new Option('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered').conflicts(
+        'config',
+      ),
     )
-    .option('--config <file>', 'the cluster of a cluster.yaml or token scheme')
+    .option('--config <file>', 'cluster.yaml or token scheme that lists the servers')
     .action(tui);
 }
 
@@ -44,7 +46,7 @@ async function tui(path: string | undefined, choices: TuiChoices): Promise<void>
   if (!isTerminal(process.stdin, process.stdout)) {
     throw new SynodError(
       'invalid_argument',
-      'synod tui needs a terminal; without one there are single requests, see synod --help',
+      'synod tui needs a terminal; for non-interactive commands, see synod --help',
     );
   }
   const text = path === undefined ? undefined : await readText(path);
@@ -74,10 +76,7 @@ async function tui(path: string | undefined, choices: TuiChoices): Promise<void>
 async function serversIn({ connect, config }: ClusterChoices): Promise<NamedServers> {
   if (connect !== undefined) return { addresses: addressesIn(connect) };
   if (config === undefined) {
-    throw new SynodError(
-      'invalid_argument',
-      'synod tui: which cluster? --connect host:port,… or --config FILE says so',
-    );
+    throw new SynodError('invalid_argument', 'synod tui: no cluster given; use --connect host:port,… or --config FILE');
   }
   // A cluster.yaml of a ledger alone has no registers, and a scheme is no cluster.yaml: who reads it last says what is wrong.
   const { id, servers } = await loadCluster(config).catch(() => loadRegisterConfig(config));
@@ -85,7 +84,8 @@ async function serversIn({ connect, config }: ClusterChoices): Promise<NamedServ
 }
 
 function sourceFor({ ledger }: RemoteCluster, path: string, text: string): Source {
-  if (!ledger) throw new SynodError('config', `no ledger runs there: nobody plays ${escapeLine(path)}: leave it out`);
+  if (!ledger)
+    throw new SynodError('config', `cannot play ${escapeLine(path)}, because the cluster has no ledger; omit the file`);
   return { path, file: readSets(path, text, { servers: ledger.servers, accounts: ledger.homes }) };
 }
 

@@ -25,10 +25,10 @@ export interface UpSetup {
 export async function readSetup(file: string | undefined, choices: UpChoices): Promise<UpSetup> {
   const { registers: path } = choices;
   if (!choices.ledger && path === undefined) {
-    throw new SynodError('config', '--no-ledger: nothing is left to start: --registers <file> is missing');
+    throw new SynodError('config', '--no-ledger requires --registers <file>; otherwise there is nothing to start');
   }
   if (!choices.ledger && file !== undefined) {
-    throw new SynodError('config', `--no-ledger: nobody plays ${escapeLine(file)}: leave it out`);
+    throw new SynodError('config', `cannot play ${escapeLine(file)} with --no-ledger; omit the file or the flag`);
   }
   const registers =
     path === undefined ? undefined : { config: await loadRegisterConfig(path), configFile: resolve(path) };
@@ -42,13 +42,13 @@ export function setupLines({ ledger, registers }: UpSetup, directory: string, ou
   const lines: string[] = [];
   if (ledger) {
     const { servers } = ledger.cluster;
-    lines.push(`${servers.length} servers run: ${servers.map(({ id, address }) => `${id} ${address}`).join(', ')}`);
+    lines.push(`${servers.length} servers running: ${servers.map(({ id, address }) => `${id} ${address}`).join(', ')}`);
     if (ledger.transactions) lines.push(...notesOn(ledger.transactions));
   }
   if (registers) {
     const { servers } = registers.config;
     const names = servers.map(({ id, address }) => (id === address ? id : `${id} ${address}`));
-    lines.push(`${servers.length} register servers run: ${names.join(', ')}`, ...(registers.config.notes ?? []));
+    lines.push(`${servers.length} register servers running: ${names.join(', ')}`, ...(registers.config.notes ?? []));
   }
   const file = ledger ? `Transactions: ${transactionsLine(ledger)}. ` : '';
   return [...lines, `Data: ${directory}`, `${file}Output: ${output}`].map(escapeLine);
@@ -65,6 +65,6 @@ function refuseSharedNames({ cluster }: Setup, { config }: RegisterSetup): void 
   if (!shared) return;
   throw new SynodError(
     'config',
-    `--registers: ${shared.id} is also a server of the ledger: rename one of them, or start the registers alone with --no-ledger`,
+    `--registers: ${shared.id} is also the name of a ledger server; rename one of them, or start the registers alone with --no-ledger`,
   );
 }

@@ -26,11 +26,11 @@ import { readSetup, setupLines, type UpChoices, type UpSetup } from './up-setup.
 /** `synod up [FILE]`: servers, and the terminal interface or the line menu to drive them. */
 export function addUp(program: Command): void {
   withPlayOptions(program.command('up'))
-    .description('start a cluster of real processes, and open it: on a terminal as a whole screen, otherwise as a menu')
-    .option('--plain', 'the menu, also on a terminal; input that ends at once plays all sets', false)
+    .description('start a local cluster and open the terminal UI, or the line menu if there is no terminal')
+    .option('--plain', 'use the line menu even on a terminal; empty input plays all sets', false)
     .option('--registers <file>', 'also start all register servers of a token scheme or cluster.yaml')
     .addOption(
-      new Option('--no-ledger', 'start the register servers alone').conflicts([
+      new Option('--no-ledger', 'start only the register servers').conflicts([
         'servers',
         'config',
         'initial',
@@ -119,7 +119,7 @@ function interpreterOf({ setup, started, choices }: Opened, observer: PlayObserv
     new Operator({
       ledger: local && new LedgerOperator({ cluster: local, processes: local, player }),
       registers: registers && new RegisterOperator({ cluster: registers, processes: registers }),
-      hints: { ledger: 'leave out --no-ledger', registers: 'start with --registers <file>' },
+      hints: { ledger: 'start without --no-ledger', registers: 'start with --registers <file>' },
     }),
   );
 }

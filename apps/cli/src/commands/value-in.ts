@@ -13,13 +13,14 @@ export interface ValueChoices {
 
 /** The bytes to write. Rejects with `SynodError` `invalid_argument`. */
 export async function valueIn({ value, file }: ValueChoices): Promise<Uint8Array> {
-  if (value === undefined && file === undefined) throw wrong('a value is needed: text, - for stdin, or --file');
-  if (value !== undefined && file !== undefined) throw wrong('--file: stands beside a value: write one of them');
+  if (value === undefined && file === undefined) throw wrong('no value given: pass text, - for stdin, or --file');
+  if (value !== undefined && file !== undefined)
+    throw wrong('--file cannot be combined with a value argument; pass only one');
   if (file !== undefined) return read(file, createReadStream(file));
   if (value === '-') return read('stdin', process.stdin);
   // Node reads it so from a command line that is not UTF-8.
   if (/[\p{Surrogate}\uFFFD]/u.test(value!))
-    throw wrong('value: is not valid Unicode: give bytes by --file, or - for stdin');
+    throw wrong('the value is not valid Unicode; pass binary data with --file, or - for stdin');
   return Buffer.from(value!);
 }
 
@@ -31,7 +32,7 @@ async function read(source: string, input: AsyncIterable<Buffer>): Promise<Uint8
     for await (const chunk of input) {
       chunks.push(chunk);
       length += chunk.length;
-      if (length > maxBytes) throw wrong(`has more than ${maxBytes} bytes: a value has at most so many`);
+      if (length > maxBytes) throw wrong(`the value is too large (limit ${maxBytes} bytes)`);
     }
   } catch (error) {
     throw inFile(source, error, 'a value');

@@ -78,7 +78,7 @@ describe('a first value that does not come in time did not come', () => {
   test('from a server that is silent', async () => {
     await runMain('silence', '--key', 'any/silent', ...servers.at('S2'));
     const ran = await runMain('watch', 'any/silent', '--timeout', '0.2', '--json', ...servers.at('S2'));
-    const message = `${servers.addressOf('S2')} did not answer in 0.2 s`;
+    const message = `${servers.addressOf('S2')} did not respond within 0.2 s`;
     expect(ran).toMatchObject({ code: exitCodes.unreachable, stderr: `synod: ${message}\n` });
     expect(JSON.parse(ran.stdout)).toEqual({ error: { code: 'deadline', message, definite: true } });
   });

@@ -17,11 +17,11 @@ interface WatchChoices extends TargetChoices {
 export function addWatch(program: Command, end: (code: ExitCode) => void): void {
   const toWatch = program
     .command('watch')
-    .description('tell the value of a register, and each newer one, until Ctrl-C')
-    .argument('<key>', 'the register')
-    .option('--count <n>', 'end after so many values', countOf('values'));
+    .description('print the value of a register and each newer value until Ctrl-C')
+    .argument('<key>', 'register key')
+    .option('--count <n>', 'exit after this many values', countOf('values'));
   withTarget(toWatch)
-    .addHelpText('after', '\n--timeout is for the first value: those that follow may take as long as they like.')
+    .addHelpText('after', '\n--timeout applies only to the first value.')
     .action((key: string, choices: WatchChoices) =>
       request(() => untilInterrupted((interrupted) => watch(key, choices, interrupted)), { json: choices.json, end }),
     );
@@ -52,8 +52,8 @@ async function watch(key: string, { count, json, ...choices }: WatchChoices, int
       if (++told === count) return;
     }
     if (interrupted.aborted) return;
-    if (late.signal.aborted) throw new SynodError('deadline', `no value came in ${target.timeoutMs / 1000} s`);
-    throw new SynodError('unavailable', 'the watch was ended by the server');
+    if (late.signal.aborted) throw new SynodError('deadline', `no value received within ${target.timeoutMs / 1000} s`);
+    throw new SynodError('unavailable', 'the server closed the watch');
   };
   try {
     await reach(target, {

@@ -19,7 +19,7 @@ export class OutputLog {
       this.#file = file;
     } catch (error) {
       this.path = 'none';
-      tellMissing('there is no output log', error);
+      tellMissing('cannot create the output log', error);
     }
   }
 
@@ -31,7 +31,7 @@ export class OutputLog {
       writeSync(this.#file, escapeControls(text).replace(/.*\n/g, `${time} $&`));
     } catch (error) {
       this.close();
-      tellMissing('the output log ends here', error);
+      tellMissing('cannot write to the output log', error);
     }
   }
 

@@ -112,7 +112,7 @@ test('where no output log can be made, that is told in one line, and all is show
   screen.close();
   expect(screen.path).toBe('none');
   expect(output.stdout).toBe('one\n');
-  expect(output.stderr).toMatch(/^synod: there is no output log: ENOENT.*\n$/);
+  expect(output.stderr).toMatch(/^synod: cannot create the output log: ENOENT.*\n$/);
 });
 
 test('every line of the log begins with its time, and control characters are escaped everywhere', async () => {

@@ -13,14 +13,14 @@ export function isUnattended(): boolean {
 
 /** Lets servers run that nobody commands, and tells who ends. Rejects with `SynodError` `unavailable` when all have. */
 export function letRun({ ledger, registers }: Started, screen: Screen): Promise<never> {
-  screen.print('Nobody types here, and there is no set to play: the servers run until SIGINT or SIGTERM.');
+  screen.print('No input and no sets to play; the servers keep running until SIGINT or SIGTERM.');
   const clusters = [ledger, registers].filter((one) => one !== undefined);
   return new Promise((_, reject) => {
     for (const cluster of clusters) {
       cluster.onEnd(({ server, reason }) => {
-        screen.print(`${server} ended: ${reason}`);
+        screen.print(`${server} exited: ${reason}`);
         if (clusters.every((one) => one.running().length === 0)) {
-          reject(new SynodError('unavailable', 'no server runs any more'));
+          reject(new SynodError('unavailable', 'all servers have exited'));
         }
       });
     }

@@ -23,7 +23,7 @@ export function helpLines({ view }: Ui, commands: readonly CommandRow[]): readon
       ),
     ),
     blank,
-    line('Signs: ● up  ○ starting  ↻ catching up  ◌ disconnected  ◐ silent  ✗ down  ⊘ not available here', 'quiet'),
+    line('Symbols: ● up  ○ starting  ↻ catching up  ◌ disconnected  ◐ silent  ✗ down  ⊘ not available here', 'quiet'),
   ];
 }
 
@@ -53,6 +53,8 @@ function summarise(own: readonly Binding[]): readonly Binding[] {
   const first = own.find(isDigit);
   return own.flatMap((binding) => {
     if (!isDigit(binding)) return [binding];
-    return binding === first ? [{ ...binding, keys: ['1 … 9'], description: 'the command of that number' }] : [];
+    return binding === first
+      ? [{ ...binding, keys: ['1 … 9'], description: 'start the command with that number' }]
+      : [];
   });
 }

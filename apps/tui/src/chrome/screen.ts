@@ -18,7 +18,7 @@ import { drawResult } from './result.js';
 export function screen(model: Model, ui: Ui, commands: Commands): Line[] {
   const { columns, rows } = ui.size;
   if (isTooSmall(ui.size)) {
-    const texts = [`Too small: ${columns}×${rows + 1}`, `At least ${least.columns}×${least.rows}`, 'q leaves'];
+    const texts = [`Too small: ${columns}×${rows + 1}`, `At least ${least.columns}×${least.rows}`, 'q quits'];
     return exactly(
       texts.map((text) => line(text)),
       rows,

@@ -112,7 +112,7 @@ describe('how servers are reached', () => {
     await feed.untilStates(up('S1', 'S2', 'S3'));
     await stop(1);
     await feed.untilStates('S1 up, S2 down, S3 up');
-    expect(feed.model.servers[1]).toMatchObject({ reach: 'unreachable', reason: 'it takes no connection' });
+    expect(feed.model.servers[1]).toMatchObject({ reach: 'unreachable', reason: 'cannot connect' });
     expect(frame(feed.model)).toContain('✗ down');
     await start(1);
     await feed.untilStates(up('S1', 'S2', 'S3'));
@@ -136,7 +136,7 @@ describe('how servers are reached', () => {
     relay.standStill();
     const feed = watch(client({ servers: [addresses[0]!, { id: 'S2', address: relay.address }] }));
     await feed.untilStates('S1 up, S2 silent');
-    expect(feed.model.servers[1]!.reason).toBe('nothing comes back');
+    expect(feed.model.servers[1]!.reason).toBe('no response');
   });
 
   test('one that stands still becomes silent, and answers when it goes on; down if it ends meanwhile', async () => {

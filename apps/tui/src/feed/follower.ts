@@ -70,7 +70,7 @@ export class Follower {
     let isSilent = false;
     const patience = setTimeout(() => {
       isSilent = true;
-      this.#reached('silent', 'nothing comes back');
+      this.#reached('silent', 'no response');
     }, waitLimitMs);
     try {
       const description = await this.#client.describe(this.address, { signal, timeoutMs: Infinity });
@@ -81,8 +81,7 @@ export class Follower {
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
       // A connection that ends after a silence says nothing of the next one.
-      if (!isSilent)
-        this.#reached('unreachable', error.code === 'unavailable' ? 'it takes no connection' : error.message);
+      if (!isSilent) this.#reached('unreachable', error.code === 'unavailable' ? 'cannot connect' : error.message);
       return undefined;
     } finally {
       clearTimeout(patience);

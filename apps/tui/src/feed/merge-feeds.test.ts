@@ -57,11 +57,11 @@ test('why a server is down stays known when another feed finds that it takes no 
   const feed = new Watched(mergeFeeds(clusterWide, local));
   clusterWide.tell(cluster('bank', 'S1', 'S2'));
   local.tell(reach('S1', 'down', 'killed (SIGKILL)'));
-  clusterWide.tell(reach('S1', 'unreachable', 'it takes no connection'));
-  clusterWide.tell(reach('S2', 'unreachable', 'it takes no connection'));
+  clusterWide.tell(reach('S1', 'unreachable', 'cannot connect'));
+  clusterWide.tell(reach('S2', 'unreachable', 'cannot connect'));
   local.tell(reach('S2', 'down', 'killed (SIGKILL)'));
   expect(feed.model.servers.map(({ reason }) => reason)).toEqual(['killed (SIGKILL)', 'killed (SIGKILL)']);
   expect(feed.states).toBe('S1 down, S2 down');
-  clusterWide.tell(reach('S1', 'silent', 'nothing comes back'));
+  clusterWide.tell(reach('S1', 'silent', 'no response'));
   expect(feed.states).toBe('S1 silent, S2 down');
 });

@@ -13,8 +13,8 @@ export interface Candidate {
 
 /** Words that the terminal itself understands, whatever the cluster serves. */
 const ownWords = [
-  { name: 'help', about: 'every key and command' },
-  { name: 'quit', about: 'stop what was started here, and leave' },
+  { name: 'help', about: 'list all keys and commands' },
+  { name: 'quit', about: 'quit and stop any servers started here' },
 ] as const;
 
 /** How a line can go on: commands by name or number, then what their arguments can be. */

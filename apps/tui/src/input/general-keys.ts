@@ -13,13 +13,13 @@ const letters: Readonly<Record<ViewId, string>> = {
 };
 
 const viewDescriptions: Readonly<Record<ViewId, string>> = {
-  cluster: 'servers, the round that runs, the set that is played',
+  cluster: 'servers, current round and current set',
   ledger: 'every account as every server knows it',
-  blocks: 'the chain, and what is in a block',
-  log: 'local logs, and what is pending',
+  blocks: 'the chain and the contents of each block',
+  log: 'local logs and pending transfers',
   registers: 'tokens and registers, and which replicas agree',
   performance: 'RPC methods, requests, durable writes',
-  events: 'what happened on all servers, by time',
+  events: 'events from all servers, in time order',
   timeline: 'the messages between servers',
 };
 
@@ -43,23 +43,23 @@ export const generalKeys: readonly Binding[] = [
     places: ['everywhere'],
     action: { type: 'turn-view', by: 1 },
     hint: 'view',
-    description: 'the next view',
+    description: 'next view',
   },
   {
     keys: ['shift+tab'],
     places: ['everywhere'],
     action: { type: 'turn-view', by: -1 },
-    description: 'the view before',
+    description: 'previous view',
   },
   {
     keys: [':', 'enter'],
     places: ['everywhere'],
     action: { type: 'command', text: '' },
     hint: 'command',
-    description: 'the command line',
+    description: 'open the command line',
   },
   ...Array.from('123456789', (digit): Binding => {
-    const description = `the command line, with command ${digit}`;
+    const description = `open the command line with command ${digit}`;
     return { keys: [digit], places: ['everywhere'], action: { type: 'command', text: digit }, description };
   }),
   {
@@ -67,24 +67,34 @@ export const generalKeys: readonly Binding[] = [
     places: ['everywhere'],
     action: { type: 'result' },
     hint: 'result',
-    description: 'what the last command found',
+    description: 'show the result of the last command',
   },
   { keys: ['up', 'k'], places: ['everywhere'], action: { type: 'move', motion: -1 }, hint: 'move', description: 'up' },
   { keys: ['down', 'j'], places: ['everywhere'], action: { type: 'move', motion: 1 }, description: 'down' },
-  { keys: ['pageup'], places: ['everywhere'], action: { type: 'move', motion: 'page-up' }, description: 'a page up' },
+  { keys: ['pageup'], places: ['everywhere'], action: { type: 'move', motion: 'page-up' }, description: 'page up' },
   {
     keys: ['pagedown', ' '],
     places: ['everywhere'],
     action: { type: 'move', motion: 'page-down' },
-    description: 'a page down',
+    description: 'page down',
   },
-  { keys: ['home'], places: ['everywhere'], action: { type: 'move', motion: 'first' }, description: 'to the first' },
-  { keys: ['end'], places: ['everywhere'], action: { type: 'move', motion: 'last' }, description: 'to the last' },
+  {
+    keys: ['home'],
+    places: ['everywhere'],
+    action: { type: 'move', motion: 'first' },
+    description: 'go to the first row',
+  },
+  {
+    keys: ['end'],
+    places: ['everywhere'],
+    action: { type: 'move', motion: 'last' },
+    description: 'go to the last row',
+  },
   {
     keys: ['esc'],
     places: ['everywhere'],
     action: { type: 'back' },
-    description: 'back: close what is open, clear the filter',
+    description: 'go back: close the panel or clear the filter',
   },
   { keys: ['?'], places: ['everywhere'], action: { type: 'help' }, hint: 'keys', description: 'this list' },
   {
@@ -92,6 +102,6 @@ export const generalKeys: readonly Binding[] = [
     places: ['everywhere'],
     action: { type: 'quit' },
     hint: 'quit',
-    description: 'stop what was started here, and leave',
+    description: 'quit and stop any servers started here',
   },
 ];

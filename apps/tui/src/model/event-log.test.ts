@@ -21,7 +21,7 @@ test('what a stream repeats is left out; a new life of a server begins again at 
 
 test('lost events leave a line where they are missing', () => {
   const after = addEvent(log(event('S1', 1, 10)), event('S1', 42, 30), 40);
-  expect(told(after)).toEqual(['S1 1', '40 events of S1 are missing here: they came too fast', 'S1 42']);
+  expect(told(after)).toEqual(['S1 1', '40 events from S1 were dropped because they arrived too fast', 'S1 42']);
   expect(after.events.at(1)?.level).toBe('warn');
 });
 

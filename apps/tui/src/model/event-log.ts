@@ -27,7 +27,7 @@ export function addEvent(log: EventLog, event: ServerEvent, missed: number): Eve
 }
 
 function gap({ server, timeMs, sequence }: ServerEvent, missed: number): ServerEvent {
-  const message = `${missed} events of ${server} are missing here: they came too fast`;
+  const message = `${missed} events from ${server} were dropped because they arrived too fast`;
   return { server, timeMs, sequence: sequence - 1, level: 'warn', kind: 'events-missing', message, fields: {} };
 }
 

@@ -28,7 +28,7 @@ describe('how a server stands', () => {
     ['catching up', report('S1', { status: { catchingUp: true } })],
     ['starting', report('S1', { status: { ready: false } })],
     ['down', { type: 'reach', server: 'S1', reach: 'down', reason: 'killed' }],
-    ['silent', { type: 'reach', server: 'S1', reach: 'silent', reason: 'nothing comes back' }],
+    ['silent', { type: 'reach', server: 'S1', reach: 'silent', reason: 'no response' }],
     ['up', { type: 'register-report', report: registers() }],
     ['silent', { type: 'register-report', report: registers({ silences: [everything] }) }],
     ['up', { type: 'register-report', report: registers({ silences: [{ ...everything, key: 'config/a' }] }) }],

@@ -49,7 +49,7 @@ export class Sequence<T> {
 
   /** With another item at an index that exists. */
   with(index: number, item: T): Sequence<T> {
-    invariant(index >= 0 && index < this.length, 'an item is replaced where there is one');
+    invariant(index >= 0 && index < this.length, 'only an existing item can be replaced');
     const at = Math.floor(index / chunkSize);
     return new Sequence(
       this.#chunks.with(at, this.#chunks[at]!.with(index % chunkSize, item)),

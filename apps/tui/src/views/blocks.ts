@@ -27,10 +27,7 @@ export const blocksView: View = {
       line(`✗ FORK at block ${height}: ${server} has ${hash.slice(0, 16)}…, others ${known.slice(0, 16)}…`, 'bad'),
     );
     if (top === 0)
-      return [
-        head,
-        line('  No block yet. Transfers that are covered need none: the first shortage makes one.', 'quiet'),
-      ];
+      return [head, line('  No blocks yet. The first is created when an account runs short of funds.', 'quiet')];
     const selected = selectedHeight(model, state);
     const rows = Array.from({ length: window.to - window.from }, (_, i) => {
       const height = window.from + i + 1;
@@ -113,7 +110,7 @@ function drawBlock(model: Model, state: ViewState, size: Size): Line[] {
   const block = model.chain.blocks.at(height - 1);
   const entries = model.chain.entries.get(height);
   const head = (note: string) => heading(`Block ${height}`, 'Esc goes back to the chain', note, size);
-  if (!block || !entries) return [head(''), line('  … being fetched', 'quiet')];
+  if (!block || !entries) return [head(''), line('  … loading', 'quiet')];
   const about = [
     join('  hash     ', span(block.hash, 'quiet')),
     join('  previous ', span(block.previous, 'quiet')),

@@ -17,11 +17,10 @@ export const eventsView: View = {
     const about =
       `${state.server ?? 'all servers'}, ${state.level === 'debug' ? 'all levels' : `${state.level} and above`}` +
       showFilter(state);
-    const note =
-      state.cursor === undefined ? '► following' : `‖ stands still of ${count(events.length, 'event')}; f follows`;
+    const note = state.cursor === undefined ? '► following' : `‖ paused, ${count(events.length, 'event')}; f follows`;
     const head = heading('Events', about, note, size);
     if (shown.length === 0)
-      return [head, line(events.length === 0 ? '  Nothing happened yet.' : '  Nothing like that.', 'quiet')];
+      return [head, line(events.length === 0 ? '  No events yet.' : '  No matching events.', 'quiet')];
     return [head, ...shown.map((index) => eventLine(events.at(index)!, size.columns))];
   },
 

@@ -22,8 +22,8 @@ export const ledgerView: View = {
     const window = windowAround(cursor, rows.length, size.rows - 3);
     const about = `${count(all.length, 'account')} as each server knows them${showFilter(state)}`;
     const head = heading('Ledger', about, showWindow(window, rows.length), size);
-    if (all.length === 0) return [head, line('  No balances yet: servers are being asked.', 'quiet')];
-    if (rows.length === 0) return [head, line('  No account contains that: Esc clears the filter.', 'quiet')];
+    if (all.length === 0) return [head, line('  Loading balances …', 'quiet')];
+    if (rows.length === 0) return [head, line('  No matching accounts. Esc clears the filter.', 'quiet')];
     // Columns are dropped from the right where there is no room: the arrow keys bring them in.
     const servers = model.servers.slice(clamp(state.left, 0, model.servers.length - 1));
     const drawn = rows
@@ -33,7 +33,7 @@ export const ledgerView: View = {
     return [
       head,
       ...lines.map((one, i) => (i === cursor - window.from + 1 ? inverse(one) : one)),
-      line('[ ] on its home, less what its log holds   ▼ less, ▲ more than committed', 'quiet'),
+      line('[ ] on its home server, minus local log   ▼ less, ▲ more than committed', 'quiet'),
     ];
   },
 

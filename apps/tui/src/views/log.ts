@@ -32,7 +32,7 @@ export const logView: View = {
     const head = heading('Log', about, showWindow(window, rows.length), size);
     if (rows.length === 0) {
       const isEmpty = state.filter === '' && model.servers.some(({ log }) => log);
-      return [head, line(isEmpty ? '  Nothing: every transfer is in a block.' : '  Nothing to show.', 'quiet')];
+      return [head, line(isEmpty ? '  Empty: every transfer is in a block.' : '  Nothing to show.', 'quiet')];
     }
     return [head, ...table(columns, rows.slice(window.from, window.to).map(drawRow), size.columns)];
   },

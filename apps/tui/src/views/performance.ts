@@ -21,10 +21,10 @@ export const performanceView: View = {
   draw({ model }, state, size): Line[] {
     const server = serverIn(model, state);
     if (!server) return [heading('Performance', 'no server yet', '', size)];
-    const about = join(span(server.id, 'strong'), '  ', showState(server), span('  s: the next server', 'quiet'));
+    const about = join(span(server.id, 'strong'), '  ', showState(server), span('  s: next server', 'quiet'));
     const { performance } = server;
     if (!performance) {
-      const why = server.reach === 'answers' ? '… being asked' : 'No figures: they are not kept on disk.';
+      const why = server.reach === 'answers' ? '… loading' : 'No stats: they are not stored on disk.';
       return [heading('Performance', about, '', size), line(`  ${why}`, 'quiet')];
     }
     return drawStats(performance, state, size, about);
@@ -51,7 +51,7 @@ function drawStats(report: PerformanceReport, state: ViewState, size: Size, abou
     ),
     line(
       `  ${count(writes.count, 'durable write')}  p50 ${ms(writes.p50Ms)}  p99 ${ms(writes.p99Ms)} ms` +
-        `   event loop late by ${ms(loopDelayMs)} ms`,
+        `   event loop delay ${ms(loopDelayMs)} ms`,
     ),
   ];
   const isWide = size.columns >= 140;
@@ -62,7 +62,7 @@ function drawStats(report: PerformanceReport, state: ViewState, size: Size, abou
   const width = isWide ? size.columns - histogramColumns - 2 : size.columns;
   const most = Math.max(...methods.map(({ p99Ms }) => p99Ms), 0);
   const rows = methods.slice(window.from, window.to).map((method) => drawMethod(method, most));
-  const calls = methods.length === 0 ? [line('  No call yet.', 'quiet')] : table(columns, rows, width);
+  const calls = methods.length === 0 ? [line('  No calls yet.', 'quiet')] : table(columns, rows, width);
   return [
     heading('Performance', about, showWindow(window, methods.length), size),
     ...summary,
@@ -106,7 +106,7 @@ function drawHistogram({ requests: { recent } }: PerformanceReport, columns: num
   const most = Math.max(...buckets.map((bucket) => bucket.count));
   const room = Math.max(8, Math.min(50, columns - 26));
   return [
-    join(span(`  The last ${count(recent.length, 'request')}`, 'strong'), span(', by milliseconds', 'quiet')),
+    join(span(`  The last ${count(recent.length, 'request')}`, 'strong'), span(', by latency in ms', 'quiet')),
     ...buckets.map(({ from, to, count: n }) => {
       const bounds = `${from}–${to}`.padStart(12);
       return join(`  ${bounds}  `, span(padEnd(bar(n, most, room), 1), 'accent'), ` ${n}`);

@@ -38,7 +38,7 @@ const models: Readonly<Record<string, Model>> = {
   'all down': unreachable('down', 'connection refused'),
   'one silent, one cut off, one behind': after(
     played(),
-    { type: 'reach', server: 'S2', reach: 'silent', reason: 'nothing comes back' },
+    { type: 'reach', server: 'S2', reach: 'silent', reason: 'no response' },
     report('S3', { status: { connected: [] } }),
     report('S4', { status: { catchingUp: true } }),
   ),
@@ -70,9 +70,9 @@ describe('Ledger', () => {
   });
   test('shows only the accounts that contain the filter', () => {
     expect(show('ledger', played(), { filter: 's2' })).toMatchSnapshot();
-    expect(show('ledger', played(), { filter: 'nobody' })).toContain('No account contains that');
+    expect(show('ledger', played(), { filter: 'nobody' })).toContain('No matching accounts');
   });
-  test('without balances', () => expect(show('ledger', freshBank())).toContain('being asked'));
+  test('without balances', () => expect(show('ledger', freshBank())).toContain('Loading balances'));
   test('scrolls servers that have no room', () => {
     const accounts = nine.map((account) => ({
       account,
@@ -94,7 +94,7 @@ describe('Blocks', () => {
   test('the chain, and who lacks a block', () => expect(show('blocks', failover())).toMatchSnapshot());
   test('an opened block shows who contributed what', () =>
     expect(show('blocks', failover(), { cursor: 1, isOpen: true })).toMatchSnapshot());
-  test('before the first', () => expect(show('blocks', freshBank())).toContain('No block yet'));
+  test('before the first', () => expect(show('blocks', freshBank())).toContain('No blocks yet'));
   test('a fork is shown above all', () => {
     const forked = after(played(), report('S4', { status: { height: 1, hash: hashOf(66) } }));
     expect(show('blocks', forked)).toContain('✗ FORK at block 1: S4 has');
@@ -108,7 +108,7 @@ describe('Blocks', () => {
       from: 5,
       to: 5,
     });
-    expect(show('blocks', model, { isOpen: true })).toContain('being fetched');
+    expect(show('blocks', model, { isOpen: true })).toContain('… loading');
   });
   test('what is there is not asked for', () => {
     expect(views.blocks.want(played(), freshView, body)).toBeUndefined();
@@ -139,8 +139,8 @@ describe('Performance', () => {
   test('methods, requests and how long the last ones took', () => expect(show('performance', model)).toMatchSnapshot());
   test('at 200×60', () => expect(viewFrame('performance', model, {}, large)).toMatchSnapshot());
   test('of a server that has not answered yet', () =>
-    expect(show('performance', model, { server: 'S2' })).toContain('being asked'));
-  test('of one that is down', () => expect(show('performance', failover())).toContain('not kept on disk'));
+    expect(show('performance', model, { server: 'S2' })).toContain('… loading'));
+  test('of one that is down', () => expect(show('performance', failover())).toContain('not stored on disk'));
 });
 
 describe('Events', () => {
@@ -161,7 +161,7 @@ describe('Events', () => {
   });
   test('of one server, filtered', () =>
     expect(show('events', model, { server: 'S1', filter: 'ROUND' })).toMatchSnapshot());
-  test('none like that', () => expect(show('events', model, { filter: 'zebra' })).toContain('Nothing like that'));
+  test('none like that', () => expect(show('events', model, { filter: 'zebra' })).toContain('No matching events'));
 });
 
 describe('moving', () => {

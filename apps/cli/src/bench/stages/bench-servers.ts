@@ -65,7 +65,7 @@ export class BenchServers {
     });
     this.failed = new Promise((_, reject) => {
       this.#servers.onEnd(({ server: id, reason }) =>
-        reject(new SynodError('unavailable', `server ${id} ended: ${reason}`)),
+        reject(new SynodError('unavailable', `server ${id} exited: ${reason}`)),
       );
     });
     this.failed.catch(() => {});
@@ -103,7 +103,7 @@ async function untilReady(
 ): Promise<void> {
   const end = performance.now() + timeoutMs;
   while (!(await isReady(connection).catch(() => false))) {
-    if (performance.now() > end) throw new SynodError('unavailable', `server ${id} does not take part after a minute`);
+    if (performance.now() > end) throw new SynodError('unavailable', `server ${id} is not ready after 60 s`);
     await new Promise((resolve) => setTimeout(resolve, pollMs));
   }
 }

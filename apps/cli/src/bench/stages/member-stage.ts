@@ -11,7 +11,7 @@ import { closeWorkers, startWorkers } from './start-workers.js';
 export async function memberStage(plan: BenchPlan, directory: string): Promise<Stage> {
   const { system, valueBytes } = plan;
   if (system === 'transport' && plan.servers < 2) {
-    throw new SynodError('config', '--servers: links need 2 servers or more');
+    throw new SynodError('config', '--servers: the transport benchmark needs at least 2 servers');
   }
   const servers = await addressesFor(plan.servers);
   const tasks = new Map<string, BenchTask>();

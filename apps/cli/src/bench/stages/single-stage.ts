@@ -8,7 +8,7 @@ import { closeWorkers, startWorkers } from './start-workers.js';
 /** One process that holds all there is: a store, or replicas in memory of one another. */
 export async function singleStage(plan: BenchPlan, directory: string): Promise<Stage> {
   if (plan.clients > 1)
-    throw new SynodError('config', '--clients: there is nothing here that a second one could reach');
+    throw new SynodError('config', '--clients must be 1, because this benchmark runs in a single process');
   const { keys, readShare, valueBytes, seed, servers, writer } = plan;
   const task: BenchTask =
     plan.system === 'storage'

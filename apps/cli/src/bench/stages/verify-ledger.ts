@@ -35,11 +35,11 @@ export async function verifyLedger(cluster: Cluster, clients: readonly WorkerPro
       const executed = held.executed.get(id) ?? 0;
       findings.checked += executed;
       if (executed < Math.max(told, highest)) {
-        findings.lose(`${id} acknowledged ${told} transfers up to number ${highest}, and holds ${executed}`);
+        findings.lose(`${id} acknowledged ${told} transfers up to number ${highest}, but holds ${executed}`);
       }
     }
     const initial = cluster.ledger.accounts.reduce((sum, account) => sum + account.initial, 0n);
-    if (held.money !== initial) findings.lose(`all accounts began with ${initial} together, and hold ${held.money}`);
+    if (held.money !== initial) findings.lose(`the total balance changed from ${initial} to ${held.money}`);
     return findings.result();
   } finally {
     client.close();

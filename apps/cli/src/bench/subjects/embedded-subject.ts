@@ -88,7 +88,7 @@ function ask<T extends RegisterProtocol['result']['type']>(
     loop.invoke(command, (result) => {
       if (result.type === 'error') reject(result.error);
       else if (result.type === type) resolve(result as Result<T>);
-      else reject(new Error(`${command.type} is answered with ${type}, not ${result.type}`));
+      else reject(new Error(`${command.type} returned ${result.type}, expected ${type}`));
     });
   });
 }

@@ -47,7 +47,7 @@ export class KnownCells {
     const known = this.#cells[place];
     if (!known || isLaterTag(tag, known.tag)) this.#cells[place] = { tag, value };
     else if (!isLaterTag(known.tag, tag) && !isSame(value, known.value)) {
-      this.#lose(place, `two values under ${show(tag)}`);
+      this.#lose(place, `two different values with tag ${show(tag)}`);
     }
   }
 

@@ -100,9 +100,10 @@ export class LinksSubject implements Subject {
     const ended = this.#waiting.get(number);
     this.#waiting.delete(number);
     this.#findings.checked++;
-    if (Buffer.compare(content, this.#content) !== 0) this.#findings.lose(`message ${number} came back altered`);
+    if (Buffer.compare(content, this.#content) !== 0)
+      this.#findings.lose(`message ${number} was echoed with different content`);
     if (ended) ended('round trip');
-    else this.#findings.lose(`message ${number} came back twice`);
+    else this.#findings.lose(`message ${number} was echoed twice`);
   }
 
   /** All of one turn together, as the loop of a node does it. */

@@ -90,8 +90,8 @@ export class LogSubject implements Subject {
     for (;;) {
       const chain = await this.#read(Number(height));
       const block = chain.blocks[0];
-      if (block && block.hash !== hash) this.#findings.lose(`${this.#self}: another block at height ${height}`);
-      if (!block && performance.now() > end) this.#findings.lose(`${this.#self}: no block ${height}`);
+      if (block && block.hash !== hash) this.#findings.lose(`${this.#self}: conflicting block at height ${height}`);
+      if (!block && performance.now() > end) this.#findings.lose(`${this.#self}: block ${height} is missing`);
       if (block || performance.now() > end) return this.#findings.result();
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
@@ -118,7 +118,7 @@ export class LogSubject implements Subject {
     }
     if (entries < this.#acked || entries < this.#highest) {
       this.#findings.lose(
-        `${this.#acked} entries up to ${this.#highest} were acknowledged, the chain holds ${entries}`,
+        `${this.#acked} entries up to ${this.#highest} were acknowledged, but the chain holds ${entries}`,
       );
     }
     this.#findings.checked = entries;

@@ -49,7 +49,7 @@ describe('what a register acknowledged is compared with what it says later', () 
     const subject = subjectOn(memory, 0);
     await done(subject);
     memory.held = { value: Buffer.from('another'), tag: memory.held.tag };
-    expect((await subject.verify()).lost).toEqual(['r: two values under 1@S1']);
+    expect((await subject.verify()).lost).toEqual(['r: two different values with tag 1@S1']);
   });
 
   test('a read that goes back behind an earlier one', async () => {

@@ -58,7 +58,7 @@ export class StorageSubject implements Subject {
     const findings = new Findings();
     for (const [key, value] of this.#last) {
       const found = this.#storage.get(key);
-      if (!found || Buffer.compare(found, value) !== 0) findings.lose(`${key}: not what was written last`);
+      if (!found || Buffer.compare(found, value) !== 0) findings.lose(`${key}: the value differs from the last write`);
       findings.checked++;
     }
     return findings.result();

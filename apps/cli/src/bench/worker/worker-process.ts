@@ -33,7 +33,7 @@ export class WorkerProcess {
     this.#exited = new Promise((resolve) => {
       this.#child.once('exit', (code, signal) => {
         this.#isOver = true;
-        this.#answer({ type: 'failed', message: `its process ended: ${signal ?? `exit code ${code}`}` });
+        this.#answer({ type: 'failed', message: `process exited: ${signal ?? `exit code ${code}`}` });
         resolve();
       });
     });
@@ -51,10 +51,10 @@ export class WorkerProcess {
     return new Promise((resolve, reject) => {
       this.#answered = (answer) => {
         if (answer.type === type) return resolve(answer as Extract<BenchAnswer, { readonly type: T }>);
-        const what = answer.type === 'failed' ? answer.message : `it answered '${answer.type}'`;
+        const what = answer.type === 'failed' ? answer.message : `unexpected reply '${answer.type}'`;
         reject(new SynodError('unavailable', `${this.name}: ${what}`, { definite: false }));
       };
-      if (this.#isOver) this.#answer({ type: 'failed', message: 'its process has ended' });
+      if (this.#isOver) this.#answer({ type: 'failed', message: 'the process has exited' });
       else this.#child.send(order);
     });
   }

@@ -127,7 +127,7 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
   }
 
   untilTakingPart(server: NodeId): Promise<void> {
-    return this.board.until([server], ({ status }) => status.ready, 'take part', startTimeoutMs);
+    return this.board.until([server], ({ status }) => status.ready, 'become ready', startTimeoutMs);
   }
 
   /** Starts a crashed server on its data, with the links it should have now, and waits until it has caught up. */

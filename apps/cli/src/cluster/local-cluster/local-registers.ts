@@ -118,12 +118,12 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
     // Two servers without links, both started anew, would otherwise find each other.
     this.#processes.start(server, this.#hasAllLinks(server) ? flags : ['--links', 'none', ...flags]);
     this.board.follow(server);
-    void this.ended(server).then((how) => this.#fail(new SynodError('unavailable', `server ${server} ended: ${how}`)));
+    void this.ended(server).then((how) => this.#fail(new SynodError('unavailable', `server ${server} exited: ${how}`)));
   }
 
   /** Waits until these servers take part in all that they should; a process that ends meanwhile says why. */
   untilReady(servers: readonly NodeId[]): Promise<void> {
-    return this.#until(servers, ({ ready }) => ready, 'take part');
+    return this.#until(servers, ({ ready }) => ready, 'become ready');
   }
 
   untilAnswering(server: NodeId): Promise<void> {
@@ -131,7 +131,7 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
   }
 
   untilTakingPart(server: NodeId): Promise<void> {
-    return this.board.until([server], ({ ready }) => ready, 'take part', startTimeoutMs);
+    return this.board.until([server], ({ ready }) => ready, 'become ready', startTimeoutMs);
   }
 
   /** Starts a crashed server on its data, with the links it should have now, and waits until it takes part. */

@@ -26,7 +26,7 @@ test('a server runs with its command line, on a directory of its own', async () 
 
 test('it can not be started twice', async () => {
   await obedient.start('S1');
-  expect(() => servers.start('S1')).toThrow('S1 runs already');
+  expect(() => servers.start('S1')).toThrow('S1 is already running');
 });
 
 test('crash kills it at once, without a word, and it can be started again', async () => {
@@ -118,7 +118,7 @@ test('after stop none can be started any more', async () => {
 });
 
 test('what is asked of a server that does not run is unavailable', async () => {
-  const unavailable = { code: 'unavailable', message: 'S3 does not run' };
+  const unavailable = { code: 'unavailable', message: 'S3 is not running' };
   expect(() => servers.ended('S3')).toThrow(expect.objectContaining(unavailable));
   expect(() => servers.admin('S3')).toThrow(expect.objectContaining(unavailable));
   expect(() => servers.pause('S3')).toThrow(expect.objectContaining(unavailable));

@@ -98,14 +98,14 @@ export class LocalServers {
   /** Throws `SynodError` `unavailable` if a server that was started has ended since. */
   refuseEnded(server: NodeId): void {
     const ending = this.lastEnd(server);
-    if (ending) throw new SynodError('unavailable', `${server} ended while it started: ${ending.reason}`);
+    if (ending) throw new SynodError('unavailable', `${server} exited during startup: ${ending.reason}`);
   }
 
   /** Starts a server on its data directory, with more flags at the end of its command line. */
   start(server: NodeId, flags: readonly string[] = []): void {
     // Whoever was about to start it when all were stopped would leave it behind.
     if (this.#stopped) throw new SynodError('cancelled', 'the servers were stopped');
-    if (this.isRunning(server)) throw new SynodError('invalid_argument', `${server} runs already`);
+    if (this.isRunning(server)) throw new SynodError('invalid_argument', `${server} is already running`);
     const directory = this.directoryOf(server);
     mkdirSync(directory, { recursive: true });
     const { module, args } = this.#options;
@@ -180,7 +180,7 @@ export class LocalServers {
 }
 
 function notRunning(server: NodeId): SynodError {
-  return new SynodError('unavailable', `${server} does not run`);
+  return new SynodError('unavailable', `${server} is not running`);
 }
 
 /**

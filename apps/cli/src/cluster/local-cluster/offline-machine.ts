@@ -26,6 +26,6 @@ export async function askOffline<P extends Protocol>(
 function ask<P extends Protocol>(machine: Machine<P>, command: P['command']): P['result'] {
   const output = machine.step({ kind: 'invoke', id: 1, command }, 0);
   const answer = output.complete[0];
-  if (!answer) throw new SynodError('internal', 'a machine that is asked offline has no answer at once');
+  if (!answer) throw new SynodError('internal', 'an offline state machine must respond synchronously');
   return answer.result;
 }

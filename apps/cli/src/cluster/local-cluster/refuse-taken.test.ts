@@ -35,6 +35,6 @@ test('one of another machine is refused', async () => {
   // RFC 5737: no machine has it.
   await expect(refuseTaken([{ id: 'S1', address: '192.0.2.1:8000' }])).rejects.toMatchObject({
     code: 'config',
-    message: 'S1: nobody can listen at 192.0.2.1:8000 on this machine (EADDRNOTAVAIL); nothing was started',
+    message: 'S1: cannot listen on 192.0.2.1:8000 on this machine (EADDRNOTAVAIL); nothing was started',
   });
 });

@@ -26,7 +26,7 @@ async function problemAt(address: string): Promise<string | undefined> {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'EADDRINUSE') return `address ${address} is already in use`;
-    return `nobody can listen at ${address} on this machine (${code})`;
+    return `cannot listen on ${address} on this machine (${code})`;
   } finally {
     await new Promise((resolve) => server.close(resolve));
   }

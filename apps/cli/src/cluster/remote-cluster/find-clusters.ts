@@ -42,7 +42,7 @@ export async function findClusters({ addresses, cluster }: NamedServers): Promis
       hasRegisters: services.includes('synod.register.v1.RegisterService'),
     });
   }
-  if (found.size === 0) throw new SynodError('unavailable', `no server answers at ${addresses.join(', ')}`);
+  if (found.size === 0) throw new SynodError('unavailable', `no server is responding at ${addresses.join(', ')}`);
   return [...found.values()];
 }
 

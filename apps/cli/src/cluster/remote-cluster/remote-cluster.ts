@@ -31,12 +31,13 @@ export async function openClusters(named: NamedServers): Promise<RemoteCluster> 
 function refuseTwo(found: readonly FoundCluster[]): void {
   for (const serves of ['hasLedger', 'hasRegisters'] as const) {
     const [one, other] = found.filter((cluster) => cluster[serves]);
-    if (one && other) throw wrong(`these are servers of two clusters, ${one.id} and ${other.id}: name those of one`);
+    if (one && other)
+      throw wrong(`the servers belong to two clusters, ${one.id} and ${other.id}; list the servers of only one`);
   }
   const [one, other] = found;
   const shared = one?.servers.find(({ id }) => other?.servers.some((server) => server.id === id));
   if (shared && other) {
-    throw wrong(`${shared.id} is a server of ${one?.id} and of ${other.id}: name the servers of one of them`);
+    throw wrong(`${shared.id} is a server of ${one?.id} and of ${other.id}; list the servers of only one cluster`);
   }
 }
 

@@ -38,7 +38,7 @@ export class RemoteLedger extends LedgerCluster {
     const heightOf = (server: NodeId) => this.board.get(server)?.status.height ?? 0;
     const whole = this.running().filter((server) => !this.board.get(server)?.status.missing);
     const [tallest] = whole.sort((a, b) => heightOf(b) - heightOf(a));
-    if (tallest === undefined) throw new SynodError('unavailable', 'no server that has all blocks answers');
+    if (tallest === undefined) throw new SynodError('unavailable', 'no server with all blocks is responding');
     const { balances, height } = await this.ledger.balanceMap(tallest);
     const initial = new Map(balances.map(({ account, committed }) => [account, committed]));
     const add = (account: string, amount: bigint) => initial.set(account, (initial.get(account) ?? 0n) + amount);

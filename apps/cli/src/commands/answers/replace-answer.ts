@@ -15,15 +15,13 @@ export interface ReplaceAnswer {
 
 /** `hasLedger`: the cluster serves one. Any other replicated log answers what a majority holds already. */
 export function renderReplaced({ server, address, disk, by, takesPart }: ReplaceAnswer, hasLedger: boolean): string[] {
-  const progress = takesPart ? 'it takes part' : 'it is catching up';
+  const progress = takesPart ? 'it is ready' : 'it is catching up';
   if (by.type === 'configuration') return [`${server} is at ${address}, on disk ${disk}; ${progress}`];
   const { height, sequence } = by;
-  const kept = sequence === 0 ? 'none of its transfers is in a block' : `its transfers up to ${sequence} are in blocks`;
+  const kept =
+    sequence === 0 ? 'none of its transfers is in a block' : `its transfers up to number ${sequence} are in blocks`;
   const lost = hasLedger
-    ? `${kept}; what it answered beyond, what waited there and what it refused is lost`
-    : 'nothing that it answered is lost: that is in blocks, on a majority';
-  return [
-    `${server} is at ${address} since block ${height}, on disk ${disk}; ${progress}`,
-    `of the former disk, ${lost}`,
-  ];
+    ? `${kept}; later acknowledged transfers, pending transfers and rejections are lost`
+    : 'no acknowledged write is lost, because a majority holds its blocks';
+  return [`${server} is at ${address} since block ${height}, on disk ${disk}; ${progress}`, `old disk: ${lost}`];
 }

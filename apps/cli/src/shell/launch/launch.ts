@@ -34,7 +34,7 @@ export async function launch(script: string, args: readonly string[]): Promise<n
   if (left.hasScreen) process.stdout.write(restoreScreen);
   if (left.temporary !== null) await rm(left.temporary, { recursive: true, force: true, maxRetries: 5 });
   if (signal === null) return code ?? 1;
-  process.stderr.write(`synod: ended by ${signal}\n`);
+  process.stderr.write(`synod: terminated by ${signal}\n`);
   return 128 + constants.signals[signal];
 }
 

@@ -21,9 +21,9 @@ export function tellLauncher(told: Told): void {
 export function onLauncher(tell: (what: string) => void): void {
   if (!isLaunched()) return;
   process.on('message', ({ signal }: { readonly signal: NodeJS.Signals }) => tell(signal));
-  process.on('disconnect', () => tell('the end of the process that launched it'));
+  process.on('disconnect', () => tell('the exit of its parent process'));
   // Without it this process belongs to no job of the shell any more: then the terminal gives it no more keys (EIO).
-  process.stdin.on('error', () => tell('the end of its terminal'));
+  process.stdin.on('error', () => tell('the loss of its terminal'));
   process.channel?.unref();
 }
 

@@ -59,7 +59,7 @@ test('the next set can begin when the commands behind the last one are done, not
   });
   const first = take(menu, '5');
   await begun;
-  const refusal = 'the commands behind set 1 are being done: NextIteration can begin when that is done';
+  const refusal = 'the commands after set 1 are running; retry NextIteration afterwards';
   expect(menu.forecast('5')).toEqual({ ok: false, text: refusal });
   expect(await take(menu, '5')).toEqual([refusal]);
   end();

@@ -16,7 +16,7 @@ export type Taken = 'done' | 'failed' | 'nothing' | 'quit';
 /** Is told lines of text as they come. In one array: the stack does not hold a long answer as arguments. */
 export type Tell = (lines: readonly string[]) => void;
 
-const forecasts = { help: 'tells every command', quit: 'leaves, and stops what was started here', nothing: '' };
+const forecasts = { help: 'lists all commands', quit: 'quits and stops any servers started here', nothing: '' };
 
 /** From a line to lines, behind every face: it is parsed, done, and what was found is told. */
 export class Interpreter {

@@ -40,7 +40,7 @@ export class LedgerForecast implements ServerForecast {
   }
 
   logs(servers: readonly NodeId[]): string {
-    return `shows the local log of ${servers.join(', ')}, and what is pending${this.#absent(servers)}`;
+    return `shows the local log of ${servers.join(', ')} and pending transfers${this.#absent(servers)}`;
   }
 
   blocks(servers: readonly NodeId[]): string {
@@ -59,9 +59,9 @@ export class LedgerForecast implements ServerForecast {
     this.#fileCommands.require('NextIteration');
     this.#turns.require('NextIteration');
     const { next, begun, total } = this.#player;
-    if (!next) return 'nothing is left to play';
+    if (!next) return 'no sets left to play';
     const transfers = count(next.transfers.length, 'transfer');
-    const live = next.live.length > 0 ? `live ${next.live.join(' ')}` : 'nobody is live';
+    const live = next.live.length > 0 ? `live ${next.live.join(' ')}` : 'no live servers';
     return `plays set ${begun + 1} of ${total}: ${transfers}, ${live}${this.#absent(next.live)}`;
   }
 
@@ -77,9 +77,9 @@ export class LedgerForecast implements ServerForecast {
 
   restart(server: NodeId): string {
     if (!this.#hasProcesses) throw startedElsewhere(server, 'start');
-    if (this.#cluster.isRunning(server)) throw new SynodError('invalid_argument', `${server} runs already`);
+    if (this.#cluster.isRunning(server)) throw new SynodError('invalid_argument', `${server} is already running`);
     const links = this.#cluster.isLinked(server) ? '' : ', without links: it is not live in this set';
-    return `starts ${server} again on its data${links}`;
+    return `restarts ${server} from its data${links}`;
   }
 
   disconnect(server: NodeId): string {
@@ -96,14 +96,14 @@ export class LedgerForecast implements ServerForecast {
     const others = this.#cluster.running().filter((other) => other !== server && this.#cluster.isLinked(other));
     return others.length > 0
       ? `links ${server} to ${others.join(', ')}`
-      : `allows ${server} links; no other server has any`;
+      : `enables the links of ${server}; no other server is connected`;
   }
 
   /** What there is to say of those that do not run. */
   #absent(servers: readonly NodeId[]): string {
     const absent = servers.filter((server) => !this.#cluster.isRunning(server));
     if (absent.length === 0) return '';
-    const how = this.#cluster.askOffline ? (absent.length === 1 ? 'has crashed' : 'have crashed') : 'not answering';
+    const how = this.#cluster.askOffline ? (absent.length === 1 ? 'has crashed' : 'have crashed') : 'not responding';
     return `; ${absent.join(', ')} ${how}`;
   }
 
@@ -117,5 +117,5 @@ export class LedgerForecast implements ServerForecast {
 /** Why there is no next set. `hasProcesses`: the servers were started here. */
 export function noFile(hasProcesses: boolean): SynodError {
   const command = hasProcesses ? 'synod up' : 'synod tui --connect …';
-  return new SynodError('unavailable', `there is no file to play: give one, as in ${command} FILE`);
+  return new SynodError('unavailable', `no transaction file to play; pass one, as in ${command} FILE`);
 }

@@ -125,7 +125,7 @@ export class LedgerOperator implements ServerCommands {
 
   /** Does what the file asks for behind a set. The next set can begin when that is done. */
   behindSet(set: string, work: () => Promise<void>): Promise<void> {
-    return this.#fileCommands.run('NextIteration', `the commands behind set ${set} are being done`, work);
+    return this.#fileCommands.run('NextIteration', `the commands after set ${set} are running`, work);
   }
 
   noMoreSets(): Facts {
@@ -139,7 +139,7 @@ export class LedgerOperator implements ServerCommands {
     this.forecast.requireRunning(server);
     await this.#processes.crash(server);
     return said(
-      `${server} is killed (SIGKILL). Its log and blocks can still be printed; RestartServer ${server} starts it again.`,
+      `${server} was killed (SIGKILL). Its log and blocks can still be printed; RestartServer ${server} restarts it.`,
     );
   }
 
@@ -148,9 +148,9 @@ export class LedgerOperator implements ServerCommands {
     await this.#processes.restart(server);
     const height = this.#cluster.board.get(server)?.status.height ?? 0;
     const chain = count(height, 'block');
-    if (this.#cluster.isLinked(server)) return said(`${server} runs again on its data and has caught up: ${chain}.`);
+    if (this.#cluster.isLinked(server)) return said(`${server} restarted from its data and caught up: ${chain}.`);
     return said(
-      `${server} runs again on its data, with ${chain}; it has no links: it is not live in this set, or Disconnect took them.`,
+      `${server} restarted from its data with ${chain}. It has no links, because it is not live in this set or was disconnected.`,
     );
   }
 
@@ -176,7 +176,7 @@ export class LedgerOperator implements ServerCommands {
     return said(
       others.length > 0
         ? `${server} is linked to ${others.join(', ')}.`
-        : `${server} is allowed links, but no other server is.`,
+        : `${server} has its links enabled, but no other server is connected.`,
     );
   }
 

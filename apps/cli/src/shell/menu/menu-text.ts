@@ -12,14 +12,14 @@ export function menuLines(names: KnownNames): string[] {
 /** Every command that can be used here, with its summary, for `help`. */
 export function helpLines(names: KnownNames): string[] {
   const rows = available(names).map((command) => [usage(command), command.summary] as const);
-  rows.push(['help', 'this list'], ['quit', 'stop all servers and leave']);
+  rows.push(['help', 'this list'], ['quit', 'stop all servers and quit']);
   const width = Math.max(...rows.map(([left]) => left.length));
   const lines = rows.map(([left, right]) => `  ${left.padEnd(width)}  ${right}`);
-  lines.push('  A number or a name works, case ignored. --json after any command prints its facts as JSON.');
+  lines.push('  Enter a command by number or name (case-insensitive). Add --json to print its result as JSON.');
   if (names.ledger) {
-    lines.push('  BalanceMap also takes an account (account:S1 where a server has its name) or all.');
+    lines.push('  BalanceMap also takes an account (account:S1 if a server has the same name) or all.');
   }
-  if (names.registers) lines.push('  Names of tokens that hold spaces or commas stand in double quotes.');
+  if (names.registers) lines.push('  Put token names that contain spaces or commas in double quotes.');
   return lines;
 }
 

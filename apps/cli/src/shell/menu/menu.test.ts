@@ -45,12 +45,12 @@ test('an answer of any length is shown, and the menu goes on', async () => {
     '  1. S1 → S2: 5  [1-1]',
   ]);
   expect(lines.slice(200_001, 200_003)).toEqual(['  200000. S1 → S2: 5  [1-1]', '> 6 S2']);
-  expect(lines[200_003]).toMatch(/^S2 is killed/);
+  expect(lines[200_003]).toMatch(/^S2 was killed/);
 });
 
 test('what can not be rendered is told with where that went wrong, and the menu goes on', async () => {
   const lines = await shown({ entries: [undefined], pending: [] } as unknown as LocalLog);
   expect(lines[1]).toMatch(/^TypeError: /);
   expect(lines[2]).toContain('render.ts');
-  expect(lines.find((line) => line.startsWith('S2'))).toMatch(/^S2 is killed/);
+  expect(lines.find((line) => line.startsWith('S2'))).toMatch(/^S2 was killed/);
 });

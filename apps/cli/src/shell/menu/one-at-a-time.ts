@@ -12,7 +12,7 @@ export class OneAtATime {
   /** Throws `SynodError` `unavailable` if something is being done. `name`: the command that would like to begin. */
   require(name: string): void {
     if (this.#underWay === undefined) return;
-    throw new SynodError('unavailable', `${this.#underWay}: ${name} can begin when that is done`);
+    throw new SynodError('unavailable', `${this.#underWay}; retry ${name} afterwards`);
   }
 
   async run<T>(name: string, what: string, work: () => Promise<T>): Promise<T> {

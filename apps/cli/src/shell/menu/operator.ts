@@ -31,13 +31,13 @@ export class Operator {
 
   /** Throws `SynodError` `unavailable` if there is none. */
   get ledger(): LedgerOperator {
-    if (!this.#ledger) throw new SynodError('unavailable', 'the ledger does not run here');
+    if (!this.#ledger) throw new SynodError('unavailable', 'the ledger is not running here');
     return this.#ledger;
   }
 
   /** Throws `SynodError` `unavailable` if there are none. */
   get registers(): RegisterOperator {
-    if (!this.#registers) throw new SynodError('unavailable', 'registers do not run here');
+    if (!this.#registers) throw new SynodError('unavailable', 'registers are not running here');
     return this.#registers;
   }
 
@@ -64,7 +64,7 @@ export class Operator {
   }
 
   forecastPerformance(asked: readonly NodeId[]): string {
-    return `shows what ${asked.join(', ')} measured: RPC methods, and requests`;
+    return `shows RPC and request stats of ${asked.join(', ')}`;
   }
 
   /** `S1-3` of the file instead of the id on the wire. */

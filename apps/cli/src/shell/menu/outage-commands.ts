@@ -9,7 +9,7 @@ export const outageCommands: readonly Command[] = [
     name: 'RestartServer',
     of: undefined,
     arguments: [server],
-    summary: 'start a crashed server on its data',
+    summary: 'restart a crashed server from its data',
     unavailable: (operator) => operator.whyNoProcesses,
     forecast: (operator, [target]) => operator.of(target).forecast.restart(target),
     run: (operator, [target]) => operator.of(target).restart(target),

@@ -40,18 +40,18 @@ describe('commands of tokens', () => {
   const ids = '101, 007, Key, key, "two words", {}';
   test.each([
     ['ReadToken', `usage: ReadToken <id> (${ids})`],
-    ['ReadToken 7', `there is no token "7": ${ids}`],
-    ['ReadToken KEY', `there is no token "KEY": ${ids}`], // it could be either
+    ['ReadToken 7', `unknown token "7": ${ids}`],
+    ['ReadToken KEY', `unknown token "KEY": ${ids}`], // it could be either
     ['ReadToken 101 102', `ReadToken takes one name, not "101 102": ${ids}`],
-    ['ReadToken ""', `there is no token "": ${ids}`],
+    ['ReadToken ""', `unknown token "": ${ids}`],
     ['WriteToken 101 abc', `usage: WriteToken <id> <name> <low> <mid> <high> (${ids})`],
     [
       'WriteToken 101 a b 1 5 25',
       `WriteToken takes at most 5 arguments, not "101 a b 1 5 25": WriteToken <id> <name> <low> <mid> <high> (${ids})`,
     ],
     ['Silence', `usage: Silence <server> [token] (R1, 127.0.0.1:8001; ${ids})`],
-    ['Silence R1 7', `there is no token "7": ${ids}`],
-    ['Silence all', 'there is no server "all": R1, 127.0.0.1:8001'],
+    ['Silence R1 7', `unknown token "7": ${ids}`],
+    ['Silence all', 'unknown server "all": R1, 127.0.0.1:8001'],
     ['Tokens 101', 'Tokens takes no argument, not "101"'],
   ])('%s is answered with what would have been right', (line, message) => {
     expect(refusal(line, registersAlone)).toBe(message);
@@ -59,26 +59,26 @@ describe('commands of tokens', () => {
 
   test('without any token that is said', () => {
     const none: KnownNames = { ledger: undefined, registers: { ...registerNames, tokenIds: [] } };
-    expect(refusal('ReadToken 101', none)).toBe('there is no token "101": there is none');
+    expect(refusal('ReadToken 101', none)).toBe('unknown token "101": none available');
   });
 });
 
 describe('what does not run', () => {
   test.each(['PrintBalance S1', '1', '2 all', 'PrintDB', '5', 'BalanceMap x'])('%s needs the ledger', (line) => {
     expect(refusal(line, registersAlone)).toMatch(
-      /^\w+ needs the ledger, which does not run here: leave out --no-ledger$/,
+      /^\w+ needs the ledger, which is not running here: start without --no-ledger$/,
     );
   });
 
   test.each(['Tokens', 'ReadToken 101', 'Silence S1'])('%s needs registers', (line) => {
     expect(refusal(line, ledgerAlone)).toMatch(
-      /^\w+ needs registers, which do not run here: start with --registers <file>$/,
+      /^\w+ needs registers, which are not running here: start with --registers <file>$/,
     );
   });
 
   test('an unknown command is answered with those that can be used', () => {
     expect(refusal('x', registersAlone)).toBe(
-      'unknown command "x": a number of the menu, Performance, CrashServer, RestartServer, Disconnect, Connect, all, Tokens, ReadToken, WriteToken, CreateToken, DropToken, Silence, Unsilence, help, quit',
+      'unknown command "x": a menu number, Performance, CrashServer, RestartServer, Disconnect, Connect, all, Tokens, ReadToken, WriteToken, CreateToken, DropToken, Silence, Unsilence, help, quit',
     );
   });
 });
@@ -86,13 +86,13 @@ describe('what does not run', () => {
 describe('with a ledger and registers', () => {
   test('commands for any server take all of them', () => {
     expect(understood('CrashServer S2', both)).toBe('CrashServer S2');
-    expect(refusal('Disconnect S3', both)).toBe('there is no server "S3": S1, S2, S10, R1, 127.0.0.1:8001');
+    expect(refusal('Disconnect S3', both)).toBe('unknown server "S3": S1, S2, S10, R1, 127.0.0.1:8001');
   });
 
   test('others say which servers are meant', () => {
-    expect(refusal('PrintLog R1', both)).toBe('there is no ledger server "R1": S1, S2, S10, or all');
-    expect(refusal('Silence S1', both)).toBe('there is no register server "S1": R1, 127.0.0.1:8001');
-    expect(refusal('BalanceMap R1', both)).toBe('there is no server or account "R1": S1, S2, S10, alice, bob, or all');
+    expect(refusal('PrintLog R1', both)).toBe('unknown ledger server "R1": S1, S2, S10, or all');
+    expect(refusal('Silence S1', both)).toBe('unknown register server "S1": R1, 127.0.0.1:8001');
+    expect(refusal('BalanceMap R1', both)).toBe('unknown server or account "R1": S1, S2, S10, alice, bob, or all');
   });
 });
 

@@ -85,8 +85,8 @@ describe('BalanceMap', () => {
   });
 
   test('account: looks among the accounts alone, and elsewhere it is no name', () => {
-    expect(refusal('BalanceMap account:S2')).toBe('there is no account "S2": alice, bob, S1');
-    expect(refusal('PrintLog account:S1')).toBe('there is no server "account:S1": S1, S2, S10, or all');
+    expect(refusal('BalanceMap account:S2')).toBe('unknown account "S2": alice, bob, S1');
+    expect(refusal('PrintLog account:S1')).toBe('unknown server "account:S1": S1, S2, S10, or all');
   });
 });
 
@@ -106,16 +106,16 @@ describe('what can not be understood is answered with what would have been right
     ['1', 'usage: PrintBalance <client> or all (alice, bob, S1, or all)'],
     ['CrashServer', 'usage: CrashServer <server> (S1, S2, S10)'],
     ['7', 'usage: BalanceMap <server> (S1, S2, S10, alice, bob, or all)'],
-    ['CrashServer all', 'there is no server "all": S1, S2, S10'],
-    ['PrintLog alice', 'there is no server "alice": S1, S2, S10, or all'],
-    ['PrintBalance S2', 'there is no account "S2": alice, bob, S1, or all'],
-    ['BalanceMap carol', 'there is no server or account "carol": S1, S2, S10, alice, bob, or all'],
+    ['CrashServer all', 'unknown server "all": S1, S2, S10'],
+    ['PrintLog alice', 'unknown server "alice": S1, S2, S10, or all'],
+    ['PrintBalance S2', 'unknown account "S2": alice, bob, S1, or all'],
+    ['BalanceMap carol', 'unknown server or account "carol": S1, S2, S10, alice, bob, or all'],
     ['PrintLog S1 S2', 'PrintLog takes one name, not "S1 S2": S1, S2, S10, or all'],
     ['NextIteration now', 'NextIteration takes no argument, not "now"'],
     ['5 S1 S2', 'NextIteration takes no argument, not "S1 S2"'],
     ['quit now', 'quit takes no argument, not "now"'],
     ['? PrintLog', 'help takes no argument, not "PrintLog"'],
-    ['2 "S1', 'a quote is left open before "S1": S1, S2, S10, or all'],
+    ['2 "S1', 'unclosed quote before "S1": S1, S2, S10, or all'],
   ])('%s', (line, message) => {
     expect(refusal(line)).toBe(message);
   });
@@ -131,7 +131,7 @@ describe('what can not be understood is answered with what would have been right
   test('long lists of names are cut', () => {
     const servers = Array.from({ length: 13 }, (_, i) => `S${i + 1}`);
     expect(refusal('6 S99', { ledger: { servers, accounts: [] }, registers: undefined })).toBe(
-      'there is no server "S99": S1, S2, S3, S4, S5, S6, S7, S8, S9, S10, … (13)',
+      'unknown server "S99": S1, S2, S3, S4, S5, S6, S7, S8, S9, S10, … (13)',
     );
   });
 });
@@ -140,8 +140,8 @@ test('clientN and serverN mean SN unless such a name is configured', () => {
   expect(understood('PrintBalance client1')).toBe('PrintBalance S1');
   expect(understood('CrashServer Server10')).toBe('CrashServer S10');
   expect(understood('BalanceMap account:client1')).toBe('BalanceMap account:S1');
-  expect(refusal('PrintLog server3')).toBe('there is no server "server3": S1, S2, S10, or all');
+  expect(refusal('PrintLog server3')).toBe('unknown server "server3": S1, S2, S10, or all');
   const names: KnownNames = { ledger: { servers: ['S1'], accounts: ['S1', 'client1'] }, registers: undefined };
   expect(understood('PrintBalance client1', names)).toBe('PrintBalance client1');
-  expect(refusal('CrashServer client1', names)).toContain('there is no server "client1"');
+  expect(refusal('CrashServer client1', names)).toContain('unknown server "client1"');
 });

@@ -44,7 +44,7 @@ function refuseWords(name: string, words: readonly string[]): void {
 }
 
 function absent(name: string, system: System, { hints }: KnownNames): SynodError {
-  const what = system === 'ledger' ? 'the ledger, which does not run here' : 'registers, which do not run here';
+  const what = system === 'ledger' ? 'the ledger, which is not running here' : 'registers, which are not running here';
   const hint = hints?.[system];
   return invalid(`${name} needs ${what}${hint === undefined ? '' : `: ${hint}`}`);
 }
@@ -81,8 +81,8 @@ function valueOf(argument: Argument, word: string, names: KnownNames): string {
   if (found === undefined) {
     const isOpen = word.startsWith('"') && !word.includes('"', 1);
     const wrong = isOpen
-      ? `a quote is left open before ${quote(word.slice(1))}`
-      : `there is no ${noun(kind, names)} ${quote(word)}`;
+      ? `unclosed quote before ${quote(word.slice(1))}`
+      : `unknown ${noun(kind, names)} ${quote(word)}`;
     throw invalid(`${wrong}: ${choiceText(argument, names)}`);
   }
   const isAccountAlone = kind === 'server or account' && !names.ledger?.servers.includes(found);
@@ -107,14 +107,14 @@ function choiceText(argument: Argument, names: KnownNames): string {
 
 function unknownCommand(word: string, names: KnownNames): SynodError {
   const usable = commands.filter((command) => runs(command.of, names));
-  const numbers = names.ledger ? 'a number from 1 to 7' : 'a number of the menu';
+  const numbers = names.ledger ? 'a number from 1 to 7' : 'a menu number';
   const choices = [...usable.map(({ name }) => name), 'help', 'quit'];
   return invalid(`unknown command ${quote(word)}: ${numbers}, ${choices.join(', ')}`);
 }
 
 /** As they can be typed. Long lists are cut: they are for reading. */
 function list(names: readonly string[]): string {
-  if (names.length === 0) return 'there is none';
+  if (names.length === 0) return 'none available';
   const shown = names
     .slice(0, names.length <= 12 ? 12 : 10)
     .map(shownName)

@@ -19,11 +19,11 @@ export class RegisterForecast implements ServerForecast {
 
   tokens(): string {
     const { tokens } = this.#cluster.layout;
-    return `shows ${count(tokens.length, 'token')}, and what each replica holds by itself`;
+    return `shows ${count(tokens.length, 'token')} and the local state of each replica`;
   }
 
   read(id: string): string {
-    return `reads token ${shownName(id)} at a majority of ${this.#token(id).replicas.join(', ')}`;
+    return `reads token ${shownName(id)} from a majority of ${this.#token(id).replicas.join(', ')}`;
   }
 
   write(id: string, name: string, { low, mid, high }: Domain): string {
@@ -31,18 +31,18 @@ export class RegisterForecast implements ServerForecast {
   }
 
   create(id: string): string {
-    return `creates token ${shownName(id)} anew, at ${this.writerOf(id)}`;
+    return `re-creates token ${shownName(id)}, at ${this.writerOf(id)}`;
   }
 
   drop(id: string): string {
-    return `drops token ${shownName(id)}, at ${this.writerOf(id)}: its name and state are gone`;
+    return `drops token ${shownName(id)}, at ${this.writerOf(id)}: deletes its name and state`;
   }
 
   silence(server: NodeId, token: string | undefined): string {
     this.requireFaults(server);
     return token === undefined
-      ? `${server} sends nothing more to anybody`
-      : `${server} sends nothing more about token ${shownName(token)}`;
+      ? `${server} stops sending messages`
+      : `${server} stops sending messages about token ${shownName(token)}`;
   }
 
   unsilence(server: NodeId, token: string | undefined): string {
@@ -60,8 +60,8 @@ export class RegisterForecast implements ServerForecast {
 
   restart(server: NodeId): string {
     if (!this.#hasProcesses) throw startedElsewhere(server, 'start');
-    if (this.#cluster.isRunning(server)) throw new SynodError('invalid_argument', `${server} runs already`);
-    return `starts ${server} again on its data${this.#cluster.isLinked(server) ? '' : ', without links'}`;
+    if (this.#cluster.isRunning(server)) throw new SynodError('invalid_argument', `${server} is already running`);
+    return `restarts ${server} from its data${this.#cluster.isLinked(server) ? '' : ', without links'}`;
   }
 
   disconnect(server: NodeId): string {
@@ -73,7 +73,7 @@ export class RegisterForecast implements ServerForecast {
 
   connect(server: NodeId): string {
     this.requireRunning(server);
-    return `allows ${server} all its links`;
+    return `enables all links of ${server}`;
   }
 
   /** Throws `SynodError` `unavailable`. */
@@ -96,12 +96,12 @@ export class RegisterForecast implements ServerForecast {
     const { writer } = this.#token(id);
     if (this.#cluster.isRunning(writer)) return writer;
     const why = this.#hasProcesses ? hasCrashed(writer) : doesNotAnswer(writer);
-    throw new SynodError('unavailable', `only ${writer} changes token ${shownName(id)}: ${why.message}`);
+    throw new SynodError('unavailable', `only ${writer} can change token ${shownName(id)}: ${why.message}`);
   }
 
   #token(id: string): TokenLayout {
     const token = this.#cluster.layout.tokens.find((one) => one.id === id);
-    if (!token) throw new SynodError('unknown_token', `there is no token ${shownName(id)}`);
+    if (!token) throw new SynodError('unknown_token', `unknown token ${shownName(id)}`);
     return token;
   }
 }

@@ -93,7 +93,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   async silence(server: NodeId, token: string | undefined): Promise<Facts> {
     this.forecast.requireFaults(server);
     await this.#cluster.admin(server).silence({ token, phase: undefined, afterMs: 0 });
-    const about = token === undefined ? 'sends nothing to anybody' : `sends nothing about token ${shownName(token)}`;
+    const about = token === undefined ? 'sends no messages' : `sends no messages about token ${shownName(token)}`;
     const lift = ['Unsilence', server, ...(token === undefined ? [] : [shownName(token)])].join(' ');
     return said(`${server} is silent: it ${about}, until ${lift} or its restart.`);
   }
@@ -101,7 +101,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
   async unsilence(server: NodeId, token: string | undefined): Promise<Facts> {
     this.forecast.requireFaults(server);
     await this.#cluster.admin(server).unsilence({ token });
-    return said(`${server} speaks${token === undefined ? '' : ` about token ${shownName(token)}`} again.`);
+    return said(`${server} sends messages${token === undefined ? '' : ` about token ${shownName(token)}`} again.`);
   }
 
   async performance(server: NodeId, recent: number): Promise<PerformanceFacts> {
@@ -113,16 +113,14 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     if (!this.#processes) throw startedElsewhere(server, 'kill');
     this.forecast.requireRunning(server);
     await this.#processes.crash(server);
-    return said(
-      `${server} is killed (SIGKILL). What it holds is still told by Tokens; RestartServer ${server} starts it again.`,
-    );
+    return said(`${server} was killed (SIGKILL). Tokens still shows its data; RestartServer ${server} restarts it.`);
   }
 
   async restart(server: NodeId): Promise<Facts> {
     if (!this.#processes) throw startedElsewhere(server, 'start');
     await this.#processes.restart(server);
-    const how = !this.#cluster.isLinked(server) ? `, without links until Connect ${server}` : ' and takes part';
-    return said(`${server} runs again on its data${how}.`);
+    const how = !this.#cluster.isLinked(server) ? `, without links until Connect ${server}` : ' and is ready';
+    return said(`${server} restarted from its data${how}.`);
   }
 
   async disconnect(server: NodeId): Promise<Facts> {
@@ -139,14 +137,14 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     const connected = this.#cluster.running().filter((other) => this.#cluster.isLinked(other));
     const linked = await this.#untilLinked(server, connected);
     if (linked.length > 0) return said(`${server} is linked to ${linked.join(', ')}.`);
-    return said(`${server} is allowed links, but there is no other server that it shares a token with.`);
+    return said(`${server} has its links enabled, but no connected server shares a token with it.`);
   }
 
   /** Waits until a server is linked to those of `others` it shares a register with, and to nobody else; tells them. */
   async #untilLinked(server: NodeId, others: readonly NodeId[]): Promise<NodeId[]> {
     const { board } = this.#cluster;
     const stands = ({ peers }: RegisterReport) => peers.every(({ node, linked }) => linked === others.includes(node));
-    await board.until([server], stands, 'link up', timeoutMs);
+    await board.until([server], stands, 'connect', timeoutMs);
     return board.get(server)!.peers.flatMap(({ node, linked }) => (linked ? [node] : []));
   }
 

@@ -64,10 +64,10 @@ test('silences are told with what they are about', () => {
     replica('R5', held, { isNewest: true }),
   ];
   expect(shownTokens({ id: '101', writer: 'R1', replicas, newest: held.tag })).toBe(`
-token 101: 3 of 5 replicas hold tag 2@R1, a majority; 2 do not tell
+token 101: 3 of 5 replicas hold tag 2@R1, a majority; 2 are not reporting
   replica  role    tag   holds
-  R1       writer        not told (silent about everything)
-  R2       reader        not told (silent)
+  R1       writer        unknown (silent about everything)
+  R2       reader        unknown (silent)
   R3       reader  2@R1  created (silent in the read phase) (silent about everything in the write phase)
   R4       reader  2@R1  created (silent, later)
   R5       reader  2@R1  created
@@ -79,7 +79,7 @@ describe('in one line', () => {
   const one = (server: string) => replica(server, { kind: 'created', tag: [1, 'R1'] }, { isNewest: true });
   test.each<[string, ReplicaFacts[]]>([
     ['never written', [nothing('R1'), nothing('R2')]],
-    ['never written; 1 does not tell', [nothing('R1'), replica('R2', undefined)]],
+    ['never written; 1 is not reporting', [nothing('R1'), replica('R2', undefined)]],
     ['its only replica holds tag 1@R1', [one('R1')]],
     ['1 of 2 replicas holds tag 1@R1', [one('R1'), nothing('R2')]],
     ['2 of 4 replicas hold tag 1@R1', [one('R1'), one('R2'), nothing('R3'), nothing('R4')]],
@@ -115,6 +115,6 @@ token 101 "abc" [1, 5, 25)  partial none  tag 3@R1
 });
 
 test('a server that does not answer: its reason stands below the tokens', () => {
-  const silent = [{ server: 'R2', reason: 'R2 runs, but does not answer' }];
-  expect(render({ kind: 'tokens', tokens: [], silent }, (id) => id).at(-1)).toBe('R2 runs, but does not answer');
+  const silent = [{ server: 'R2', reason: 'R2 is running but not responding' }];
+  expect(render({ kind: 'tokens', tokens: [], silent }, (id) => id).at(-1)).toBe('R2 is running but not responding');
 });

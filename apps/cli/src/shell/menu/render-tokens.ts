@@ -14,7 +14,7 @@ export function renderTokens(tokens: readonly TokenFacts[]): string[] {
 
 function agreement({ replicas, newest }: TokenFacts): string {
   const silent = replicas.filter(({ holds }) => !holds).length;
-  const rest = silent === 0 ? '' : `; ${silent} ${silent === 1 ? 'does' : 'do'} not tell`;
+  const rest = silent === 0 ? '' : `; ${silent} ${silent === 1 ? 'is' : 'are'} not reporting`;
   if (!newest) return `never written${rest}`;
   const holders = replicas.filter(({ isNewest }) => isNewest).length;
   const all = replicas.length;
@@ -29,7 +29,7 @@ function renderReplicas({ writer, replicas }: TokenFacts): string[] {
     server,
     server === writer ? 'writer' : 'reader',
     holds && 'tag' in holds ? holds.tag.join('@') : '',
-    `${holds ? content(holds) : 'not told'}${mark(state)}${silences.map(silence).join('')}`,
+    `${holds ? content(holds) : 'unknown'}${mark(state)}${silences.map(silence).join('')}`,
   ]);
   return table(['replica', 'role', 'tag', 'holds'], rows);
 }

@@ -14,7 +14,7 @@ const transfer = (id: string, from: string, to: string, amount: bigint): Transfe
 const logged = (owner: string, sequence: number, value: Transfer): LoggedTransfer => ({ owner, sequence, value });
 
 test('what was said is one line', () => {
-  expect(render({ kind: 'said', text: 'S1 is killed.' }, shortId)).toEqual(['S1 is killed.']);
+  expect(render({ kind: 'said', text: 'S1 was killed.' }, shortId)).toEqual(['S1 was killed.']);
 });
 
 test('balances: aligned to the right, with the home, what is pending and how the home stands', () => {
@@ -118,7 +118,7 @@ S1
     1-1  local  0.50 ms
 S2
   0 operations
-S3 (crashed): no figures, they are not kept on disk
+S3 (crashed): no stats, because they are not stored on disk
 `);
 });
 
@@ -197,7 +197,7 @@ describe('a set', () => {
     });
     expect(shown(facts)).toBe(`
 Set 2, live S1, S2: 3 transfers
-  id    transfer    fate
+  id    transfer    outcome
   2-1   S1 → S2: 5  local
   2-2   S1 → S2: 5  pending    insufficient funds
   2-10  S1 → S2: 5  consensus
@@ -209,7 +209,7 @@ Set 2, live S1, S2: 3 transfers
   });
 
   test('without transfers, and with nobody live', () => {
-    expect(render(set({ result: { ...result, live: [] } }), shortId)[0]).toBe('Set 2, live nobody: 0 transfers');
+    expect(render(set({ result: { ...result, live: [] } }), shortId)[0]).toBe('Set 2, live none: 0 transfers');
   });
 
   test('a long set shows what is not local, at most a hundred, and counts the rest', () => {
@@ -232,15 +232,15 @@ Set 2, live S1, S2: 3 transfers
 
 test('a server that does not answer: its reason stands below the others, and no aggregate is told', () => {
   const views = [{ server: 'S1', state: 'up' as const, balance: 30n }];
-  const reason = 'S2 runs, but does not answer';
+  const reason = 'S2 is running but not responding';
   expect(shown({ kind: 'account-map', account: 'S1', views, aggregate: undefined, silent: [{ server: 'S2', reason }] }))
     .toBe(`
   S1 on  balance
   S1          30
   aggregate: unknown while a server is silent
-S2 runs, but does not answer
+S2 is running but not responding
 `);
   expect(shown({ kind: 'logs', servers: [], silent: [{ server: 'S2', reason }] })).toBe(`
-S2 runs, but does not answer
+S2 is running but not responding
 `);
 });

@@ -103,7 +103,7 @@ function renderPerformance(
   { server, state, requests: what, report }: PerformanceFacts,
   shownId: (id: string) => string,
 ): string[] {
-  if (!report) return [`${server} (crashed): no figures, they are not kept on disk`];
+  if (!report) return [`${server} (crashed): no stats, because they are not stored on disk`];
   const { methods, requests } = report;
   const rows = methods
     .filter((method) => method.count > 0)
@@ -126,10 +126,10 @@ function renderSet({ result, transfers, crashed }: SetFacts): string[] {
           `Set ${result.set}: ${crashed.join(', ')} should be live, but ${crashed.length === 1 ? 'has' : 'have'} crashed.`,
         ]
       : [];
-  lines.push(`Set ${result.set}, live ${result.live.join(', ') || 'nobody'}: ${count(transfers.length, 'transfer')}`);
+  lines.push(`Set ${result.set}, live ${result.live.join(', ') || 'none'}: ${count(transfers.length, 'transfer')}`);
   const shown = transfers.length <= 100 ? transfers : transfers.filter(({ fate }) => fate !== 'local').slice(0, 100);
   const rows = shown.map(({ id, transfer, fate, reason }) => [id, transfer, fate, reason]);
-  if (rows.length > 0) lines.push(...table(['id', 'transfer', 'fate', ''], rows));
+  if (rows.length > 0) lines.push(...table(['id', 'transfer', 'outcome', ''], rows));
   if (shown.length < transfers.length)
     lines.push(`  (${shown.length} of ${transfers.length} shown)  ${summary(transfers)}`);
   for (const [id, fate] of Object.entries(result.late ?? {}))

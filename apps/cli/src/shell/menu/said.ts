@@ -8,12 +8,12 @@ export function said(text: string): Facts {
 
 /** Why something can not be asked of a server. */
 export function hasCrashed(server: NodeId): SynodError {
-  return new SynodError('unavailable', `${server} has crashed: RestartServer ${server} starts it again`);
+  return new SynodError('unavailable', `${server} has crashed: RestartServer ${server} restarts it`);
 }
 
 /** Why nothing can be asked of a server whose process is not ours. */
 export function doesNotAnswer(server: NodeId): SynodError {
-  return new SynodError('unavailable', `${server} does not answer; it was started elsewhere: start it there`);
+  return new SynodError('unavailable', `${server} is not responding; it was started elsewhere, so restart it there`);
 }
 
 /** Why a process can not be killed or started. `verb`: what is to be done there. */

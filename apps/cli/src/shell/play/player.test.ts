@@ -21,7 +21,7 @@ test('a set that fails is the next one again, with the same ids, and its error s
   const text = '1,"(S1, S2, 5)","[S1, S2, S3]"\n2,"(S2, S1, 5)","[S1, S2, S3]"';
   const file = readTransactionFile(text, { servers: cluster.servers, accounts: cluster.homes });
   const player = new Player(cluster, file, { short: 'queue', concurrent: false, observer });
-  const stopped = 'set 1 stopped before its end: transfer 1-1: S3 did not contribute';
+  const stopped = 'set 1 stopped early: transfer 1-1: S3 did not contribute';
   await expect(player.playNext()).rejects.toMatchObject({ code: 'no_quorum', message: stopped });
   expect([player.next?.set, player.begun, ends]).toEqual(['1', 0, [stopped]]);
   await expect(player.playNext()).rejects.toThrow(stopped);

@@ -102,7 +102,7 @@ export class Player {
   #stopped({ set }: TransactionSet, error: SynodError): SynodError {
     let why = error.message.replaceAll(this.#prefix, '');
     for (const { id, address } of this.#cluster.addresses) why = why.replaceAll(address, id);
-    const message = `set ${set} stopped before its end: ${why}`;
+    const message = `set ${set} stopped early: ${why}`;
     return new SynodError(error.code, message, { definite: error.definite, cause: error });
   }
 

@@ -59,7 +59,7 @@ describe('the rows', () => {
     const terminal = open({ isElsewhere: true });
     const processes = 'the servers were started elsewhere: kill and start their processes there';
     expect(unavailable(terminal)).toEqual({
-      NextIteration: 'there is no file to play: give one, as in synod tui --connect … FILE',
+      NextIteration: 'no transaction file to play; pass one, as in synod tui --connect … FILE',
       CrashServer: processes,
       RestartServer: processes,
     });
@@ -73,15 +73,15 @@ describe('what is given', () => {
   test('is checked as the menu would understand it', () => {
     const terminal = open();
     expect(terminal.check('6 s2')).toEqual({ ok: true, text: 'kills the process of S2 (SIGKILL)' });
-    expect(terminal.check('6 s9')).toEqual({ ok: false, text: 'there is no server "s9": S1, S2, S3, R1, R2' });
+    expect(terminal.check('6 s9')).toEqual({ ok: false, text: 'unknown server "s9": S1, S2, S3, R1, R2' });
   });
 
   test('is answered with the lines of the menu, which also go to the output log, and nowhere else', async () => {
     const terminal = open();
     const output = captureOutput();
-    const killed = 'S2 is killed (SIGKILL). Its log and blocks can still be printed; RestartServer S2 starts it again.';
+    const killed = 'S2 was killed (SIGKILL). Its log and blocks can still be printed; RestartServer S2 restarts it.';
     expect(await terminal.run('6 s2')).toEqual({ failed: false, lines: [killed] });
-    const refusal = 'S2 has crashed: RestartServer S2 starts it again';
+    const refusal = 'S2 has crashed: RestartServer S2 restarts it';
     expect(await terminal.run('CrashServer S2')).toEqual({ failed: true, lines: [refusal] });
     expect(await terminal.run('CrashServer S2 --json')).toEqual({ failed: true, lines: [refusal] });
     expect(logWithoutTimes(screen.path)).toBe(
@@ -93,7 +93,7 @@ describe('what is given', () => {
   test('as JSON is what the menu prints', async () => {
     const { lines } = await open().run('CrashServer S1 --json');
     expect(lines.map((one) => JSON.parse(one) as unknown)).toEqual([
-      { kind: 'said', text: expect.stringMatching(/^S1 is killed/) },
+      { kind: 'said', text: expect.stringMatching(/^S1 was killed/) },
     ]);
   });
 

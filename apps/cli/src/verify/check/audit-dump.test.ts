@@ -85,7 +85,7 @@ test.each<[string, Parameters<typeof problemsOf>[0], RegExp]>([
     ({ acked, submitted }) => {
       for (const list of [acked, submitted]) list.push(tx('1-5', 'S1', 'S2', 1, null));
     },
-    /1-5 \(S1 → S2: 1\) was acknowledged, and is in no block and no log/,
+    /1-5 \(S1 → S2: 1\) was acknowledged but is not in any block or log/,
   ],
   [
     'another block under the same hash',
@@ -106,10 +106,14 @@ test.each<[string, Parameters<typeof problemsOf>[0], RegExp]>([
   [
     'a refusal of what was never asked',
     ({ rejected }) => rejected.push('9-9'),
-    /4 were submitted, 5 are accounted for/,
+    /4 transfers were submitted, but 5 are accounted for/,
   ],
-  ['a transfer that is told nothing of', ({ rejected }) => rejected.pop(), /4 were submitted, 3 are accounted for/],
-  ['another beginning', ({ initial }) => (initial.S1 = 99), /S1 began with 100, the dump says 99/],
+  [
+    'a transfer that is told nothing of',
+    ({ rejected }) => rejected.pop(),
+    /4 transfers were submitted, but 3 are accounted for/,
+  ],
+  ['another beginning', ({ initial }) => (initial.S1 = 99), /S1 started with 100, but the dump says 99/],
 ])('%s is noticed', (_, spoil, problem) => {
   expect(problemsOf(spoil)).toMatch(problem);
 });

@@ -36,7 +36,7 @@ export function auditDump(dump: ReadDump, accounts: readonly Account[]): readonl
     // What stood only on a disk that is gone has no number any more.
     const isGone = !dump.servers[entry.owner] || replaced.has(entry.owner);
     if (transfer.seq !== null) audit.acknowledged(entry);
-    else if (!isGone) vanished.push(`${showWithId(transfer)} was acknowledged, and is in no block and no log`);
+    else if (!isGone) vanished.push(`${showWithId(transfer)} was acknowledged but is not in any block or log`);
   }
   const submitted = new Map(dump.submitted.map((transfer) => [transfer.id, transfer]));
   for (const id of dump.rejected) {
@@ -64,7 +64,7 @@ function changed({ servers, acked, submitted }: ReadDump): string[] {
   const found = [...acked, ...executed].flatMap((transfer) => {
     const before = asked.get(transferKey(transfer));
     if (!before || sameTransfer(before, transfer)) return [];
-    return [`${showWithId(before)} was submitted, and is executed as ${showTransfer(transfer)}`];
+    return [`${showWithId(before)} was submitted but executed as ${showTransfer(transfer)}`];
   });
   return [...new Set(found)];
 }
@@ -79,13 +79,15 @@ function replacedIn({ servers }: ReadDump): ReadonlySet<NodeId> {
 function accountedFor({ submitted, acked, rejected, unknown }: ReadDump): string[] {
   const told = [...acked.map(({ id }) => id), ...rejected, ...unknown.map(({ id }) => id)].sort();
   const asked = submitted.map(({ id }) => id).sort();
-  return told.join() === asked.join() ? [] : [`${asked.length} were submitted, ${told.length} are accounted for`];
+  return told.join() === asked.join()
+    ? []
+    : [`${asked.length} transfers were submitted, but ${told.length} are accounted for`];
 }
 
 function initialBalances({ initial }: ReadDump, accounts: readonly Account[]): string[] {
   return accounts
     .filter(({ id, initial: began }) => initial[id] !== began)
-    .map(({ id, initial: began }) => `${id} began with ${began}, the dump says ${initial[id]}`);
+    .map(({ id, initial: began }) => `${id} started with ${began}, but the dump says ${initial[id]}`);
 }
 
 function transferOf({ id, from, to, amount }: ReadTransfer): Transfer {

@@ -53,6 +53,6 @@ function accountsOf({ initial, homes, servers }: ReadDump): Account[] {
   return Object.entries(initial).map(([id, balance]) => {
     const home = homes[id] ?? id;
     if (home in servers) return { id, home, initial: balance };
-    throw new SynodError('invalid_argument', `homes: does not say which server ${quote(id)} is at home on`);
+    throw new SynodError('invalid_argument', `homes: no home server for account ${quote(id)}`);
   });
 }

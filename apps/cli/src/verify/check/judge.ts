@@ -15,7 +15,7 @@ export async function judge(history: string, limits: SearchLimits): Promise<Judg
   if (operations.length === 0) {
     throw new SynodError(
       'invalid_argument',
-      `${history === '-' ? 'stdin' : escapeLine(history)}: the history holds no operation`,
+      `${history === '-' ? 'stdin' : escapeLine(history)}: the history contains no operations`,
     );
   }
   return decide(history, operations, limits, began);

@@ -1,7 +1,7 @@
 import { escapeLine, SynodError } from '@synod/kernel';
 import { z } from 'zod';
 
-const notWhole = 'is no whole number';
+const notWhole = 'is not a whole number';
 /** Above 2^53 − 1 whole numbers are text. */
 const whole = z
   .union([z.int().nonnegative(), z.string().regex(/^\d{1,20}$/, notWhole)], { error: notWhole })
@@ -56,13 +56,14 @@ export function readDump(text: string): ReadDump {
   });
   if (error) {
     const [{ path, message }] = error.issues as [z.core.$ZodIssue];
-    throw wrong(`${path.join('.') || 'all of it'}: ${message}; a ledger dump is needed, as --dump writes it`);
+    throw wrong(`${path.join('.') || 'top level'}: ${message}; expected a ledger dump, as written by --dump`);
   }
   const chains = Object.values(data.servers).flatMap((held) => held ?? []);
   const logged = chains.flatMap(({ blocks, local }) => [...blocks.flatMap(({ txs }) => txs), ...local]);
   for (const { id, from, to } of [...logged, ...data.submitted, ...data.acked]) {
     const stranger = [from, to].find((account) => !(account in data.initial));
-    if (stranger !== undefined) throw wrong(`initial: lacks ${JSON.stringify(stranger)}, which transfer ${id} names`);
+    if (stranger !== undefined)
+      throw wrong(`initial: missing account ${JSON.stringify(stranger)}, used by transfer ${id}`);
   }
   return data;
 }
@@ -71,7 +72,7 @@ function parse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw new SynodError('invalid_argument', `it is no JSON: ${escapeLine((cause as Error).message)}`, { cause });
+    throw new SynodError('invalid_argument', `invalid JSON: ${escapeLine((cause as Error).message)}`, { cause });
   }
 }
 

@@ -10,7 +10,7 @@ export function renderJudgement(judgement: Judgement): string[] {
     `${escapeLine(history)}: ${verdict}`,
     `  ${counted}; ${(milliseconds / 1000).toFixed(2)} s`,
     ...violated.flatMap((finding) => renderFinding('', finding)),
-    ...unknown.map((key) => `  key ${shownName(key)}: unknown, not decided within the limit`),
+    ...unknown.map((key) => `  key ${shownName(key)}: unknown, search limit reached (raise --max-steps)`),
     ...tags.violated.flatMap((finding) => renderFinding('tags of ', finding)),
   ];
 }

@@ -27,10 +27,10 @@ async function live(writes: number): Promise<void> {
 }
 
 test.each<[string, 'bit-flip' | 'truncation', number[], RegExp]>([
-  ['a journal', 'bit-flip', [5], /^a bit of journal-\d has flipped$/],
-  ['an empty journal', 'bit-flip', [0], /^a bit of journal-\d has flipped$/],
-  ['a table', 'truncation', [5, 1, 0], /^\d+\.ldb has \d+ bytes left$/],
-  ['no table', 'truncation', [5], /^CURRENT has 0 bytes left$/],
+  ['a journal', 'bit-flip', [5], /^a bit in journal-\d was flipped$/],
+  ['an empty journal', 'bit-flip', [0], /^a bit in journal-\d was flipped$/],
+  ['a table', 'truncation', [5, 1, 0], /^\d+\.ldb was truncated to \d+ bytes$/],
+  ['no table', 'truncation', [5], /^CURRENT was truncated to 0 bytes$/],
 ])('a store with %s refuses to open after a %s', async (_, how, lives, done) => {
   for (const writes of lives) await live(writes);
   expect(await damage(directory, how)).toMatch(done);

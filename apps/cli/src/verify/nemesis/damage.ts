@@ -29,7 +29,9 @@ async function change(store: string, file: string, to: (bytes: Buffer) => Buffer
   const before = await readFile(join(store, file));
   const after = to(before);
   await writeFile(join(store, file), after);
-  return after.length === before.length ? `a bit of ${file} has flipped` : `${file} has ${after.length} bytes left`;
+  return after.length === before.length
+    ? `a bit in ${file} was flipped`
+    : `${file} was truncated to ${after.length} bytes`;
 }
 
 function flip(bytes: Buffer, at: number): Buffer {

@@ -122,7 +122,7 @@ export class FaultyServers implements Breakable {
     const ending = this.#ending.get(server);
     if (ending) return ending(how);
     if (how !== 'signal SIGKILL' || !this.snares.caught(server)) {
-      return this.#fail(new SynodError('internal', `server ${server} ended: ${how}`));
+      return this.#fail(new SynodError('internal', `server ${server} exited: ${how}`));
     }
     const again = this.#inTurn(server, async () => {
       await sleep(drawFrom(this.#random, downMs));
@@ -226,12 +226,15 @@ export class FaultyServers implements Breakable {
     const ended = new Promise<string>((resolve) => this.#ending.set(server, resolve));
     this.#launch(server);
     await Promise.race([ended, late ?? this.#local.untilTakingPart(server)]);
-    if (this.#local.isRunning(server)) throw new SynodError('internal', `${server} takes part, though ${why}`);
+    if (this.#local.isRunning(server)) throw new SynodError('internal', `${server} became ready although ${why}`);
     const how = await ended;
     this.#ending.delete(server);
     const told = this.#local.exitCodeOf(server);
     if (told === code && words.test(how)) return;
-    throw new SynodError('internal', `${server} ended with code ${told}, where ${code} belongs, as ${why}: ${how}`);
+    throw new SynodError(
+      'internal',
+      `${server} exited with code ${told}; expected code ${code} and a matching message because ${why}: ${how}`,
+    );
   }
 
   async #setLinks(fault: Fault | undefined): Promise<void> {

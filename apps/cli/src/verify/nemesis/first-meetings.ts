@@ -26,7 +26,7 @@ export async function killAtFirstMeetings(
       const late = new AbortController();
       const caught = [...points].map(async ([server, name]) => {
         const how = await local.ended(server);
-        if (how !== 'signal SIGKILL') throw new SynodError('internal', `server ${server} ended: ${how}`);
+        if (how !== 'signal SIGKILL') throw new SynodError('internal', `server ${server} exited: ${how}`);
         onCaught(server, name);
         local.start(server);
       });
@@ -45,5 +45,8 @@ function flagsFor(name: string | undefined): string[] {
 
 async function tooLate(names: readonly string[], signal: AbortSignal): Promise<never> {
   await sleep(timeoutMs, undefined, { signal });
-  throw new SynodError('internal', `not all of ${names.join(', ')} were reached when servers met`);
+  throw new SynodError(
+    'internal',
+    `not all of the failpoints ${names.join(', ')} were reached during the first handshakes`,
+  );
 }

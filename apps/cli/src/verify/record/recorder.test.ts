@@ -74,9 +74,9 @@ test('an operation that never ends is of unknown outcome', async () => {
 
 test('a client has one operation at a time', () => {
   const client = new Recorder(new MemoryHistory()).client();
-  expect(() => client.fail()).toThrow('did not begin');
+  expect(() => client.fail()).toThrow('without being invoked');
   client.invoke('read', 'x', null);
-  expect(() => client.invoke('read', 'x', null)).toThrow('one operation at a time');
+  expect(() => client.invoke('read', 'x', null)).toThrow('at most one operation in flight');
 });
 
 test('while the stream is full everybody waits, and then everybody goes on', async () => {

@@ -80,7 +80,7 @@ export class RecordedClient {
 
   /** An operation begins. `value`: what is to be written, null for a read. */
   invoke(f: Operation['f'], key: string, value: RecordedValue): void {
-    invariant(!this.#open, 'a client has one operation at a time');
+    invariant(!this.#open, 'a client must have at most one operation in flight');
     this.#open = { f, key, value };
     this.#write({ process: this.#process, type: 'invoke', ...this.#open });
   }
@@ -102,7 +102,7 @@ export class RecordedClient {
   }
 
   #end(ending: Pick<RecordedEvent, 'type' | 'tag'> & { readonly value?: RecordedValue }): void {
-    invariant(this.#open, 'an operation ends that did not begin');
+    invariant(this.#open, 'an operation completed without being invoked');
     this.#write({ process: this.#process, ...this.#open, ...ending });
     this.#open = undefined;
   }

@@ -24,7 +24,7 @@ export function renderSimulation(report: SimulationReport): string[] {
     ...counted('crash points', report.points),
     ...counted('messages', report.messages),
     ...counted('answers', report.answers),
-    ...(never.length > 0 ? [`never: ${never.join(', ')}`] : []),
+    ...(never.length > 0 ? [`never exercised: ${never.join(', ')}`] : []),
     ...(violation ? renderViolation(violation) : []),
   ];
 }
@@ -42,7 +42,7 @@ function renderViolation({
     `VIOLATED in seed ${seed}, at ${timeMs.toFixed(3)} ms: ${what}`,
     `${schedule.faults.length} faults and ${schedule.operations.length} operations lead to it, on ${schedule.nodes.join(', ')}:`,
     ...items.map(({ at, ...item }) => `${at.toFixed(3).padStart(12)} ${JSON.stringify(item)}`),
-    `written to ${file}; to see it again: ${replay}`,
+    `written to ${file}; to replay it: ${replay}`,
   ];
 }
 

@@ -15,7 +15,7 @@ export interface Steps {
 type Move = number | { readonly landmarks: number } | { readonly to: number } | 'end' | undefined;
 
 const help =
-  'n or → next, p or ← previous, f and b operation or fault, Page Up and Down 100, g first, G last or 17G, q ends';
+  'n/→ next, p/← previous, f/b next/previous operation or fault, PgUp/PgDn 100 frames, g first, G last, 17G frame 17, q quit';
 const keys: Readonly<Record<string, Move>> = {
   ...{ n: 1, right: 1, down: 1, space: 1, return: 1, p: -1, left: -1, up: -1, pagedown: 100, pageup: -100 },
   ...{ f: { landmarks: 1 }, b: { landmarks: -1 }, g: { to: 1 }, home: { to: 1 } },
@@ -36,7 +36,7 @@ export async function stepThrough(steps: Steps): Promise<void> {
   for await (const move of isTerminal ? keysOf(stdin) : linesOf(stdin)) {
     if (move === 'end') return;
     if (move === undefined) {
-      if (!isTerminal) process.stderr.write(`${help}, or the number of a frame\n`);
+      if (!isTerminal) process.stderr.write(`${help}, or a frame number\n`);
       continue;
     }
     number = Math.min(Math.max(1, target(steps, number, move)), steps.length);
@@ -112,7 +112,7 @@ function renderFrame({ number, time, lines, nodes, inFlight }: Frame, length: nu
     ...inFlight
       .slice(0, messagesShown)
       .map(({ from, to, message, arrival }) => `  ${from} → ${to} at ${arrival.toFixed(3)}: ${typeOf(message)}`),
-    ...(more > 0 ? [`  and ${more} more on their way`] : []),
+    ...(more > 0 ? [`  and ${more} more in flight`] : []),
   ];
 }
 

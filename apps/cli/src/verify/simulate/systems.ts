@@ -11,5 +11,8 @@ export const systems: Readonly<Record<string, System>> = { register: registerSys
 export function systemNamed(name: string): System {
   const system = Object.hasOwn(systems, name) ? systems[name] : undefined;
   if (system) return system;
-  throw new SynodError('invalid_argument', `there is no system ${quote(name)}: ${Object.keys(systems).join(', ')}`);
+  throw new SynodError(
+    'invalid_argument',
+    `unknown system ${quote(name)}; expected one of ${Object.keys(systems).join(', ')}`,
+  );
 }

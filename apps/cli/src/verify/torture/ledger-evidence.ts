@@ -38,13 +38,13 @@ export async function examineLedger(
     problems: [
       ...auditDump(readDump(text), local.cluster.ledger.accounts),
       ...left.flatMap((server) =>
-        tipOf(dump.servers[server]!) === tipOf(chains[0]!) ? [] : `${server} holds another chain than ${left[0]}`,
+        tipOf(dump.servers[server]!) === tipOf(chains[0]!) ? [] : `${server} has a different chain from ${left[0]}`,
       ),
       ...heads,
       ...tellers.contradictions,
       ...tellers.outOfOrder(executed),
       ...tellers.committed.flatMap(({ value }) =>
-        committed.has(value.id) ? [] : `${value.id} was answered as committed, and is in no block`,
+        committed.has(value.id) ? [] : `${value.id} was reported as committed but is not in any block`,
       ),
     ],
     transfersLost: tellers.executed.filter(({ owner, value }) => lost.has(owner) && !executed.has(value.id)).length,
@@ -71,7 +71,7 @@ async function headsOf(view: LedgerView, server: NodeId): Promise<string[]> {
   const { balances } = await view.balanceMap(server);
   const spendable = new Map(balances.map((balance) => [balance.account, balance.spendable]));
   const heads = coveredHeads(await view.log(server), (account) => spendable.get(account) ?? 0n);
-  return heads.map(({ id, from }) => `${id} heads the queue of ${from}, and is covered`);
+  return heads.map(({ id, from }) => `${id} is still first in the queue of ${from} although funds suffice`);
 }
 
 function tipOf({ blocks }: DumpedServer): string | undefined {

@@ -206,7 +206,7 @@ class Ordeal {
     await this.#tellers.askAgain(this.faulty.lost);
     const isIdle = ({ status }: { status: { round: unknown; undecided: number } }) =>
       !status.round && status.undecided === 0;
-    await local.board.until(left, isIdle, 'come to rest', restMs);
+    await local.board.until(left, isIdle, 'become idle', restMs);
     await local.settle(left, restMs);
   }
 }

@@ -67,7 +67,7 @@ export async function tortureRegisters(options: TortureOptions): Promise<Torture
         perSecond: Math.round((1000 * operations.ok) / milliseconds),
         failpoints: countHits(plan, caught),
         judgement: decide(evidence.path, packed),
-        problems: last.map(({ key }) => `${key} could not be read after all was healed`),
+        problems: last.map(({ key }) => `${key} could not be read after all faults were healed`),
       },
       seconds,
     );

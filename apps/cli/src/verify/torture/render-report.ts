@@ -12,7 +12,7 @@ export function renderReport(report: TortureReport): string[] {
   return [
     `${system}, ${servers} servers, seed ${seed}: ${count(total)} operations in ${seconds(milliseconds)}`,
     `  outcomes: ${outcomes.join(', ')}`,
-    `  completed: ${count(perSecond)} a second, longest time without: ${seconds(longestGapMs)}`,
+    `  completed: ${count(perSecond)} per second, longest gap: ${seconds(longestGapMs)}`,
     `  faults: ${showFaults(faults)}`,
     ...(hits.length > 0 ? table(['killed at failpoint', 'times'], hits, [1]) : []),
     ...renderVerdict(report),
@@ -22,13 +22,15 @@ export function renderReport(report: TortureReport): string[] {
 function renderVerdict({ never, lost, judgement, problems, verdict, kept }: TortureReport): string[] {
   return [
     ...(never.length > 0 ? [`  never killed at: ${never.join(', ')}`] : []),
-    ...(never.length > 0 && verdict === 'good' ? [`  (not judged in less than ${secondsForAllFailpoints} s)`] : []),
+    ...(never.length > 0 && verdict === 'good'
+      ? [`  (not a failure in runs shorter than ${secondsForAllFailpoints} s)`]
+      : []),
     ...(lost && lost.servers.length > 0
-      ? [`  disks lost: ${lost.servers.join(', ')}, and ${count(lost.transfers)} transfers that stood there alone`]
+      ? [`  disks lost: ${lost.servers.join(', ')}, and ${count(lost.transfers)} transfers stored only on them`]
       : []),
     ...(judgement ? renderJudgement(judgement) : []),
     ...problems.map((problem) => `  ${problem}`),
     `verdict: ${verdict}`,
-    ...(kept ? [`the servers' data is in ${kept.directory}; to judge what clients saw again: ${kept.again}`] : []),
+    ...(kept ? [`the servers' data is in ${kept.directory}; to repeat the check: ${kept.again}`] : []),
   ];
 }

@@ -144,7 +144,9 @@ export class Tellers {
           if (!latest || numberOf(it) > numberOf(latest)) latest = it;
         }
         if (latest && numberOf(latest) > numberOf(request)) {
-          problems.push(`${request.transfer.id} is executed before ${latest.transfer.id}, which was answered earlier`);
+          problems.push(
+            `${request.transfer.id} is executed before ${latest.transfer.id}, which was acknowledged earlier`,
+          );
         }
       }
     }

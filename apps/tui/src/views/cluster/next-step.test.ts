@@ -15,15 +15,15 @@ test('of two kinds of servers each is counted by itself', () => {
   const servers = [...five, ...nodes].map((id) => ({ id, address: `${id}:1` }));
   const both = after(freshBank(), { type: 'cluster', cluster: 'both', servers }, ...nodes.map((id) => nodeReport(id)));
   expect(explanation(both).map((text) => text.split('.')[0])).toEqual([
-    'You see a bank on 5 servers',
-    'You see registers on 3 nodes',
+    'This is a bank on 5 servers',
+    'These are registers on 3 nodes',
   ]);
 });
 
 test('while a majority is left the others go on; without one it says what waits', () => {
-  expect(step(without(freshBank(), 'S3'))).toMatch(/^S3 is down; the others go on\. /);
+  expect(step(without(freshBank(), 'S3'))).toMatch(/^S3 is down; the others continue\. /);
   expect(step(without(freshBank(), 'S3', 'S4', 'S5'))).toMatch(
-    /^S3, S4, S5 are down, no majority is left: transfers that are short wait\. : RestartServer S3 starts it again/,
+    /^S3, S4, S5 are down, no majority is left: transfers without funds wait\. : RestartServer S3 restarts it/,
   );
 });
 
@@ -39,7 +39,7 @@ test('who has no link is to be joined again, unless the set leaves it out', () =
       report('S5', { status: { connected: [] } }),
     );
   };
-  expect(step(cutOff(five))).toBe('S5 has no link. : Connect S5 joins it again');
+  expect(step(cutOff(five))).toBe('S5 has no link. : Connect S5 reconnects it');
   expect(step(cutOff(['S1', 'S2', 'S3']))).toMatch(/^5 Enter plays set 2 of 2/);
 });
 
@@ -49,6 +49,6 @@ test('a set that is played says for whom it may wait, and one that stopped, why'
   );
   const plan = { type: 'plan', source: 'test.csv', sets: 2, begun: 0 } as const;
   const stopped = after(playing(), { type: 'set-ended', stopped: 'set 1 stopped: S2 cannot be reached' }, plan);
-  expect(step(stopped)).toBe('5 Enter goes on with it: set 1 stopped: S2 cannot be reached');
-  expect(step(without(stopped, 'S2'))).toBe('set 1 stopped: S2 cannot be reached. : RestartServer S2 starts it again');
+  expect(step(stopped)).toBe('5 Enter resumes the set: set 1 stopped: S2 cannot be reached');
+  expect(step(without(stopped, 'S2'))).toBe('set 1 stopped: S2 cannot be reached. : RestartServer S2 restarts it');
 });

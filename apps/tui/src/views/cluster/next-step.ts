@@ -9,14 +9,14 @@ export function explanation(model: Model): readonly string[] {
   const lines: string[] = [];
   if (servesLedger(model)) {
     lines.push(
-      `You see a bank on ${ledgerServers(model).length} servers. Each is the home of some accounts and pays from them by itself, ` +
-        'until one is short: then it leads a round of Paxos that brings all transfers into one block.',
+      `This is a bank on ${ledgerServers(model).length} servers. Each is the home of some accounts and pays from them locally. ` +
+        'When funds run short, it leads a Paxos round that commits all transfers in one block.',
     );
   }
   if (servesRegisters(model)) {
     lines.push(
-      `You see registers on ${registerNodes(model).length} nodes. A write ends when a majority of those that hold the register ` +
-        'has it, a read asks a majority: so it sees the last write, while a minority may be down.',
+      `These are registers on ${registerNodes(model).length} nodes. Every write and read reaches a majority of a register's replicas, ` +
+        'so a read sees the latest write even if a minority is down.',
     );
   }
   return lines;
@@ -32,7 +32,7 @@ function stepFor(model: Model, commands: readonly CommandRow[]): readonly (strin
   if (servers.length === 0 || servers.every((server) => stateOf(server) === 'starting'))
     return ['waiting for the servers …'];
   if (servers.every((server) => stateOf(server) === 'down')) {
-    return ['no server answers. ', restart(servers[0]!.id, commands) ?? 'Start them where they were started.'];
+    return ['no server is responding. ', restart(servers[0]!.id, commands) ?? 'Restart them where they were started.'];
   }
   const down = servers.filter(isDown);
   const awaited = set && !set.isDone ? down.find(({ id }) => set.live.includes(id)) : undefined;
@@ -45,18 +45,18 @@ function stepFor(model: Model, commands: readonly CommandRow[]): readonly (strin
     return [stopped === '' ? whatIsLeft(model, down) : `${stopped}. `, ...startAgain(down[0]!.id, commands)];
   }
   const cut = servers.find((server) => stateOf(server) === 'disconnected' && !isLeftOut(server, set));
-  if (cut) return [`${cut.id} has no link. `, key(`: Connect ${cut.id}`), ' joins it again'];
+  if (cut) return [`${cut.id} has no link. `, key(`: Connect ${cut.id}`), ' reconnects it'];
   const iterate = commands.find(({ name }) => name === 'NextIteration');
   if (plan && iterate && !iterate.unavailable && plan.begun < plan.sets) {
     const enter = key(`${iterate.number ?? ':'} Enter`);
-    if (stopped !== '') return [enter, ` goes on with it: ${stopped}`];
+    if (stopped !== '') return [enter, ` resumes the set: ${stopped}`];
     return [enter, ` plays set ${plan.begun + 1} of ${plan.sets}`, ...more(model)];
   }
   if (plan && plan.begun === plan.sets) return ['all sets have been played', ...more(model)];
   if (commands.some(({ name }) => name === 'WriteToken')) {
-    return [key(': Tokens'), ' lists the tokens, ', key(':'), ' gives any command, ', key('?'), ' shows every key'];
+    return [key(': Tokens'), ' lists the tokens, ', key(':'), ' runs any command, ', key('?'), ' shows every key'];
   }
-  return [key(':'), ' gives a command, ', key('?'), ' shows every key'];
+  return [key(':'), ' runs a command, ', key('?'), ' shows every key'];
 }
 
 function isDown(server: ServerModel): boolean {
@@ -74,29 +74,31 @@ function whatIsLeft(model: Model, down: readonly ServerModel[]): string {
   const lacksMajority = (all: readonly ServerModel[]): boolean =>
     all.filter((server) => !isDown(server)).length < quorumSize(all.length);
   const waits = [
-    ...(servesLedger(model) && lacksMajority(ledgerServers(model)) ? ['transfers that are short wait'] : []),
-    ...(servesRegisters(model) && lacksMajority(registerNodes(model)) ? ['registers can not be read or written'] : []),
+    ...(servesLedger(model) && lacksMajority(ledgerServers(model)) ? ['transfers without funds wait'] : []),
+    ...(servesRegisters(model) && lacksMajority(registerNodes(model)) ? ['registers cannot be read or written'] : []),
   ];
-  return waits.length === 0 ? `${names}; the others go on. ` : `${names}, no majority is left: ${waits.join(', ')}. `;
+  return waits.length === 0
+    ? `${names}; the others continue. `
+    : `${names}, no majority is left: ${waits.join(', ')}. `;
 }
 
 /** What else is worth a look. */
 function more({ set, rounds }: Model): readonly (string | Line)[] {
   if (!set) return ['; ', key('?'), ' shows every key'];
   const waits = (set.counts.pending ?? 0) > 0;
-  const look = waits ? ['; ', key('g'), ' shows what waits'] : ['; ', key('l'), ' shows the balances'];
+  const look = waits ? ['; ', key('g'), ' shows pending transfers'] : ['; ', key('l'), ' shows the balances'];
   return rounds.length > 0 ? [...look, ', ', key('t'), ' the last round'] : look;
 }
 
 function startAgain(server: string, commands: readonly CommandRow[]): readonly (string | Line)[] {
-  return [restart(server, commands) ?? 'Start it where it was started, or replace it.'];
+  return [restart(server, commands) ?? 'Restart it where it was started, or replace it.'];
 }
 
 /** Undefined: that can not be done from here. */
 function restart(server: string, commands: readonly CommandRow[]): Line | undefined {
   const command = commands.find(({ name }) => name === 'RestartServer');
   if (!command || command.unavailable) return undefined;
-  return join(key(`: RestartServer ${server}`), ' starts it again');
+  return join(key(`: RestartServer ${server}`), ' restarts it');
 }
 
 function key(text: string): Line {

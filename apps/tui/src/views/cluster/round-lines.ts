@@ -11,7 +11,7 @@ export function roundLines(model: Model): Line[] {
   });
   const last = model.rounds.at(-1);
   if (led.length === 0) {
-    const none = span('none yet: transfers that are covered need none', 'quiet');
+    const none = span('none yet: only needed when funds run short', 'quiet');
     return last ? traced(last, model, false) : [join(title, none)];
   }
   // Messages tell more than reports, as far as they are traced.

@@ -14,7 +14,7 @@ export function serverDetail(server: ServerModel, servers: number): Line[] {
     const funds = `height ${ledger?.status.height ?? 0}, committed ${committed}, spendable ${spendable}`;
     const cells = registers && `${registers.cells} cells`;
     const last = ledger ? funds : cells;
-    const known = last === undefined ? '  it has not answered yet' : `  when it last answered: ${last}`;
+    const known = last === undefined ? '  no response yet' : `  last response: ${last}`;
     return [...lines, line(known, 'quiet')];
   }
   if (ledger) lines.push(ledgerDetail(ledger, server, servers), figures('transfers', ledger.performance));
@@ -28,7 +28,7 @@ export function serverDetail(server: ServerModel, servers: number): Line[] {
 function ledgerDetail({ status }: NonNullable<ServerModel['ledger']>, server: ServerModel, servers: number): Line {
   const { promised, connected, undecided } = status;
   const { committed, spendable } = fundsOf(server);
-  const links = connected.length === servers - 1 ? 'all peers' : connected.join(' ') || 'nobody';
+  const links = connected.length === servers - 1 ? 'all peers' : connected.join(' ') || 'none';
   return join(
     `  linked to ${links}   promised ${shortBallot(promised)}   committed ${committed}, spendable ${spendable}   `,
     undecided > 0 ? span(`${undecided} in the round`, 'warn') : '',

@@ -23,7 +23,7 @@ describe('the diagram', () => {
   test('one row for each message', () => expect(show(playing(), { zoom: 1 })).toMatchSnapshot());
   test('one row for each end of each message', () => expect(show(playing(), { zoom: 2 })).toMatchSnapshot());
   test('filtered', () => expect(show(failover(), { filter: 'prepare' })).toMatchSnapshot());
-  test('before any message', () => expect(show(freshBank())).toContain('No message yet'));
+  test('before any message', () => expect(show(freshBank())).toContain('No messages yet'));
 
   test('of nine servers has a lane for each, at 80 columns', () => {
     const servers = Array.from({ length: 9 }, (_, i) => `S${i + 1}`);
@@ -43,7 +43,7 @@ describe('the diagram', () => {
 
   test('leaves background messages out until they are asked for', () => {
     const model = traced(message(0, true, { type: 'status' }), message(1, false, { type: 'status' }));
-    expect(show(model)).toContain('No message yet');
+    expect(show(model)).toContain('No messages yet');
     expect(show(model, { background: true })).toContain('s►│');
   });
 
@@ -80,7 +80,7 @@ test('back in time it stands still while messages come; at the end it follows', 
   const size = { ...body, rows: 11 };
   const back = timelineView.move(model, freshView, -3, size);
   const stood = show(model, back, size);
-  expect(stood).toContain('stands still');
+  expect(stood).toContain('paused');
   const next = roundMessages({ round: 3, leader: 'S3', height: 3 }, { beginMs: 9_000, silent: ['S1'] });
   const later = after(model, { type: 'messages', messages: next, missed: 0 });
   expect(show(later, back, size)).toBe(stood);

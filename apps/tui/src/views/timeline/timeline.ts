@@ -27,12 +27,12 @@ export const timelineView: View = {
     const last = lastIndex(rows, state);
     const window = windowUpTo(last, rows.length, height);
     const zoom = zoomOf(state);
-    const about = `${zoom}${state.background ? ', background too' : ''}${showFilter(state)}   + - zoom  x exports`;
+    const about = `${zoom}${state.background ? ', with background' : ''}${showFilter(state)}   + - zoom  x exports`;
     const missed = model.trace.missed > 0 ? `! ${model.trace.missed} messages missing   ` : '';
-    const note = `${missed}${state.cursor === undefined ? '► following' : '‖ stands still; f follows'}`;
+    const note = `${missed}${state.cursor === undefined ? '► following' : '‖ paused; f follows'}`;
     const head = heading('Timeline', about, note, size);
     if (rows.length === 0)
-      return [head, line('  No message yet: servers send some when a round or an operation needs them.', 'quiet')];
+      return [head, line('  No messages yet. They appear when a round or an operation runs.', 'quiet')];
     const lanes = lanesFor(
       model.servers.map(({ id }) => id),
       size.columns - timeColumns - labelColumns,
@@ -173,7 +173,7 @@ function legend(rows: readonly TimelineRow[], nowUs: number): string {
   const arrows = rows.flatMap((row) => (row.kind === 'messages' ? row.arrows : row.kind === 'step' ? row.arrow : []));
   const fates = new Set(arrows.map((arrow) => fateOf(arrow, nowUs)));
   const ends = Object.entries(arrowEnds).flatMap(([fate, sign]) =>
-    fates.has(fate as ArrowFate) ? `${sign} ${fate}` : [],
+    fates.has(fate as ArrowFate) ? `${sign} ${fate === 'under way' ? 'in flight' : fate}` : [],
   );
   return [legendOf(new Set(arrows.map(({ type }) => type))), ...ends].join('  ');
 }
