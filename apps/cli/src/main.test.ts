@@ -84,7 +84,7 @@ test.each([['run'], ['up'], ['bench', 'register']])(
   async (...command) => {
     await writeFile('data', '');
     expect(await main([...command, '--data', 'data'])).toBe(exitCodes.usage);
-    expect(output.stderr).toMatch(/^synod: --data .*data: it is a file, .*; expected a writable directory\n$/);
+    expect(output.stderr).toMatch(/^synod: --data .*data: it is a file or .*; expected a writable directory\n$/);
     expect(await readdir(folder)).toEqual(['data']);
   },
 );

@@ -234,7 +234,7 @@ export function played(): Model {
       const entries = server === 'S1' ? [logged('S1', 2, firstSet[4])] : [];
       return { type: 'log', log: { server, height: 1, entries, pending: [] } };
     }),
-    ...five.map((server, i) => event(1, server, i, 'server-ready', 'known to a majority of the servers: taking part')),
+    ...five.map((server, i) => event(1, server, i, 'server-ready', 'registered with a majority of the servers: ready')),
     event(2, 'S1', 1_000, 'round-started', 'round (1, S1) for block 1 starts'),
     ...five.map((server, i) =>
       event(3, server, 1_003 + i, 'block-committed', 'block 1 of ballot (1, S1) committed, 4 transfers'),
