@@ -47,8 +47,8 @@ export class RegisterCluster {
   readonly #replication: ReadonlyMap<string, Replication>;
   readonly #checker = new InvariantChecker();
   readonly #moves: Moves;
-  /** Records of peers' disks that nodes act on and that are not durable yet, by place and key. */
-  readonly #writing = new Map<string, RegisterRecord>();
+  /** Disks in whose place a peer has admitted another one, and that have not recovered since. */
+  readonly #superseded = new Set<string>();
   #writes = 0;
 
   constructor({ seed, nodes, spares = [], limits, onConfirmed, ...conditions }: RegisterClusterOptions) {
@@ -59,7 +59,6 @@ export class RegisterCluster {
       seed,
       nodes: [...nodes, ...spares.map(sparePlace)],
       definition: (place, random) => {
-        for (const key of this.#writing.keys()) if (key.startsWith(`${place} `)) this.#writing.delete(key);
         const neighbourhood = new Neighbourhood(place);
         const self = nodeAt(place);
         return neighbourhood.house(
@@ -80,6 +79,9 @@ export class RegisterCluster {
       expected: (error, place) => {
         if (!(error instanceof SynodError)) return false;
         if (error.code === 'replaced') return this.#moves.isFormer(place);
+        // A backup may remember this disk as superseded, from before it recovered.
+        const isByBackup = this.nodes.some((node) => error.message.startsWith(`${node} remembers that`) && this.simulation.disk(node).cut);
+        if (isByBackup) this.#superseded.add(this.#identityAt(place) ?? '');
         return error.code === 'disk_cut' && this.#giveUp(place);
       },
     });
@@ -145,7 +147,10 @@ export class RegisterCluster {
     return {
       ...this.#checker.observer(place, { isRefused: () => this.isToBeGivenUp(place), cannotRefuse }),
       stepped: (_input, { persist }) => {
-        for (const { key, value } of persist) if (value?.kind === 'peer') this.#writing.set(`${place} ${key}`, value);
+        for (const { key, value } of persist) {
+          if (value?.kind === 'peer' && key === registerKeys.superseded(value.identity)) this.#superseded.add(value.identity);
+          else if (value?.kind === 'healed') this.#superseded.delete(this.#identityAt(place) ?? '');
+        }
       },
     };
   }
@@ -178,15 +183,12 @@ export class RegisterCluster {
   isToBeGivenUp(place: Place): boolean {
     const { cut, former } = this.simulation.disk(place);
     if (cut || former.length === 0) return cut;
+    return this.#isMember(place) && !this.wasReplaced(nodeAt(place)) && this.#superseded.has(this.#identityAt(place)!);
+  }
+
+  #identityAt(place: Place): string | undefined {
     const own = this.#record(place, registerKeys.node);
-    if (own?.kind !== 'node' || own.standing !== 'member' || this.wasReplaced(nodeAt(place))) return false;
-    return this.nodes.some((peer) => {
-      const key = registerKeys.peer(place);
-      const known = this.#writing.get(`${this.placeOf(peer)} ${key}`) ?? this.#record(this.placeOf(peer), key);
-      const hasConfirmed = this.simulation.durable(place).has(registerKeys.known(peer));
-      const isCurrent = !this.simulation.disk(this.placeOf(peer)).swapped && this.#isMember(this.placeOf(peer));
-      return hasConfirmed && isCurrent && known?.kind === 'peer' && known.identity !== own.identity;
-    });
+    return own?.kind === 'node' ? own.identity : undefined;
   }
 
   #isMember(place: Place): boolean {

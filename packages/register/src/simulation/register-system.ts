@@ -129,9 +129,12 @@ function isPromised(fault: Fault, cluster: RegisterCluster): boolean {
     const others = by.filter((place) => place !== fault.node);
     if (cluster.isReplacing || others.some((place) => cluster.isToBeGivenUp(place))) return false;
     if (others.filter((place) => simulation.disk(place).swapped).length > (by.length < 5 ? 0 : 1)) return false;
-    if (!simulation.disk(fault.node).cut) return true;
+    const isAnotherRecovering = others.some((place) => cluster.isRecovering(nodeAt(place)));
+    // Of three nodes, two hold a register by themselves, and would take it for a new one.
+    if (!simulation.disk(fault.node).cut) return by.length > 3 || !isAnotherRecovering;
     // A peer with an empty disk would welcome a backup, and then refuse the real disk.
-    return !others.some((place) => cluster.isRecovering(nodeAt(place))) && simulation.isKnownOutdated(fault.node, by);
+    const running = simulation.nodes.filter((place) => simulation.isUp(place) || simulation.isCrashed(place));
+    return !isAnotherRecovering && simulation.isKnownOutdated(fault.node, [...by, ...running]);
   }
   if (cluster.nodes.some((node) => cluster.isRecovering(node))) return false;
   return fault.kind !== 'lying-fsync' || cluster.simulation.isRollbackDetected(fault.node, fault.kept, by);
