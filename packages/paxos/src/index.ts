@@ -13,6 +13,7 @@ export type { Application, ConsensusOptions, Limits, RoundEnd, Timing } from './
 export { replicatedLog, type LogProtocol, type LogState, type ReplicatedLogOptions } from './replicated-log.js';
 
 // Building blocks for other Synod packages.
+export { messageTypes } from './encoding/message-codec.js';
 export { compareBallots, noBallot, sameBallot, showBallot } from './ballot.js';
 export {
   compareEntries,

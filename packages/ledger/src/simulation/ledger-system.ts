@@ -1,5 +1,5 @@
 import { quorumSize, type NodeId } from '@synod/kernel';
-import { showBallot } from '@synod/paxos';
+import { messageTypes, showBallot } from '@synod/paxos';
 import {
   drawFrom,
   drawIndex,
@@ -49,23 +49,7 @@ export const ledgerSystem: System<LedgerOperation> = {
   name: 'ledger',
   operations: ['transfer', 'repeat', 'replace'] satisfies LedgerOperation['type'][],
   survives: faultKinds.filter((kind) => kind !== 'lost-write'), // which nobody can notice
-  messages: [
-    'prepare',
-    'promise',
-    'nack',
-    'accept',
-    'accepted',
-    'commit',
-    'withdraw',
-    'status',
-    'fetch',
-    'blocks',
-    'snapshot',
-    'backfill',
-    'history',
-    'introduce',
-    'acquainted',
-  ] satisfies LedgerProtocol['message']['type'][],
+  messages: messageTypes,
   subjectOf(message) {
     const { ballot, height } = message as LedgerProtocol['message'];
     return `ballot ${showBallot(ballot)}, height ${height}`;

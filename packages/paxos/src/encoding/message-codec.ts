@@ -13,8 +13,8 @@ import type { PaxosMessage, RoundCoverage } from '../messages.js';
 
 type Type = PaxosMessage<unknown>['type'];
 
-/** By the number that is written for it: servers of two versions may talk, so new ones come last. */
-const types = [
+/** Every type of message. Its position is the number that is sent for it, so new ones come last. */
+export const messageTypes = [
   'prepare',
   'promise',
   'nack',
@@ -43,7 +43,7 @@ export function messageCodec<T>(values: ValueCodec<T>): {
 } {
   return {
     encode(message) {
-      const writer = new ByteWriter().number(types.indexOf(message.type));
+      const writer = new ByteWriter().number(messageTypes.indexOf(message.type));
       writeBallot(writer, message.ballot);
       writeContent(writer.number(message.height), message, values);
       return writer.finish();
@@ -111,7 +111,7 @@ function writeContent<T>(writer: ByteWriter, message: PaxosMessage<T>, values: V
 }
 
 function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage<T> {
-  const type = types[reader.number()];
+  const type = messageTypes[reader.number()];
   invariant(type, 'a message has a type');
   const named = { ballot: readBallot(reader), height: reader.number() };
   switch (type) {
