@@ -38,7 +38,7 @@ test.each([
   ['{ initial: 50 }', 'account S1 with initial balance 100, not 50'],
   ['{ accounts: [{ id: a, home: S1 }] }', 'account S1, which is no longer configured'],
   ['{ accounts: [{ id: S1, home: S1 }, { id: a, home: S1 }] }', 'no account a'],
-])('a store that was created with other accounts than %s is refused', async (ledger, why) => {
+])('a store that was made with other accounts than %s is refused', async (ledger, why) => {
   await used();
   expect(await refusal(yaml(ledger))).toBe(`the store in …/data/S1/store was created with ${why}`);
 });
