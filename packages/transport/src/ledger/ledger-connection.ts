@@ -15,7 +15,7 @@ import { watchLatest } from '@synod/rpc/internal/connection/watch-latest';
 import {
   LedgerServiceService as methods,
   type TransferRequest,
-  type TransferResult,
+  type TransferResult as WireTransferResult,
 } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
 import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
@@ -97,7 +97,7 @@ export class LedgerConnection extends ServiceConnection {
 }
 
 /** Transfers as they travel on a session. */
-const ledgerSessionWire: SessionWire<TransferCommand, TransferOutcome, TransferRequest, TransferResult> = {
+const ledgerSessionWire: SessionWire<TransferCommand, TransferOutcome, TransferRequest, WireTransferResult> = {
   method: ledgerSession,
   stops: false,
   write: writeTransferRequest,
