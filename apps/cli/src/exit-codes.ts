@@ -8,18 +8,15 @@ export const exitCodes = { done: 0, failed: 1, usage: 2, refused: 3, unknown: 4,
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes];
 
 const meanings: readonly [ExitCode, string][] = [
-  [exitCodes.done, 'done, also when transfers are pending or were rejected'],
-  [
-    exitCodes.failed,
-    'it could not be done, or not to its end; check, record, torture: something is violated; simulate, replay: so is a run; bench: something acknowledged is lost',
-  ],
-  [exitCodes.usage, 'a flag, a configuration or a file is wrong; nothing was started'],
-  [exitCodes.refused, 'one request: refused for a reason, it did not happen'],
+  [exitCodes.done, 'success, even if transfers are pending or were rejected'],
+  [exitCodes.failed, 'the command failed, a check found a violation, or an acknowledged write was lost'],
+  [exitCodes.usage, 'invalid flag, configuration or file; nothing was started'],
+  [exitCodes.refused, 'the request was refused and had no effect'],
   [
     exitCodes.unknown,
-    'one request: it may have happened, or may still happen; check, record, torture: no verdict within its limits',
+    'outcome unknown: the request may have taken effect or still may, or a check hit its search limit',
   ],
-  [exitCodes.unreachable, 'one request: no server or no majority answered in time, it did not happen'],
+  [exitCodes.unreachable, 'no server or no majority responded in time; the request had no effect'],
 ];
 
 /** The table of exit codes, for `--help`. */

@@ -26,7 +26,7 @@ test('--help tells the commands, and is no error', async () => {
   expect(output.stdout).toMatch(/\n {2}up .*\[file\]/);
   expect(output.stdout).toMatch(/\n {2}run .*\[file\]/);
   expect(output.stdout).toMatch(/\n {2}check .*<history\.\.\.>/);
-  expect(output.stdout).toMatch(/Exit codes:\n {2}0 {2}done.*\n {2}1 /);
+  expect(output.stdout).toMatch(/Exit codes:\n {2}0 {2}success.*\n {2}1 /);
   expect(output.stderr).toBe('');
 });
 

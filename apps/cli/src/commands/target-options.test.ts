@@ -161,7 +161,7 @@ describe('--help', () => {
     const shared = ['--host <host>', '--port <port>', '--connect <host:port,…>', '--config <file>', '--json'];
     for (const flag of [...flags, ...shared]) expect(stdout).toContain(`\n  ${flag} `);
     expect(stdout).toMatch(/--timeout <seconds> .*\(default: 10\)/);
-    expect(stdout).toMatch(/Exit codes:\n {2}0 {2}done/);
+    expect(stdout).toMatch(/Exit codes:\n {2}0 {2}success/);
   });
 
   test.each([
