@@ -80,7 +80,9 @@ export class RegisterCluster {
         if (!(error instanceof SynodError)) return false;
         if (error.code === 'replaced') return this.#moves.isFormer(place);
         // A backup may remember this disk as superseded, from before it recovered.
-        const isByBackup = this.nodes.some((node) => error.message.startsWith(`${node} remembers that`) && this.simulation.disk(node).cut);
+        const isByBackup = this.nodes.some(
+          (node) => error.message.startsWith(`${node} remembers that`) && this.simulation.disk(node).cut,
+        );
         if (isByBackup) this.#superseded.add(this.#identityAt(place) ?? '');
         return error.code === 'disk_cut' && this.#giveUp(place);
       },
@@ -148,7 +150,8 @@ export class RegisterCluster {
       ...this.#checker.observer(place, { isRefused: () => this.isToBeGivenUp(place), cannotRefuse }),
       stepped: (_input, { persist }) => {
         for (const { key, value } of persist) {
-          if (value?.kind === 'peer' && key === registerKeys.superseded(value.identity)) this.#superseded.add(value.identity);
+          if (value?.kind === 'peer' && key === registerKeys.superseded(value.identity))
+            this.#superseded.add(value.identity);
           else if (value?.kind === 'healed') this.#superseded.delete(this.#identityAt(place) ?? '');
         }
       },
