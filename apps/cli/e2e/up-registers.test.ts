@@ -66,7 +66,7 @@ describe('register servers alone', () => {
     expect(await synod.ask('WriteToken 101 abc 10 20 100')).toMatch(/tag 2@/);
     expect(await synod.ask('ReadToken 101')).toMatch(/final x=70 \(hash 60570345165277511\) {2}tag 2@/);
     const tokens = await synod.ask('Tokens');
-    expect(tokens).toContain(`token 101: 2 of 3 replicas hold tag 2@${a}, a majority; 1 does not tell\n`);
+    expect(tokens).toContain(`token 101: 2 of 3 replicas hold tag 2@${a}, a majority; 1 is not reporting\n`);
     expect(tokens).toMatch(new RegExp(`${c} +reader +unknown \\(silent\\)`));
     expect(tokens).toContain(`token 102: all 2 replicas hold tag 1@${b}\n`);
     expect(await synod.ask(`Unsilence ${c} 101`)).toBe(`${c} sends messages about token 101 again.`);
@@ -79,7 +79,7 @@ describe('register servers alone', () => {
     );
     expect(await synod.ask('Tokens')).toMatch(
       new RegExp(
-        `token 102: 1 of 2 replicas holds .*; 1 does not tell\n(.*\n)+.*${c} .*\\(silent about everything\\)$`,
+        `token 102: 1 of 2 replicas holds .*; 1 is not reporting\n(.*\n)+.*${c} .*\\(silent about everything\\)$`,
       ),
     );
     expect(await synod.ask(`Unsilence ${c}`)).toBe(`${c} sends messages again.`);
