@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
-import { Workbench } from '../../test/workbench.js';
+import { Workbench } from '../test/workbench.js';
 
-const readme = readFileSync(new URL('../../../../packages/cluster/README.md', import.meta.url), 'utf8');
+const readme = readFileSync(new URL('../../../packages/cluster/README.md', import.meta.url), 'utf8');
 
 let bench: Workbench;
 beforeEach(async () => {

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { readSchedule } from '@synod/simulator';
-import { exitCodes } from '../exit-codes.js';
-import type { SimulationReport } from '../verify/simulate/simulation-report.js';
-import { runMain } from '../../test/run-main.js';
+import { exitCodes } from '../src/exit-codes.js';
+import type { SimulationReport } from '../src/verify/simulate/simulation-report.js';
+import { runMain } from '../test/run-main.js';
 
 const before = process.cwd();
 let folder: string;
