@@ -22,6 +22,19 @@ beforeAll(async () => {
 });
 afterAll(() => bench.close());
 
+test('a token with an initial domain is written before the first command', async () => {
+  const own = await Workbench.make();
+  const [a, b, c] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [string, string, string];
+  try {
+    await own.write('tokens.yaml', scheme(a, b, c));
+    const synod = own.start('up', '--registers', 'tokens.yaml', '--no-ledger');
+    await synod.shows('   Unsilence <server> [token]\n');
+    expect(await synod.ask('Tokens')).toContain(`token 102: all 2 replicas hold tag 1@${b}`);
+  } finally {
+    await own.close();
+  }
+});
+
 describe('register servers alone', () => {
   let synod: Synod;
   let a: string;

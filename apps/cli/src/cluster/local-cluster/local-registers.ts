@@ -11,6 +11,8 @@ import { offlineCells } from './offline-registers.js';
 
 /** How long processes may take to start, on a machine that has other things to do. */
 const startTimeoutMs = 60_000;
+/** How long a start waits for the tokens that the configuration gives a name and a domain. */
+const initialTimeoutMs = 10_000;
 
 const require = createRequire(import.meta.url);
 
@@ -170,6 +172,11 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
   async #startAll(): Promise<void> {
     for (const server of this.servers) this.launch(server);
     await this.untilReady(this.servers);
+    const initial = this.config.tokens.filter((token) => token.initial);
+    const hasInitial = ({ cells }: RegisterReport, server: NodeId): boolean =>
+      cells >= initial.filter(({ replicas }) => replicas.includes(server)).length;
+    // The search of a very large domain may take longer, and then goes on in the background.
+    await this.board.until(this.servers, hasInitial, 'write the initial tokens', initialTimeoutMs).catch(() => {});
   }
 
   #until(servers: readonly NodeId[], holds: (report: RegisterReport) => boolean, what: string): Promise<void> {
