@@ -70,8 +70,10 @@ export class DiskRegistration {
 
   link(peer: NodeId, up: boolean): void {
     if (!up) this.#linked.delete(peer);
-    else if (this.#others.has(peer)) this.#met.add(peer);
-    if (up && this.#met.has(peer)) this.#linked.add(peer);
+    else if (this.#others.has(peer)) {
+      this.#linked.add(peer);
+      this.#met.add(peer);
+    }
   }
 
   /** Whether enough of the other replicas of a set have welcomed this disk, since the node started, to make a majority with it. */

@@ -186,7 +186,7 @@ export class FaultyServers implements Breakable {
     await cp(directory, `${directory}.backup`, { recursive: true });
   }
 
-  /** Of the server's disks only one may take part in the end: the one that recovered if there is one, or else its own. */
+  /** Starts the server on each wrong disk. Only one may serve afterwards: the recovered disk, or else the original. */
   async #swapDisks(server: NodeId): Promise<void> {
     const directory = this.#local.directoryOf(server);
     const [backup, former, empty] = [`${directory}.backup`, `${directory}.former`, `${directory}.empty`];
