@@ -71,8 +71,7 @@ describe('with real servers', () => {
     'registers: every class of faults is made and counted, servers are killed at failpoints, and all is judged',
     async () => {
       const { code, stdout, stderr } = await bench.run('torture', 'register', ...flags, '--history', 'h.jsonl');
-      expect(`${code} ${stderr}`).toMatch(/^0 /);
-      const report = JSON.parse(stdout) as TortureReport;
+      const report = reportOfSuccess(code, stdout, stderr);
       expect(report).toMatchObject({ system: 'register', servers: 3, verdict: 'good', problems: [] });
       expect(report.judgement).toMatchObject({ verdict: 'linearizable', tags: { violated: [] } });
       expectCounted(report, registerFailpoints, stderr);
@@ -90,8 +89,7 @@ describe('with real servers', () => {
     'a ledger: the same; a server that lost its disk refuses to start, and the others hold one chain',
     async () => {
       const { code, stdout, stderr } = await bench.run('torture', 'ledger', ...flags, '--dump', 'd.json');
-      expect(`${code} ${stderr}`).toMatch(/^0 /);
-      const report = JSON.parse(stdout) as TortureReport;
+      const report = reportOfSuccess(code, stdout, stderr);
       expect(report).toMatchObject({ system: 'ledger', servers: 3, verdict: 'good', problems: [] });
       expectCounted(report, ledgerFailpoints, stderr);
       expect(report.lost?.servers).toHaveLength(1);
@@ -103,6 +101,16 @@ describe('with real servers', () => {
     },
     timeoutMs,
   );
+
+  /** A failure starts with its cause, because a CI log may keep only the first lines. */
+  function reportOfSuccess(code: number | null, stdout: string, stderr: string): TortureReport {
+    const report = stdout === '' ? undefined : (JSON.parse(stdout) as TortureReport);
+    if (code === exitCodes.done && report) return report;
+    const { verdict = 'none', problems = [], judgement } = report ?? {};
+    const lines = [`exit code ${code}, verdict ${verdict}, ${problems.length} problems`, ...problems.slice(0, 5)];
+    if (judgement) lines.push(JSON.stringify(judgement).slice(0, 1000));
+    throw new Error([...lines, 'stderr, last line first:', ...stderr.trimEnd().split('\n').reverse()].join('\n'));
+  }
 
   /** What is counted is what was told as it happened. */
   function expectCounted(report: TortureReport, names: readonly string[], stderr: string): void {
