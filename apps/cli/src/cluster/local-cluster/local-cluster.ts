@@ -130,6 +130,18 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
     return this.board.until([server], ({ status }) => status.ready, 'become ready', startTimeoutMs);
   }
 
+  /** Resolves when a server that answers has committed another block. */
+  untilWritten(server: NodeId): Promise<void> {
+    const height = this.board.get(server)?.status.height ?? 0;
+    return this.board.until([server], ({ status }) => status.height > height, 'commit a block', startTimeoutMs);
+  }
+
+  /** Resolves when the server has a link to every other one. */
+  untilLinked(server: NodeId): Promise<void> {
+    const peers = this.servers.length - 1;
+    return this.board.until([server], ({ status }) => status.connected.length === peers, 'connect', startTimeoutMs);
+  }
+
   /** Starts a crashed server on its data, with the links it should have now, and waits until it has caught up. */
   restart(server: NodeId): Promise<void> {
     const restart: Promise<void> = this.#restart(server).finally(() => this.#restarts.delete(restart));

@@ -25,9 +25,11 @@ const mostTries = 20;
 const againMs = 100;
 const everything = { phase: undefined, afterMs: 0 };
 
-/** How long a server runs after its backup, so that its peers know later writes; and how long they may take to refuse a disk. */
+/** How long a server runs after its backup if its writes cannot be observed, and how long peers may take to refuse a disk. */
 const pastBackupMs = 1000;
 const refusedWithinMs = 60_000;
+/** A peer refuses an outdated disk. If that takes over a second, the server may notice it first, from a block. */
+const outdatedWords = / remembers |this disk has lost acknowledged writes/;
 
 /** For how long a server stays down that was killed at a failpoint, ms. */
 const downMs = [0, 300] as const;
@@ -67,7 +69,11 @@ export class FaultyServers implements Breakable {
       isUp: (server) =>
         local.isRunning(server) && ![this.#out, this.#paused, this.#swapping].some((set) => set.has(server)),
       arm: (server, failpoint) =>
-        this.#inTurn(server, () => this.#tell(server, (admin) => admin.setFailpoint(failpoint))),
+        this.#inTurn(server, async () => {
+          // A fault that came first in the queue may have replaced the process for which this was meant.
+          if (failpoint.action === 'kill' && !this.snares.isSet(server, failpoint.name)) return false;
+          return this.#tell(server, (admin) => admin.setFailpoint(failpoint));
+        }),
       relaunched: (server) => this.#inTurn(server, async () => {}),
     });
     for (const server of local.servers) this.#watch(server);
@@ -96,7 +102,21 @@ export class FaultyServers implements Breakable {
     if (isOfLinks(fault)) return this.#setLinks(undefined);
     const { node } = fault as Extract<Fault, { node: NodeId }>;
     if (this.lost.has(node)) return;
-    if (fault.kind === 'swapped-disk') this.#swapping.add(node);
+    if (fault.kind !== 'swapped-disk') return this.#restore(node, fault);
+    this.#swapping.add(node);
+    // A rolled-back disk is refused only while a peer that remembers more is up (docs/concepts/disks.md). A superseded
+    // one never counts, so the peers of a server that recovers may be killed meanwhile.
+    if (this.#lostDisk === 'recovers') await this.#restore(node, fault);
+    else await this.snares.suspendedFor(() => this.settled().then(() => this.#restore(node, fault)));
+    this.#swapping.delete(node);
+  }
+
+  /** Resolves when no server is about to be started any more. */
+  async settled(): Promise<void> {
+    await settleAll(this.#local.servers.map((server) => this.#inTurn(server, async () => {})));
+  }
+
+  async #restore(node: NodeId, fault: Fault): Promise<void> {
     await this.#inTurn(node, async () => {
       this.#out.delete(node);
       if (fault.kind === 'silence') return this.#tell(node, (admin) => admin.unsilence({}));
@@ -106,12 +126,6 @@ export class FaultyServers implements Breakable {
       if (isOfDisk(fault)) await this.#untilTakingPart(node);
       if (fault.kind === 'swapped-disk') await this.#swapDisks(node);
     });
-    this.#swapping.delete(node);
-  }
-
-  /** Resolves when no server is about to be started any more. */
-  async settled(): Promise<void> {
-    await settleAll(this.#local.servers.map((server) => this.#inTurn(server, async () => {})));
   }
 
   #watch(server: NodeId): void {
@@ -190,7 +204,7 @@ export class FaultyServers implements Breakable {
   async #swapDisks(server: NodeId): Promise<void> {
     const directory = this.#local.directoryOf(server);
     const [backup, former, empty] = [`${directory}.backup`, `${directory}.former`, `${directory}.empty`];
-    await sleep(pastBackupMs);
+    await this.#outdateBackup(server);
     await this.#crash(server);
     await rename(directory, former);
     await this.#startEmpty(server);
@@ -201,13 +215,23 @@ export class FaultyServers implements Breakable {
     for (const disk of outdated) {
       await rename(disk, directory);
       const late = sleep(refusedWithinMs, undefined, { ref: false });
-      await this.#expectRefusal(server, exitCodes.diskLost, / remembers /, 'its disk is out of date', late);
+      await this.#expectRefusal(server, exitCodes.diskLost, outdatedWords, 'its disk is out of date', late);
       await rm(directory, { recursive: true });
     }
     await rename(valid, directory);
     await rm(empty, { recursive: true, force: true });
     this.#out.delete(server);
     await this.#untilTakingPart(server);
+  }
+
+  /** Lets the server write, and restarts it: its handshake proves to every peer that it has more writes than its backup. */
+  async #outdateBackup(server: NodeId): Promise<void> {
+    await (this.#local.untilWritten?.(server) ?? sleep(pastBackupMs));
+    if (!this.#local.untilLinked) return;
+    await this.#crash(server);
+    this.#out.delete(server);
+    await this.#ensureRuns(server);
+    await this.#local.untilLinked(server);
   }
 
   async #startEmpty(server: NodeId): Promise<void> {

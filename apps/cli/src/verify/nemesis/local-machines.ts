@@ -24,4 +24,8 @@ export interface LocalMachines {
   untilAnswering(server: NodeId): Promise<void>;
   /** Resolves when the server takes part in all that it should, or has ended before. */
   untilTakingPart(server: NodeId): Promise<void>;
+  /** Resolves when the server has written to its disk since this call. Clients must be at work. */
+  untilWritten?(server: NodeId): Promise<void>;
+  /** Resolves when the server has a link to every other one. */
+  untilLinked?(server: NodeId): Promise<void>;
 }

@@ -1,5 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { Failpoint } from '@synod/transport/client';
+import { settleAll } from '../../settle-all.js';
 import { pause } from '../record/pause.js';
 
 export interface SnaresOptions {
@@ -37,6 +38,7 @@ export class Snares {
   readonly #set = new Map<NodeId, Snare>();
   /** How often each failpoint of a recovery was tried. */
   readonly #tries = new Map<string, number>();
+  #isSuspended = false;
 
   constructor(options: SnaresOptions) {
     this.#options = options;
@@ -44,7 +46,23 @@ export class Snares {
 
   /** Whether a server runs, and is to die nowhere yet. */
   isFree(server: NodeId): boolean {
-    return this.#options.isUp(server) && !this.#set.has(server);
+    return !this.#isSuspended && this.#options.isUp(server) && !this.#set.has(server);
+  }
+
+  /** Whether the server's death at this failpoint would be expected now. */
+  isSet(server: NodeId, name: string): boolean {
+    return this.#set.get(server)?.name === name;
+  }
+
+  /** Disarms every failpoint, then runs `work`. No server is free until it has ended. */
+  async suspendedFor(work: () => Promise<void>): Promise<void> {
+    this.#isSuspended = true;
+    try {
+      await settleAll([...this.#set.keys()].map((server) => this.#disarm(server)));
+      await work();
+    } finally {
+      this.#isSuspended = false;
+    }
   }
 
   /** Waits until a free server dies at a failpoint, and is up again: true. False if it did not in time. */
@@ -83,7 +101,8 @@ export class Snares {
     for (const peer of peers) {
       const name = this.#leastTried(atPeers);
       if (name === undefined || !this.#options.isUp(peer)) continue;
-      await this.#disarm(peer);
+      // A peer that dies meanwhile may get another failpoint as soon as it runs again.
+      while (this.#set.has(peer)) await this.#disarm(peer);
       const over = this.#waitFor(peer, name, recoveryMs, never);
       over.catch(() => {}); // then the server is down, and everybody knows
       await this.#options.arm(peer, { name, action: 'kill', hits: 1 });

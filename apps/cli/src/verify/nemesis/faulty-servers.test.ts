@@ -1,0 +1,87 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, expect, test } from '@jest/globals';
+import { exitCodes } from '@synod/paxos-server';
+import type { AdminConnection, Failpoint } from '@synod/transport/client';
+import { FaultyServers } from './faulty-servers.js';
+import type { LocalMachines } from './local-machines.js';
+
+const servers = ['S1', 'S2', 'S3'];
+const never = new AbortController().signal;
+const timeoutMs = 60_000;
+
+const folders: string[] = [];
+afterEach(() => folders.splice(0).forEach((folder) => rmSync(folder, { recursive: true })));
+
+/** Fake servers whose disks hold one file per write. `refusal`: the words with which a start on so many writes ends. */
+function fakeMachines(refusal: (writes: number) => string | undefined = () => undefined) {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-faulty-'));
+  folders.push(folder);
+  const events: string[] = [];
+  const running = new Set(servers);
+  const endings = new Map<string, string | undefined>();
+  const directoryOf = (server: string) => join(folder, server);
+  const writesOf = (server: string) => {
+    mkdirSync(directoryOf(server), { recursive: true });
+    return readdirSync(directoryOf(server)).length;
+  };
+  const write = (server: string) => writeFileSync(join(directoryOf(server), `${writesOf(server)}`), '');
+  servers.forEach(write);
+  const nothing = async () => {};
+  const local: LocalMachines = {
+    ...{ servers, directoryOf, pause: () => {}, resume: () => {}, untilAnswering: nothing, untilTakingPart: nothing },
+    isRunning: (server) => running.has(server),
+    launch: (server) => {
+      events.push(`${server} starts on ${writesOf(server)} writes`);
+      endings.set(server, refusal(writesOf(server)));
+      if (!endings.get(server)) running.add(server);
+    },
+    crash: async (server) => void running.delete(server),
+    ended: async (server) => endings.get(server) ?? new Promise<never>(() => {}),
+    exitCodeOf: () => exitCodes.diskLost,
+    untilWritten: async (server) => write(server),
+    untilLinked: async (server) => void events.push(`${server} is linked`),
+    admin: (server) => {
+      const setFailpoint = async ({ name, action }: Failpoint) => void events.push(`${server} ${name} ${action}`);
+      return { setFailpoint, setFaults: nothing, setLinks: nothing } as unknown as AdminConnection;
+    },
+  };
+  return { local, events };
+}
+
+test('a ledger server starts on its backup only when its peers know a later write and cannot be killed', async () => {
+  const free: string[] = [];
+  const { local, events } = fakeMachines((writes) => {
+    free.push(...servers.filter((server) => faulty.snares.isFree(server)));
+    if (writes === 0) return 'S1 starts with a disk that S2 does not know';
+    return writes === 1 && events.includes('S1 is linked') ? 'S2 remembers write 2 of S1' : undefined;
+  });
+  const faulty: FaultyServers = new FaultyServers({ local, lostDisk: 'stays out', seed: 1 });
+  const swap = { kind: 'swapped-disk', node: 'S1' } as const;
+  const snare = faulty.snares.set('S2', 'accept:after-write', timeoutMs, never);
+  await faulty.make(swap);
+  await faulty.heal(swap);
+  expect(events).toEqual([
+    'S2 accept:after-write kill',
+    'S2 accept:after-write off',
+    'S1 starts on 1 writes',
+    'S1 starts on 2 writes',
+    'S1 is linked',
+    'S1 starts on 0 writes',
+    'S1 starts on 1 writes',
+    'S1 starts on 2 writes',
+  ]);
+  expect(await snare).toBe(false);
+  expect(free).toEqual([]);
+  expect(servers.filter((server) => faulty.snares.isFree(server))).toEqual(servers);
+});
+
+test('a failpoint that waited behind the loss of a disk is not armed in the next process', async () => {
+  const { local, events } = fakeMachines();
+  const faulty = new FaultyServers({ local, lostDisk: 'recovers', seed: 1 });
+  const loss = faulty.make({ kind: 'lost-disk', node: 'S1' });
+  expect(await faulty.snares.set('S1', 'write:after-write', timeoutMs, never)).toBe(false);
+  await loss;
+  expect(events).toEqual(['S1 starts on 0 writes']);
+});
