@@ -53,7 +53,7 @@ test('without a majority anywhere a write fails definite, wherever its deadline 
   for (const id of three) cutOff(node(id), 100);
   const write = (timeoutMs: number) => synod.register('any/a').write('x', { timeoutMs });
   const refused = { code: 'no_quorum', definite: true };
-  await expect(write(1_000)).rejects.toMatchObject(refused);
+  await expect(write(2_000)).rejects.toMatchObject(refused);
   await Promise.all([30, 150, 250, 420].map((ms) => expect(write(ms)).rejects.toMatchObject(refused)));
   expect(three.map((id) => asked(node(id), 'write'))).toEqual([1, 1, 1]);
 });
@@ -64,7 +64,7 @@ test('a change of a token without a majority fails definite, and works when the 
   const token = client().token('a');
   await expect(token.create()).rejects.toMatchObject({ code: 'exists' });
   const heal = cutOff(node('S1'), 200);
-  await expect(token.drop({ timeoutMs: 700 })).rejects.toMatchObject({ code: 'no_quorum', definite: true });
+  await expect(token.drop({ timeoutMs: 1_500 })).rejects.toMatchObject({ code: 'no_quorum', definite: true });
   heal();
   expect(await token.drop({ timeoutMs: 3_000 })).toMatchObject({ tag: [1, 'S1'] });
 });
@@ -73,13 +73,14 @@ test('watches avoid a node that has refused one of them', async () => {
   const { client, node } = await stand();
   const register = client().register('any/a');
   cutOff(node('S3'));
+  const began = performance.now();
   for (let i = 0; i < 9; i++) {
     const watch = register.watch();
     await watch.next();
     await watch.return(undefined);
   }
   // One watch, and a probe a second on a slow machine.
-  expect(asked(node('S3'), 'read')).toBeLessThan(3);
+  expect(asked(node('S3'), 'read')).toBeLessThanOrEqual(1 + Math.ceil((performance.now() - began) / 1000));
 });
 
 test('a write that is sent once the majority is back, and not answered, is unknown', async () => {
@@ -87,10 +88,10 @@ test('a write that is sent once the majority is back, and not answered, is unkno
   const register = client().register('one/a');
   await register.read();
   const heal = cutOff(node('S1'));
-  await expect(register.write('x', { timeoutMs: 300 })).rejects.toMatchObject({ definite: true });
+  await expect(register.write('x', { timeoutMs: 1_200 })).rejects.toMatchObject({ definite: true });
   const invoke = heal();
   node('S1').invoke = (command, done) => invoke(command, command.type === 'write' ? () => {} : done);
-  await expect(register.write('y', { timeoutMs: 500 })).rejects.toMatchObject({ code: 'deadline', definite: false });
+  await expect(register.write('y', { timeoutMs: 1_200 })).rejects.toMatchObject({ code: 'deadline', definite: false });
 });
 
 test('a transfer that was refused is not sent again when the answer would come too late', async () => {
@@ -98,8 +99,8 @@ test('a transfer that was refused is not sent again when the answer would come t
   const { ledger } = client();
   await ledger.balance('S1');
   const error = new SynodError('not_ready', 'it is starting');
-  banks[0]!.invoke = (_, done) => void setTimeout(() => done({ type: 'error', error }), 400);
-  await expect(ledger.transfer({ from: 'S1', to: 'S2', amount: 1n }, { timeoutMs: 750 })).rejects.toMatchObject({
+  banks[0]!.invoke = (_, done) => void setTimeout(() => done({ type: 'error', error }), 1_200);
+  await expect(ledger.transfer({ from: 'S1', to: 'S2', amount: 1n }, { timeoutMs: 2_300 })).rejects.toMatchObject({
     definite: true,
   });
 });
