@@ -77,6 +77,16 @@ test('before a disk is recovered every peer, and the server, gets a failpoint th
   for (const server of servers) snares.gone(server);
 });
 
+test('a recovery does not wait for a peer that is paused before its failpoint could be disarmed', async () => {
+  const { told, snares } = setUp({ isUp: () => told.length < 2, knows: () => told.length < 2 });
+  snares.ofRecovery = { atServer: [], atPeers: ['copy:a'] };
+  const before = snares.set('S1', 'write:a', timeoutMs, never);
+  await snares.beforeRecovery('S3', ['S1']);
+  expect(told).toEqual(['S1 write:a kill', 'S1 write:a off']);
+  snares.caught('S1');
+  expect(await before).toBe(true);
+});
+
 test('a hunt goes first to failpoints at which no server has died, and ends with the signal', async () => {
   const stop = new AbortController();
   const names = ['a', 'b', 'c', 'd', 'e'];

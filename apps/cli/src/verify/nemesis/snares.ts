@@ -101,8 +101,9 @@ export class Snares {
     for (const peer of peers) {
       const name = this.#leastTried(atPeers);
       if (name === undefined || !this.#options.isUp(peer)) continue;
-      // A peer that dies meanwhile may get another failpoint as soon as it runs again.
-      while (this.#set.has(peer)) await this.#disarm(peer);
+      // Meanwhile the peer may die and get another failpoint, or be paused until this fault has been made.
+      while (this.#set.has(peer) && this.#options.isUp(peer)) await this.#tryDisarm(peer, this.#set.get(peer)!);
+      if (this.#set.has(peer)) continue;
       const over = this.#waitFor(peer, name, recoveryMs, never);
       over.catch(() => {}); // then the server is down, and everybody knows
       await this.#options.arm(peer, { name, action: 'kill', hits: 1 });
@@ -123,12 +124,12 @@ export class Snares {
   /** Whoever waits for it is told that the server did not die. Until the server knows, it may. */
   async #disarm(server: NodeId): Promise<void> {
     const snare = this.#set.get(server);
-    while (snare && this.#set.get(server) === snare) {
-      if (await this.#options.arm(server, { name: snare.name, action: 'off', hits: 0 })) {
-        return this.#end(server, snare, false);
-      }
-      await pause(againMs, never);
-    }
+    while (snare && this.#set.get(server) === snare) await this.#tryDisarm(server, snare);
+  }
+
+  async #tryDisarm(server: NodeId, snare: Snare): Promise<void> {
+    if (await this.#options.arm(server, { name: snare.name, action: 'off', hits: 0 })) this.#end(server, snare, false);
+    else await pause(againMs, never);
   }
 
   async #waitFor(server: NodeId, name: string, withinMs: number, signal: AbortSignal): Promise<boolean> {
