@@ -56,6 +56,7 @@ export function exitCodeOfRequest(error: SynodError): ExitCode {
     case 'disk_lost':
     case 'disk_cut':
     case 'replaced':
+    case 'removed':
     case 'corrupt':
     case 'storage_failed':
     case 'cancelled':

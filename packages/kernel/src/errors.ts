@@ -15,6 +15,7 @@
  * - `disk_lost`: the disk is empty although peers remember this node.
  * - `disk_cut`: the disk holds less than peers remember.
  * - `replaced`: another disk or address has permanently replaced this server.
+ * - `removed`: this server was removed from its cluster.
  * - `corrupt`: stored data fails its checksums.
  * - `storage_failed`: a write failed, and no later write is trusted.
  * - `config`: the configuration is invalid; the message names the field.
@@ -42,6 +43,7 @@ export type ErrorCode =
   | 'disk_lost'
   | 'disk_cut'
   | 'replaced'
+  | 'removed'
   | 'corrupt'
   | 'storage_failed'
   | 'config'

@@ -12,5 +12,7 @@ export { usesProxy, type CallOptions, type ConnectionOptions } from './connectio
 export type { NodeDescription, ServerAddress } from './node/node-backend.js';
 export { NodeConnection, type WatchedEvent, type WatchedMessage } from './node/node-connection.js';
 export { checkKey } from './encoding/name-checks.js';
+export type { NewMember, ReplicaMember, ReplicaStatus } from './replica/replica-backend.js';
+export { ReplicaConnection } from './replica/replica-connection.js';
 export type { SilenceReport } from './silence/topic.js';
 export type { Session, SessionOptions, Submission } from './session/session-stream.js';

@@ -1,5 +1,5 @@
 /**
- * gRPC that knows no application: a host, connections, peer links, sessions, and the node and admin services.
+ * gRPC that knows no application: a host, connections, peer links, sessions, and the node, admin and replica services.
  *
  * @packageDocumentation
  */
@@ -9,15 +9,19 @@ export {
   AdminConnection,
   checkKey,
   NodeConnection,
+  ReplicaConnection,
   usesProxy,
   type CallOptions,
   type ConnectionOptions,
   type Failpoint,
   type FailpointState,
   type LinkFaults,
+  type NewMember,
   type NodeDescription,
   type Replaced,
   type Replacement,
+  type ReplicaMember,
+  type ReplicaStatus,
   type ServerAddress,
   type Session,
   type SessionOptions,
@@ -36,6 +40,7 @@ export {
   GrpcHost,
   nodeService,
   PeerLinks,
+  replicaService,
   silenceGrpcLog,
   Silences,
   wholeServer,
@@ -56,6 +61,7 @@ export {
   type NodeBackend,
   type PeerLinksOptions,
   type PerformanceOptions,
+  type ReplicaBackend,
   type ReportChange,
   type ReportSource,
   type Topic,

@@ -22,6 +22,8 @@ export { nodeService } from './node/node-service.js';
 export type { ReportChange, ReportSource } from './node/report-source.js';
 export type { LinkMember } from './peer/link-members.js';
 export { PeerLinks, type PeerLinksOptions } from './peer/peer-links.js';
+export type { ReplicaBackend } from './replica/replica-backend.js';
+export { replicaService } from './replica/replica-service.js';
 export { Backlog } from './session/backlog.js';
 export { Silences, type NewSilence } from './silence/silences.js';
 export { wholeServer, type Muting, type Topic } from './silence/topic.js';

@@ -3,6 +3,7 @@
  *
  * @packageDocumentation
  */
+export { replicaService, type ReplicaBackend } from '@synod/rpc/server';
 export type { Application, Build, Recovered } from './application.js';
 export { DataDirectoryError, type StoreConfiguration } from './data-directory.js';
 export { RequestGate } from './handlers/request-gate.js';

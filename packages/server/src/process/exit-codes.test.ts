@@ -10,6 +10,7 @@ test.each([
   [3, new SynodError('storage_failed', '')],
   [4, new SynodError('disk_lost', '')],
   [4, new SynodError('disk_cut', '')],
+  [4, new SynodError('removed', '')],
   [1, new SynodError('internal', '')],
   [1, new InvariantError('')],
   [1, 'thrown text'],

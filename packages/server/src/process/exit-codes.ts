@@ -10,7 +10,7 @@ export const exitCodes = {
   configuration: 2,
   /** The data directory is in use, someone else's, damaged, or its disk fails. */
   dataDirectory: 3,
-  /** The data directory is empty, another one, or holds less than it did, and peers remember. */
+  /** The data directory is empty, another one, or holds less than it did, and peers remember; or the server was removed. */
   diskLost: 4,
 } as const;
 
@@ -25,6 +25,7 @@ export function exitCodeOf(error: unknown): number {
     case 'disk_lost':
     case 'disk_cut':
     case 'replaced':
+    case 'removed':
       return exitCodes.diskLost;
     default:
       return exitCodes.other;

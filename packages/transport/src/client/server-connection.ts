@@ -3,6 +3,7 @@ import { AdminConnection } from '@synod/rpc/internal/admin/admin-connection';
 import type { ConnectionOptions } from '@synod/rpc/internal/connection/call-options';
 import { Connection } from '@synod/rpc/internal/connection/connection';
 import { NodeConnection } from '@synod/rpc/internal/node/node-connection';
+import { ReplicaConnection } from '@synod/rpc/internal/replica/replica-connection';
 import { LedgerConnection } from '../ledger/ledger-connection.js';
 import { RegisterConnection } from '../register/register-connection.js';
 import { TokenConnection } from '../token/token-connection.js';
@@ -13,6 +14,7 @@ export class ServerConnection {
   readonly ledger: LedgerConnection;
   readonly registers: RegisterConnection;
   readonly tokens: TokenConnection;
+  readonly replica: ReplicaConnection;
   readonly admin: AdminConnection;
   readonly #connection: Connection;
 
@@ -23,6 +25,7 @@ export class ServerConnection {
     this.ledger = new LedgerConnection(this.#connection);
     this.registers = new RegisterConnection(this.#connection);
     this.tokens = new TokenConnection(this.#connection);
+    this.replica = new ReplicaConnection(this.#connection);
     this.admin = new AdminConnection(this.#connection);
   }
 
