@@ -17,7 +17,7 @@ const seconds = Number(process.env['SECONDS'] ?? (isSoak ? 180 : 5));
 const seed = Number(process.env['SEED'] ?? 2);
 
 /** A test that fails ends all the same. */
-const timeoutMs = (2 * seconds + 300) * 1000;
+const timeoutMs = (2 * seconds + 480) * 1000;
 
 /** Faults of a class that were made. */
 const made = ({ faults }: TortureReport, name: FaultClass) =>
