@@ -2,7 +2,7 @@ import { afterEach, expect, test } from '@jest/globals';
 import { cleanup, render } from 'ink-testing-library';
 import { App } from './app.js';
 import { Keyboard } from './keyboard.js';
-import { sizeOf } from './run-tui.js';
+import { sizeOf } from './terminal.js';
 import type { Feed } from './feed.js';
 import { Session } from './session.js';
 import { after, cluster, five, noonMs, report } from '../test/bank.js';

@@ -1,7 +1,7 @@
 import { render, type Instance } from 'ink';
 import { App } from './app.js';
+import type { Display } from './display.js';
 import { maxFps } from './frame-cap.js';
-import type { Session } from './session.js';
 import { themeOf } from './theme.js';
 
 /** Where the app is drawn. */
@@ -11,7 +11,7 @@ export interface Surface {
 }
 
 /** Draws the session until it is unmounted. */
-export function drawApp(session: Session, { stdout, env }: Surface): Instance {
+export function drawApp(session: Display, { stdout, env }: Surface): Instance {
   return render(<App session={session} theme={themeOf(env)} />, {
     stdout,
     patchConsole: false,

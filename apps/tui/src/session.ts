@@ -1,7 +1,9 @@
 import type { Commands } from './commands.js';
+import type { Display } from './display.js';
 import type { Feed, Want } from './feed.js';
 import { calmMs, FrameCap } from './frame-cap.js';
 import { bodyRows, isTooSmall } from './chrome/areas.js';
+import { screen } from './chrome/screen.js';
 import type { KeyPress } from './input/key-presses.js';
 import { bindingFor } from './input/keymap.js';
 import type { Size } from './layout/line.js';
@@ -51,8 +53,25 @@ function standingOf({ servers }: Model): string {
     .join(' ');
 }
 
+let lines = 0;
+
+/** What this process itself wanted to print, as an event. */
+function printed(message: string): Input {
+  const timeMs = Date.now();
+  const event = {
+    sequence: ++lines,
+    timeMs,
+    server: 'here',
+    level: 'warn',
+    kind: 'output',
+    message,
+    fields: {},
+  } as const;
+  return { timeMs, news: { type: 'event', event, missed: 0 } };
+}
+
 /** One person at one terminal: takes news and keys, and tells at most 15 times a second that there is something new. */
-export class Session {
+export class Session implements Display {
   readonly #around: Surroundings;
   readonly #frames = new FrameCap(() => this.#show());
   readonly #listeners = new Set<() => void>();
@@ -80,6 +99,15 @@ export class Session {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   };
+
+  draw(): ReturnType<Display['draw']> {
+    const { model, ui } = this.#shown;
+    return { lines: screen(model, ui, this.commands), size: ui.size };
+  }
+
+  print(line: string): void {
+    this.deliver([printed(line)]);
+  }
 
   deliver(inputs: readonly Input[]): void {
     const before = this.#model;

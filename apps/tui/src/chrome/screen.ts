@@ -48,7 +48,8 @@ function middle(model: Model, ui: Ui, commands: Commands): Line[] {
   return [...exactly(views[ui.view].draw(scene, ui.views[ui.view], size), room, size.columns), ...bottom];
 }
 
-function exactly(lines: readonly Line[], rows: number, columns: number): Line[] {
+/** Cuts or fills lines to exactly this size. */
+export function exactly(lines: readonly Line[], rows: number, columns: number): Line[] {
   return Array.from({ length: rows }, (_, i) => fit(lines[i] ?? blank, columns));
 }
 

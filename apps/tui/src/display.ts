@@ -1,0 +1,17 @@
+import type { KeyPress } from './input/key-presses.js';
+import type { Line, Size } from './layout/line.js';
+
+/** The content of a full-screen terminal, and what it does with keys. */
+export interface Display {
+  /** Calls `listener` whenever there is something new to draw, until the returned function is called. */
+  readonly subscribe: (listener: () => void) => () => void;
+  /** For React: returns the same value until the listeners are called. */
+  readonly shown: () => unknown;
+  /** Renders what is shown. */
+  draw(): { readonly lines: readonly Line[]; readonly size: Size };
+  press(key: KeyPress): void;
+  resize(size: Size): void;
+  /** Receives a line that this process tried to print, which would have broken the screen. */
+  print(line: string): void;
+  close(): void;
+}

@@ -1,0 +1,32 @@
+import { expect, test } from '@jest/globals';
+import { textOf } from '../layout/line.js';
+import { replicaScreen, type ReplicaOverview, type ReplicaRow } from './replica-screen.js';
+
+const snapshot = { height: 1000, index: 4000, bytes: 1536 };
+const s1: ReplicaRow = {
+  id: 'S1',
+  address: '10.0.0.1:7001',
+  role: 'voter',
+  state: 'up',
+  height: 1200,
+  index: 5000,
+  lag: 0,
+  snapshot,
+};
+const unknown = { height: undefined, index: undefined, lag: undefined, snapshot: undefined };
+const s2: ReplicaRow = { id: 'S2', address: '10.0.0.2:7001', role: 'learner', state: 'down', ...unknown };
+const overview: ReplicaOverview = { cluster: 'words', leader: 'S1', hasMajority: true, members: [s1, s2] };
+const events = ['first', 'second', 'third'].map((text) => ({ timeMs: new Date(2020, 0, 1, 12).getTime(), text }));
+
+function draw(shown: ReplicaOverview, columns: number, rows: number): string[] {
+  return replicaScreen(shown, events, { columns, rows }).map((line) => textOf(line).trimEnd());
+}
+
+test('shows the leader, the members and the latest events that fit', () => {
+  expect(draw(overview, 80, 10)).toMatchSnapshot();
+});
+
+test('a small screen keeps role, state and lag, and counts the members that it leaves out', () => {
+  const members = Array.from({ length: 9 }, (_, i) => ({ ...s1, id: `S${i + 1}` }));
+  expect(draw({ ...overview, leader: undefined, hasMajority: false, members }, 44, 7)).toMatchSnapshot();
+});

@@ -1,0 +1,104 @@
+import type { NodeId } from '@synod/kernel';
+import { exactly } from '../chrome/screen.js';
+import { blank, join, line, span, type Line, type Size, type Style } from '../layout/line.js';
+import { stack } from '../layout/stack.js';
+import { table, type Column } from '../layout/table.js';
+import { clock } from '../layout/text.js';
+import { fitBoth, rule } from '../layout/width.js';
+import { stateSigns } from '../views/server-sign.js';
+
+/** A cluster of replicas, put together from the statuses of its servers. */
+export interface ReplicaOverview {
+  readonly cluster: string;
+  readonly leader: NodeId | undefined;
+  readonly hasMajority: boolean;
+  readonly members: readonly ReplicaRow[];
+}
+
+/** One member. Its height, index and snapshot are known only while it responds. */
+export interface ReplicaRow {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly role: 'voter' | 'joining' | 'learner';
+  /** `disconnected`: it responds, but has no link to the leader. `unreachable`: the reverse. `down`: neither. */
+  readonly state: 'up' | 'disconnected' | 'unreachable' | 'down';
+  readonly height: number | undefined;
+  readonly index: number | undefined;
+  /** How many blocks it is behind. */
+  readonly lag: number | undefined;
+  readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;
+}
+
+/** A change in the cluster, such as a new leader. */
+export interface ReplicaEvent {
+  readonly timeMs: number;
+  readonly text: string;
+}
+
+const columns: readonly Column[] = [
+  { title: 'server', max: 16 },
+  { title: 'address', priority: 2, max: 28 },
+  { title: 'role' },
+  { title: 'state' },
+  { title: 'height', align: 'right', priority: 1 },
+  { title: 'commands', align: 'right', priority: 3 },
+  { title: 'lag', align: 'right' },
+  { title: 'snapshot', priority: 1 },
+];
+
+const signs: Readonly<Record<ReplicaRow['state'], { readonly sign: string; readonly style: Style }>> = {
+  ...stateSigns,
+  unreachable: stateSigns.silent,
+};
+
+/** Renders the whole screen: the members, and as many of the latest events as fit below them. */
+export function replicaScreen(overview: ReplicaOverview, events: readonly ReplicaEvent[], size: Size): Line[] {
+  const rows = size.rows - 1;
+  const room = Math.max(1, rows - 2);
+  const { members } = overview;
+  const shown = members.length > room ? members.slice(0, room - 1) : members;
+  const memberLines = [
+    ...table(
+      columns,
+      shown.map((member) => cells(member, overview.leader)),
+      size.columns,
+    ),
+    ...(shown.length < members.length ? [line(`… and ${members.length - shown.length} more`, 'quiet')] : []),
+  ];
+  // The header, the rule and two blank lines take four rows.
+  const latest = events.slice(Math.max(0, events.length - (rows - memberLines.length - 4)));
+  const eventLines = latest.map(({ timeMs, text }) => join(span(`${clock(timeMs)}  `, 'quiet'), text));
+  const log = latest.length === 0 ? [] : [rule(line('Events '), '', size.columns), ...eventLines];
+  const body = stack([[header(overview, size.columns)], memberLines, log], rows);
+  const footer = join(' ', span('q', 'accent'), ' quit');
+  return exactly([...Array.from({ length: rows }, (_, i) => body[i] ?? blank), footer], size.rows, size.columns);
+}
+
+function header({ cluster, leader, hasMajority, members }: ReplicaOverview, width: number): Line {
+  const up = members.filter(({ state }) => state === 'up').length;
+  const left = join(
+    span(' Synod ', 'strong'),
+    span(`${cluster} `, 'quiet'),
+    span(` ${signs.up.sign} ${up} of ${members.length} up`, up === members.length ? 'good' : 'warn'),
+  );
+  const leadership = leader === undefined ? line('no leader ', 'warn') : line(`▸ ${leader} leads `, 'accent');
+  const problem = members.every(({ state }) => state === 'down') ? 'no server responds' : 'no majority';
+  return fitBoth(left, hasMajority ? leadership : line(`✗ ${problem} `, 'bad'), width);
+}
+
+function cells(member: ReplicaRow, leader: NodeId | undefined): Line[] {
+  const { id, address, role, state, height, index, lag, snapshot } = member;
+  return [
+    line(id, 'strong'),
+    line(address, 'quiet'),
+    id === leader ? line('leader', 'accent') : line(role),
+    line(`${signs[state].sign} ${state}`, signs[state].style),
+    ...[height, index, lag].map((value) => line(value?.toLocaleString('en-US') ?? '–')),
+    line(snapshot ? `${byteSize(snapshot.bytes)} at ${snapshot.height.toLocaleString('en-US')}` : '–'),
+  ];
+}
+
+function byteSize(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGT'[power - 1]}iB`;
+}

@@ -1,0 +1,122 @@
+import { SynodError } from '@synod/kernel';
+import type { Instance } from 'ink';
+import type { Display } from './display.js';
+import { divertOutput } from './divert-output.js';
+import { FrameCap } from './frame-cap.js';
+import { Keyboard } from './keyboard.js';
+import type { Size } from './layout/line.js';
+
+/** The terminal to draw on. */
+export interface TerminalOptions {
+  /** Ends it, as `quit` would. */
+  readonly signal?: AbortSignal;
+  /** Default: those of the process. */
+  readonly stdin?: NodeJS.ReadStream;
+  readonly stdout?: NodeJS.WriteStream;
+  readonly env?: Readonly<Record<string, string | undefined>>;
+}
+
+/** A screen of its own without a cursor, on which a paste is told from keys (mode 2004). */
+const enterScreen = '\u001b[?1049h\u001b[?25l\u001b[?2004h\u001b[2J\u001b[H';
+const clearScreen = '\u001b[2J\u001b[H';
+const leaveScreen = '\u001b[?2004l\u001b[?25h\u001b[?1049l';
+
+/**
+ * Shows the display that `open` returns until it calls `leave` or the signal aborts. Restores the screen however the
+ * process ends, except by SIGKILL. Rejects with `SynodError` `invalid_argument` if there is no terminal.
+ */
+export async function runDisplay(
+  { stdin = process.stdin, stdout = process.stdout, env = process.env, signal }: TerminalOptions,
+  open: (size: Size, leave: () => void) => Display,
+): Promise<void> {
+  if (!isTerminal(stdin, stdout, env)) {
+    throw new SynodError('invalid_argument', 'the terminal interface needs a terminal for input and output');
+  }
+  const { drawApp } = await import('./draw-app.js'); // half of what the command line would load, for all but this
+  const { promise: left, resolve: leave, reject: fail } = withResolvers();
+  const display = open(sizeOf(stdout), leave);
+  const keyboard = new Keyboard(stdin, (key) => display.press(key));
+  const frames = wholeFrames(stdout);
+  const draw = (): Instance => {
+    const app = drawApp(display, { stdout: frames, env });
+    app.waitUntilExit().catch(fail);
+    return app;
+  };
+  // What Ink believes to be on a terminal of another size is not there any more: it begins anew.
+  const resized = new FrameCap(() => {
+    app.unmount();
+    stdout.write(clearScreen);
+    display.resize(sizeOf(stdout));
+    app = draw();
+  });
+  const onResize = () => resized.request();
+  const restore = () => stdout.write(leaveScreen);
+  const diverted = divertOutput((line) => display.print(line));
+  process.once('exit', restore);
+  stdout.on('resize', onResize);
+  signal?.addEventListener('abort', () => leave(), { once: true });
+  if (signal?.aborted) leave();
+  keyboard.take();
+  stdout.write(enterScreen);
+  let app = draw();
+  try {
+    await left;
+  } finally {
+    stdout.off('resize', onResize);
+    resized.cancel();
+    display.close();
+    app.unmount();
+    keyboard.giveBack();
+    restore();
+    process.off('exit', restore);
+    diverted.restore();
+  }
+}
+
+/** Whether there is one that can be drawn on: otherwise the line menu is what people get. */
+export function isTerminal(
+  stdin: NodeJS.ReadStream,
+  stdout: NodeJS.WriteStream,
+  env: NonNullable<TerminalOptions['env']> = process.env,
+): boolean {
+  return Boolean(stdin.isTTY && stdout.isTTY) && typeof stdin.setRawMode === 'function' && env['TERM'] !== 'dumb';
+}
+
+/**
+ * What may be drawn on: Ink clears the whole screen at each frame that is as high as the terminal. One that does not know
+ * its size says nothing, or 0.
+ */
+export function sizeOf({ columns, rows }: { readonly columns?: number; readonly rows?: number }): Size {
+  return { columns: columns || 80, rows: (rows || 24) - 1 };
+}
+
+function withResolvers(): { promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void } {
+  let resolve: () => void = () => undefined;
+  let reject: (error: unknown) => void = () => undefined;
+  const promise = new Promise<void>((onLeft, onFailed) => {
+    resolve = onLeft;
+    reject = onFailed;
+  });
+  return { promise, resolve, reject };
+}
+
+const begin = '\u001b[?2026h';
+const end = '\u001b[?2026l';
+
+/**
+ * A terminal as Ink gets it: what is written at once is also shown at once, so that nobody sees half a frame. That is
+ * synchronized output, DEC private mode 2026; terminals that do not know it leave it unnoticed.
+ * https://gist.github.com/christianparpart/d8a62cc1ab659194337d73e399004036
+ */
+function wholeFrames(stdout: NodeJS.WriteStream): NodeJS.WriteStream {
+  const write = (data: string | Uint8Array) => stdout.write(typeof data === 'string' ? begin + data + end : data);
+  return new Proxy(stdout, {
+    get(target, name) {
+      if (name === 'write') return write;
+      // A terminal that does not know its size says 0: every frame would be too high for it, and Ink clear all before.
+      if (name === 'rows') return target.rows || undefined;
+      const value: unknown = Reflect.get(target, name);
+      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
+    },
+  });
+}
