@@ -10,7 +10,7 @@ beforeAll(async () => {
 afterAll(() => temporary?.close());
 beforeEach(async () => {
   const { id, servers } = temporary.local.cluster;
-  remote = await RemoteLedger.open({ id, servers, hasLedger: true, hasRegisters: false });
+  remote = await RemoteLedger.open({ id, servers });
   await remote.setLinks((server) => (server === 'S3' ? [] : ['S1', 'S2']));
 });
 afterEach(() => remote.close());
@@ -37,7 +37,7 @@ test('who looks at a cluster from elsewhere gives it back the links that it had'
 
 test('… but not if others have changed them', async () => {
   const { id, servers } = temporary.local.cluster;
-  const watching = await RemoteLedger.open({ id, servers, hasLedger: true, hasRegisters: false });
+  const watching = await RemoteLedger.open({ id, servers });
   await remote.restoreLinks();
   await watching.restoreLinks();
   await temporary.local.settle(temporary.local.servers);

@@ -78,12 +78,17 @@ async function untilReplaced(
   replacement: { server: string; disk: string; address: string },
   left: () => number,
 ): Promise<Replaced> {
+  let mayHaveHappened = false;
   for (let turn = 0; ; turn++) {
     const address = asked[turn % asked.length]!;
     try {
       return await within(address, ({ admin }) => admin.replace(replacement, { timeoutMs: left() }));
     } catch (error) {
-      if (!(error instanceof SynodError) || !passing.includes(error.code) || left() <= pauseMs) throw error;
+      if (!(error instanceof SynodError)) throw error;
+      mayHaveHappened ||= !error.definite;
+      if (!passing.includes(error.code) || left() <= pauseMs) {
+        throw new SynodError(error.code, error.message, { definite: !mayHaveHappened, cause: error });
+      }
     }
     if (turn % asked.length === asked.length - 1) await sleep(pauseMs);
   }

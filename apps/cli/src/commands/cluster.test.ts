@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { defaultCluster, freePorts, type Cluster } from '@synod/cluster';
+import { SynodError } from '@synod/kernel';
 import { startPaxosServer, type PaxosServer, type PaxosServerOptions } from '@synod/paxos-server';
 import { LedgerConnection } from '@synod/transport/client';
 import { adminService, GrpcHost, nodeService, type AdminBackend, type NodeBackend } from '@synod/transport/server';
@@ -21,6 +22,28 @@ describe('a server of registers', () => {
     servers = await RegisterServers.start({ tokens: ['101'] });
   });
   afterAll(() => servers.close());
+
+  test('is listed with its peers, but cannot be added or removed', async () => {
+    const connect = ['--connect', servers.addressOf('S2')];
+    const { members } = JSON.parse((await runMain('cluster', 'list', '--json', ...connect)).stdout) as {
+      members: unknown;
+    };
+    const disk = expect.stringMatching(/^[0-9a-f]{16}$/);
+    expect(members).toEqual(
+      ['S1', 'S2', 'S3'].map((id) => ({ id, address: servers.addressOf(id), state: 'up', disk })),
+    );
+    for (const change of [
+      ['add', 'S4', await freeAddress()],
+      ['remove', 'S3'],
+    ]) {
+      expect(await runMain('cluster', ...change, ...connect)).toEqual({
+        code: exitCodes.usage,
+        stdout: '',
+        stderr:
+          'synod: cluster test has a fixed set of servers: only replicas can be added and removed; see synod cluster replace\n',
+      });
+    }
+  });
 
   test('is replaced, and once more with the same answer', async () => {
     await servers.stop('S3');
@@ -102,6 +125,10 @@ describe('a server of the ledger', () => {
 
   test('is replaced by a block; what is lost is said', async () => {
     await running.get('S3')!.stop();
+    const listed = await runMain('cluster', 'list', '--connect', cluster.servers[0]!.address);
+    expect(listed.stdout).toMatch(
+      /^cluster .+\n {2}server +address +state +disk\n.* up .*\n.* up .*\n {2}S3 .* down +-\n$/,
+    );
     const address = await freeAddress();
     await start('S3', { dataDirectory: join(folder, 'S3-new'), listen: address, replacement: true });
     const { code, stdout } = await runMain('cluster', 'replace', 'S3', address);
@@ -131,6 +158,24 @@ test('a server of a replicated log has no transfers: nothing that it answered is
       'old disk: no acknowledged write is lost, because a majority holds its blocks',
       '',
     ]);
+  } finally {
+    await host.close(0);
+  }
+});
+
+test('a replacement whose first attempt may have succeeded has an unknown outcome', async () => {
+  const address = await freeAddress();
+  const servers = [{ id: 'S1', address }];
+  const description = { cluster: 'words', server: 'S1', servers, services: [], disk: 'a'.repeat(16), waits: true };
+  const errors = [new SynodError('no_quorum', 'no majority', { definite: false }), new SynodError('refused', 'no')];
+  const replace: AdminBackend['replace'] = () => Promise.reject(errors.shift()!);
+  const services = [
+    nodeService({ description: { ...description, since: 0 } } as unknown as NodeBackend),
+    adminService({ replace } as AdminBackend, { allowFaults: false }),
+  ];
+  const host = await GrpcHost.listen({ address, services });
+  try {
+    expect((await runMain('cluster', 'replace', 'S1', address, '--connect', address)).code).toBe(exitCodes.unknown);
   } finally {
     await host.close(0);
   }

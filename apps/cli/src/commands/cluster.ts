@@ -1,8 +1,11 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { addressPattern, quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
+import { renderAdded, renderMembers } from './answers/member-answers.js';
 import { renderReplaced } from './answers/replace-answer.js';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
+import { addServer, removeServer } from '../cluster/change-members.js';
+import { listMembers } from '../cluster/list-members.js';
 import { replaceServer } from '../cluster/replace-server.js';
 import { writeFound } from './write-out.js';
 import { milliseconds } from './arguments.js';
@@ -14,43 +17,119 @@ type End = (code: ExitCode) => void;
 interface ReplaceChoices {
   readonly connect: string | undefined;
   /** Seconds on the command line, milliseconds here. */
-  readonly timeout: number | undefined;
+  readonly timeout: number;
   readonly json: boolean;
+}
+
+interface ClusterChoices extends ReplaceChoices {
+  readonly connect: string;
+}
+
+interface AddChoices extends ClusterChoices {
+  readonly learner?: true;
+  readonly voter?: true;
 }
 
 const maxTimeout = 3_600;
 const defaultTimeoutMs = 30_000;
+const listTimeoutMs = 3_000;
 
-/** `synod cluster replace`: another server, on another disk, takes the place of one that is gone. */
+/** `synod cluster`: lists, adds, removes and replaces servers. */
 export function addCluster(program: Command, end: End): void {
   const cluster = program.command('cluster').description('manage cluster membership');
-  cluster
+  const listing = cluster
+    .command('list')
+    .description('show the members, and for replicas their roles, lag and snapshots');
+  withOptions(withConnect(listing), 'how long to wait for a server', listTimeoutMs).action((choices: ClusterChoices) =>
+    list(choices, end),
+  );
+  const adding = cluster
+    .command('add')
+    .argument('<server>', 'name of the new server, such as S4')
+    .argument('<host:port>', 'address at which the other servers reach it')
+    .description('add a server to a cluster of replicas')
+    .addOption(new Option('--learner', 'it applies commands but does not vote').conflicts('voter'))
+    .option('--voter', 'it votes once it has caught up (default for a new server)');
+  withOptions(withConnect(adding)).action((server: string, address: string, choices: AddChoices) =>
+    add(server, address, choices, end),
+  );
+  const removing = cluster
+    .command('remove')
+    .argument('<server>', 'name of the server to remove, such as S4')
+    .description('remove a server from a cluster of replicas');
+  withOptions(withConnect(removing)).action((server: string, choices: ClusterChoices) => remove(server, choices, end));
+  const replacing = cluster
     .command('replace')
     .argument('<server>', 'name of the server to replace, such as S4')
     .argument('<host:port>', 'address of the new server')
     .description('replace a permanently lost server with a new one that was started with --replacement')
-    .option('--connect <host:port,…>', 'servers to contact (default: those in the configuration of the new server)')
-    .option(
-      '--timeout <seconds>',
-      `how long to keep retrying (default: ${defaultTimeoutMs / 1000})`,
-      milliseconds({ least: 1, most: maxTimeout }),
+    .option('--connect <host:port,…>', 'servers to contact (default: those in the configuration of the new server)');
+  withOptions(replacing).action((server: string, address: string, choices: ReplaceChoices) =>
+    replace(server, address, choices, end),
+  );
+}
+
+function withConnect(command: Command): Command {
+  return command.requiredOption(
+    '--connect <host:port,…>',
+    'addresses of one or more servers; the others are discovered',
+  );
+}
+
+function withOptions(command: Command, timeout = 'how long to keep retrying', timeoutMs = defaultTimeoutMs): Command {
+  return command
+    .addOption(
+      new Option('--timeout <seconds>', timeout)
+        .argParser(milliseconds({ least: 1, most: maxTimeout }))
+        .default(timeoutMs, String(timeoutMs / 1000)),
     )
     .option('--json', 'print the result or the error as one JSON object', false)
-    .addHelpText('after', exitCodeHelp)
-    .action((server: string, address: string, choices: ReplaceChoices) => replace(server, address, choices, end));
+    .addHelpText('after', exitCodeHelp);
+}
+
+function list({ connect, timeout, json }: ClusterChoices, end: End): Promise<void> {
+  return request(
+    async () => writeFound(await listMembers(addressesIn(connect), timeout), { json, render: renderMembers }),
+    { json, end },
+  );
+}
+
+function add(id: string, address: string, choices: AddChoices, end: End): Promise<void> {
+  const { connect, timeout, json, voter, learner = voter ? false : undefined } = choices;
+  return request(
+    async () => {
+      checkAddress(address);
+      const answer = await addServer(addressesIn(connect), { id, address, learner }, timeout);
+      await writeFound(answer, { json, render: renderAdded });
+    },
+    { json, end },
+  );
+}
+
+function remove(server: string, { connect, timeout, json }: ClusterChoices, end: End): Promise<void> {
+  return request(
+    async () => {
+      await removeServer(addressesIn(connect), server, timeout);
+      await writeFound({ server, removed: true }, { json, render: () => [`${server} was removed`] });
+    },
+    { json, end },
+  );
 }
 
 function replace(server: string, address: string, choices: ReplaceChoices, end: End): Promise<void> {
-  const { connect, timeout: timeoutMs = defaultTimeoutMs, json } = choices;
+  const { connect, timeout: timeoutMs, json } = choices;
   return request(
     async () => {
-      if (!addressPattern.test(address)) {
-        throw new SynodError('invalid_argument', `${quote(address)} is not host:port, for example 127.0.0.1:7001`);
-      }
+      checkAddress(address);
       const ask = connect === undefined ? undefined : addressesIn(connect);
       const { answer, hasLedger } = await replaceServer({ server, address, ask, timeoutMs });
       await writeFound(answer, { json, render: (found) => renderReplaced(found, hasLedger) });
     },
     { json, end },
   );
+}
+
+function checkAddress(address: string): void {
+  if (addressPattern.test(address)) return;
+  throw new SynodError('invalid_argument', `${quote(address)} is not host:port, for example 127.0.0.1:7001`);
 }

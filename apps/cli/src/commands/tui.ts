@@ -9,10 +9,11 @@ import { Operator } from '../shell/menu/operator.js';
 import { RegisterOperator } from '../shell/menu/register-operator.js';
 import { Player } from '../shell/play/player.js';
 import { openClusters, type RemoteCluster } from '../cluster/remote-cluster/remote-cluster.js';
-import type { NamedServers } from '../cluster/remote-cluster/find-clusters.js';
+import { findClusters, onlyCluster, type NamedServers } from '../cluster/remote-cluster/find-clusters.js';
 import { Screen } from '../shell/screen.js';
 import { untilSignal } from '../signals.js';
 import { LocalFeed } from '../shell/terminal/local-feed.js';
+import { showReplicas } from '../shell/terminal/show-replicas.js';
 import { showTerminal } from '../shell/terminal/show-terminal.js';
 import { readSets, readText } from './transaction-source.js';
 import type { TransactionFile } from '@synod/ledger/file';
@@ -43,15 +44,20 @@ export function addTui(program: Command): void {
 
 async function tui(path: string | undefined, choices: TuiChoices): Promise<void> {
   const named = await serversIn(choices);
-  if (!isTerminal(process.stdin, process.stdout)) {
-    throw new SynodError(
-      'invalid_argument',
-      'synod tui needs a terminal; for non-interactive commands, see synod --help',
-    );
-  }
-  const text = path === undefined ? undefined : await readText(path);
+  const hasTerminal = isTerminal(process.stdin, process.stdout);
+  const text = path === undefined || !hasTerminal ? undefined : await readText(path);
+  const finding = findClusters(named).catch((error: unknown) => {
+    if (hasTerminal || !(error instanceof SynodError)) throw error;
+    throw needsTerminal(` (only replicas are shown without one, and ${error.message})`);
+  });
   const interrupted = untilSignal();
-  const opening = openClusters(named);
+  const found = await Promise.race([interrupted, finding]);
+  if (found.some(({ hasReplica }) => hasReplica)) {
+    if (path !== undefined) throw noLedger(path);
+    return showReplicas(onlyCluster(found), { hasTerminal, interrupted });
+  }
+  if (!hasTerminal) throw needsTerminal();
+  const opening = openClusters(found);
   const cluster = await Promise.race([interrupted, opening]).catch((error: unknown) => {
     opening.then(close, () => {});
     throw error;
@@ -83,9 +89,17 @@ async function serversIn({ connect, config }: ClusterChoices): Promise<NamedServ
   return { addresses: servers.map(({ address }) => address), cluster: id };
 }
 
+function needsTerminal(detail = ''): SynodError {
+  const message = `synod tui needs a terminal; for non-interactive commands, see synod --help${detail}`;
+  return new SynodError('invalid_argument', message);
+}
+
+function noLedger(path: string): SynodError {
+  return new SynodError('config', `cannot play ${escapeLine(path)}, because the cluster has no ledger; omit the file`);
+}
+
 function sourceFor({ ledger }: RemoteCluster, path: string, text: string): Source {
-  if (!ledger)
-    throw new SynodError('config', `cannot play ${escapeLine(path)}, because the cluster has no ledger; omit the file`);
+  if (!ledger) throw noLedger(path);
   return { path, file: readSets(path, text, { servers: ledger.servers, accounts: ledger.homes }) };
 }
 

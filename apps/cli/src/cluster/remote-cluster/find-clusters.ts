@@ -16,16 +16,23 @@ export interface FoundCluster {
   readonly id: string;
   /** All of them, in natural order. */
   readonly servers: readonly ServerAddress[];
+  /** The given addresses at which it responded. */
+  readonly reachedAt: readonly string[];
   readonly hasLedger: boolean;
   readonly hasRegisters: boolean;
+  /** Its servers are replicas, whose membership can change. */
+  readonly hasReplica: boolean;
 }
 
 /**
  * The clusters that these servers are of: one that answers tells of the others. Rejects with `SynodError` `unavailable` if
  * none answers, `config` if one is of another cluster.
  */
-export async function findClusters({ addresses, cluster }: NamedServers): Promise<readonly FoundCluster[]> {
-  const answers = await Promise.allSettled(addresses.map(describe));
+export async function findClusters(
+  { addresses, cluster }: NamedServers,
+  timeoutMs = waitLimitMs,
+): Promise<readonly FoundCluster[]> {
+  const answers = await Promise.allSettled(addresses.map((address) => describe(address, timeoutMs)));
   const found = new Map<string, FoundCluster>();
   for (const [i, answer] of answers.entries()) {
     if (answer.status === 'rejected') continue;
@@ -38,18 +45,32 @@ export async function findClusters({ addresses, cluster }: NamedServers): Promis
       id,
       // The way by which a server was reached holds, whatever the cluster says of it.
       servers: known.map((one) => (one.id === server ? { id: server, address: addresses[i]! } : one)),
+      reachedAt: [...(found.get(id)?.reachedAt ?? []), addresses[i]!],
       hasLedger: services.includes('synod.ledger.v1.LedgerService'),
       hasRegisters: services.includes('synod.register.v1.RegisterService'),
+      hasReplica: services.includes('synod.replica.v1.ReplicaService'),
     });
   }
   if (found.size === 0) throw new SynodError('unavailable', `no server is responding at ${addresses.join(', ')}`);
   return [...found.values()];
 }
 
-async function describe(address: string): Promise<NodeDescription> {
+/** Returns the only cluster found. Throws `SynodError` `config` if there are several. */
+export function onlyCluster([one, other]: readonly FoundCluster[]): FoundCluster {
+  if (!other) return one!;
+  throw twoClusters(one!, other);
+}
+
+export function twoClusters(one: FoundCluster, other: FoundCluster): SynodError {
+  const message = `the servers belong to two clusters, ${one.id} and ${other.id}; list the servers of only one`;
+  return new SynodError('config', message);
+}
+
+/** Asks the server at an address to describe itself. */
+export async function describe(address: string, timeoutMs: number): Promise<NodeDescription> {
   const connection = new ServerConnection(address);
   try {
-    return await connection.node.describe({ timeoutMs: waitLimitMs });
+    return await connection.node.describe({ timeoutMs });
   } finally {
     connection.close();
   }

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { findClusters, type FoundCluster, type NamedServers } from './find-clusters.js';
+import { twoClusters, type FoundCluster } from './find-clusters.js';
 import { RemoteLedger } from './remote-ledger.js';
 import { RemoteRegisters } from './remote-registers.js';
 
@@ -11,9 +11,8 @@ export interface RemoteCluster {
   close(): void;
 }
 
-/** Finds and opens what these servers serve. Rejects with `SynodError`, leaving no connection. */
-export async function openClusters(named: NamedServers): Promise<RemoteCluster> {
-  const found = await findClusters(named);
+/** Opens the ledger and the registers that were found. Rejects with `SynodError`, leaving no connection. */
+export async function openClusters(found: readonly FoundCluster[]): Promise<RemoteCluster> {
   refuseTwo(found);
   const ofLedger = found.find(({ hasLedger }) => hasLedger);
   const ofRegisters = found.find(({ hasRegisters }) => hasRegisters);
@@ -31,8 +30,7 @@ export async function openClusters(named: NamedServers): Promise<RemoteCluster> 
 function refuseTwo(found: readonly FoundCluster[]): void {
   for (const serves of ['hasLedger', 'hasRegisters'] as const) {
     const [one, other] = found.filter((cluster) => cluster[serves]);
-    if (one && other)
-      throw wrong(`the servers belong to two clusters, ${one.id} and ${other.id}; list the servers of only one`);
+    if (one && other) throw twoClusters(one, other);
   }
   const [one, other] = found;
   const shared = one?.servers.find(({ id }) => other?.servers.some((server) => server.id === id));

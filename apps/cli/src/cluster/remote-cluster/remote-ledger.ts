@@ -13,7 +13,7 @@ export class RemoteLedger extends LedgerCluster {
   #hasSetLinks = false;
 
   /** Rejects with `SynodError` if no server tells of its accounts. */
-  static async open({ id, servers }: FoundCluster): Promise<RemoteLedger> {
+  static async open({ id, servers }: Pick<FoundCluster, 'id' | 'servers'>): Promise<RemoteLedger> {
     const remote = new RemoteLedger({ id, servers, homes: await homesAt(id, servers) });
     await followAll(remote.board, remote.servers);
     remote.#findLinks();
@@ -84,7 +84,10 @@ export class RemoteLedger extends LedgerCluster {
   }
 }
 
-async function homesAt(cluster: string, servers: FoundCluster['servers']): Promise<ReadonlyMap<string, NodeId>> {
+async function homesAt(
+  cluster: string,
+  servers: Pick<FoundCluster, 'id' | 'servers'>['servers'],
+): Promise<ReadonlyMap<string, NodeId>> {
   const client = connect({ servers, cluster });
   try {
     const { balances } = await client.ledger.balanceMap();

@@ -1,0 +1,31 @@
+import { SynodError } from '@synod/kernel';
+import type { ServerAddress } from '@synod/transport/client';
+import type { FixedMember, MemberList } from '../commands/answers/member-answers.js';
+import { describe, findClusters, onlyCluster } from './remote-cluster/find-clusters.js';
+import { RemoteReplicas } from './remote-cluster/remote-replicas.js';
+
+/**
+ * Lists the members of the cluster at these addresses, and waits up to `timeoutMs` for each. Needs no majority. Rejects
+ * with `SynodError` `unavailable` if no server responds.
+ */
+export async function listMembers(addresses: readonly string[], timeoutMs: number): Promise<MemberList> {
+  const found = onlyCluster(await findClusters({ addresses }, timeoutMs));
+  if (!found.hasReplica) {
+    const members = await Promise.all(found.servers.map((server) => fixedMember(found.id, server, timeoutMs)));
+    return { cluster: found.id, members };
+  }
+  const replicas = new RemoteReplicas(found);
+  try {
+    const { overview } = await replicas.inspect(timeoutMs);
+    if (overview.members.length > 0) return overview;
+    throw new SynodError('not_ready', `no server at ${addresses.join(', ')} knows the members of ${found.id} yet`);
+  } finally {
+    replicas.close();
+  }
+}
+
+async function fixedMember(cluster: string, { id, address }: ServerAddress, timeoutMs: number): Promise<FixedMember> {
+  const own = await describe(address, timeoutMs).catch(() => undefined);
+  if (own?.cluster !== cluster || own.server !== id) return { id, address, state: 'down', disk: undefined };
+  return { id, address, state: own.waits ? 'waiting' : 'up', disk: own.disk || undefined };
+}
