@@ -54,6 +54,7 @@ export class Dialer {
   #failures = 0;
   #redial: NodeJS.Timeout | undefined;
   #again = false;
+  #failure: string | undefined;
   /** Resolves when the first stream was welcomed, or has ended. */
   readonly tried: Promise<void>;
   #tried!: () => void;
@@ -75,6 +76,11 @@ export class Dialer {
   /** The incarnation of the peer that the stream leads to; undefined while there is none. */
   get incarnation(): bigint | undefined {
     return this.#attempt?.welcome?.incarnation;
+  }
+
+  /** Why the latest attempt ended without a welcome; undefined if none has since the last welcome. */
+  get failure(): string | undefined {
+    return this.#failure;
   }
 
   /** From now on, keeps a stream. */
@@ -108,6 +114,11 @@ export class Dialer {
     this.#address = address;
     this.#failures = 0;
     this.dialAnew();
+  }
+
+  /** Sends the next attempt to another address, without bringing it forward. Only for use between two attempts. */
+  tryNext(address: string): void {
+    this.#address = address;
   }
 
   /** The stream leads to a process that is no more. */
@@ -188,6 +199,7 @@ export class Dialer {
   #welcomed(attempt: Attempt, { content }: LinkResponse): void {
     if (attempt !== this.#attempt || attempt.welcome !== undefined || content === undefined) return;
     clearTimeout(attempt.patience);
+    this.#failure = undefined;
     writeFast(attempt.stream, peerLink.requestSerialize);
     attempt.welcome = { incarnation: content.value.incarnation, at: performance.now() };
     this.#tried();
@@ -197,6 +209,7 @@ export class Dialer {
   #ended(attempt: Attempt, { code, details, metadata }: StatusObject): void {
     if (attempt !== this.#attempt) return;
     const { welcome } = attempt;
+    if (welcome === undefined) this.#failure = failureReason(code, details);
     this.#abandon(attempt);
     if (code === status.FAILED_PRECONDITION) this.#events.refused(details, codeIn(metadata));
     else if (welcome === undefined) this.#events.unreachable(failureReason(code, details));

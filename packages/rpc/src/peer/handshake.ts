@@ -11,6 +11,8 @@ export interface LinkIdentity {
   readonly cluster: string;
   /** Hash of the configuration that must be the same on all nodes. */
   readonly fingerprint: string;
+  /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. */
+  readonly explainFingerprint?: (theirs: string, peer: NodeId) => string;
 }
 
 /** The disk that a node runs on, to its protocol: of several with one name, the one that was named last is the node. */
@@ -25,7 +27,7 @@ export interface DiskIdentity {
 
 export const nameless: DiskIdentity = { identity: '', since: 0, waits: false };
 
-/** `address`: where this node is since it was replaced; empty if it was not. */
+/** `address`: where this node is. If the peers are fixed, it is empty unless the node was replaced. */
 export function helloTo(
   peer: NodeId,
   own: LinkIdentity,
@@ -58,6 +60,13 @@ export function whyNot(hello: Hello, own: LinkIdentity): string | undefined {
     return `${self} speaks version ${linkVersion} of the link protocol, not ${hello.version}`;
   if (hello.cluster !== cluster) return `${self} belongs to cluster '${cluster}', not to '${hello.cluster}'`;
   if (hello.to !== self) return `this is ${self}, not '${hello.to}'`;
-  if (hello.fingerprint !== fingerprint) return `${self} runs with a different configuration than ${hello.from}`;
-  return undefined;
+  if (hello.fingerprint === fingerprint) return undefined;
+  const explanation = own.explainFingerprint?.(hello.fingerprint, hello.from);
+  return explanation ?? `${self} runs with a different configuration than ${hello.from}`;
+}
+
+/** Whether a peer's own address is `host:port`, and not any other target that gRPC could dial. */
+export function isDialable(address: string): boolean {
+  const port = Number(/^(?!unix(?:-abstract)?:)(?:[^\s:/[\]]{1,253}|\[[^\s/\]]{2,64}\]):(\d{1,5})$/.exec(address)?.[1]);
+  return port > 0 && port <= 65_535;
 }

@@ -1,5 +1,6 @@
 import { Metadata, status, type ServerDuplexStream } from '@grpc/grpc-js';
-import { SynodError } from '@synod/kernel';
+import { SynodError, type NodeId } from '@synod/kernel';
+import type { MessageCodec } from '../encoding/message-codec.js';
 import { toStatus, type StatusWithMetadata } from '../errors/wire-errors.js';
 import type { Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import { Reassembly } from './framing.js';
@@ -103,6 +104,16 @@ export class InboundStream {
     for (const message of content.value.messages) {
       if (!this.#ended) receiver.message(message);
     }
+  }
+}
+
+/** Decodes a peer's message. Throws `SynodError` `invalid_argument`, which ends the stream, if the codec throws. */
+export function decodeFrom<M>(from: NodeId, bytes: Uint8Array, codec: MessageCodec<M>): M {
+  try {
+    return codec.decode(bytes);
+  } catch (cause) {
+    const problem = cause instanceof Error ? cause.message : String(cause);
+    throw new SynodError('invalid_argument', `a message from ${from} cannot be decoded: ${problem}`, { cause });
   }
 }
 

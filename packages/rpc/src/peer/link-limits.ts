@@ -16,9 +16,11 @@ export interface LinkLimits {
   /** A silent peer is asked for a sign of life after `keepaliveMs` and given up `keepaliveTimeoutMs` later. */
   readonly keepaliveMs: number;
   readonly keepaliveTimeoutMs: number;
+  /** How many unlisted peers may be linked at once. Default 32. */
+  readonly guests?: number;
 }
 
-export const defaultLinkLimits: LinkLimits = {
+export const defaultLinkLimits: Required<LinkLimits> = {
   frameBytes: 256 * 1024,
   messageBytes: 512 * 1024 * 1024,
   windowBytes: 4 * 1024 * 1024,
@@ -28,4 +30,5 @@ export const defaultLinkLimits: LinkLimits = {
   redialMaxMs: 1000,
   keepaliveMs: 5000,
   keepaliveTimeoutMs: 5000,
+  guests: 32,
 };

@@ -27,6 +27,12 @@ export class LinkLog {
     this.#report({ level: 'info', kind: up ? 'link-up' : 'link-down', peer, message });
   }
 
+  forget(peer: NodeId): void {
+    this.#refusals.delete(peer);
+    this.#failures.delete(peer);
+    this.#dropping.delete(peer);
+  }
+
   /** Why the latest dial failed; undefined if none has failed since the link was last up. */
   failureOf(peer: NodeId): string | undefined {
     return this.#failures.get(peer);

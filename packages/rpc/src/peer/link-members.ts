@@ -19,6 +19,10 @@ export class LinkMembers {
     this.#members.set(node, member);
   }
 
+  forget(node: NodeId): void {
+    this.#members.delete(node);
+  }
+
   /** Where a node is since it was replaced; undefined if it was not. */
   addressOf(node: NodeId): string | undefined {
     return this.#members.get(node)?.address;

@@ -3,16 +3,30 @@ import type { NodeId, SynodError } from '@synod/kernel';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import type { Dialer } from './dialer.js';
 import type { InboundStream } from './inbound-stream.js';
+import type { LinkMember } from './link-members.js';
 
 /** What a peer hears while its link is closed on purpose. */
 export const closedForNow = 'the link is closed for now';
+
+/** The stream that a peer opened, with what its hello said. */
+interface Inbound {
+  readonly stream: InboundStream;
+  readonly incarnation: bigint;
+  readonly disk: string;
+  readonly since: number;
+}
 
 /** The link to one peer: the stream this node opened, for sending, and the one the peer opened, for receiving. */
 export class PeerLink {
   readonly peer: NodeId;
   readonly #dialer: Dialer;
   readonly #changed: (up: boolean) => void;
-  #inbound: { readonly stream: InboundStream; readonly incarnation: bigint; readonly disk: string } | undefined;
+  #inbound: Inbound | undefined;
+  /** Where the peer may be, if peers can move: dialled in turn, together with the address that it claimed last. */
+  #addresses: readonly string[] = [];
+  #claimed: string | undefined;
+  /** The claimed address is dialled as soon as the present attempt fails. */
+  #claimWaits = false;
   #kept = false;
   #up = false;
 
@@ -48,6 +62,16 @@ export class PeerLink {
     return this.#dialer.incarnation !== undefined;
   }
 
+  /** The peer has a stream to this node. */
+  get receives(): boolean {
+    return this.#inbound !== undefined;
+  }
+
+  /** Why the latest dial failed; undefined if it did not. */
+  get failure(): string | undefined {
+    return this.#dialer.failure;
+  }
+
   /** Resolves when the peer has welcomed this node, or could not be reached, for the first time. */
   get tried(): Promise<void> {
     return this.#dialer.tried;
@@ -66,9 +90,9 @@ export class PeerLink {
   }
 
   /** The peer's new stream takes the place of an older one: who dials again has lost it. */
-  accept(stream: InboundStream, { incarnation, identity: disk }: Pick<Hello, 'incarnation' | 'identity'>): void {
+  accept(stream: InboundStream, { incarnation, identity: disk, since }: Hello): void {
     const older = this.#inbound;
-    this.#inbound = { stream, incarnation, disk };
+    this.#inbound = { stream, incarnation, disk, since };
     older?.stream.end(status.ABORTED, 'replaced by a newer stream');
     const outbound = this.#dialer.incarnation;
     if (outbound === incarnation || outbound === undefined) this.#dialer.dialNow();
@@ -101,6 +125,62 @@ export class PeerLink {
     this.#dialer.moveTo(address);
   }
 
+  /** Sets where the peer may be, the most likely address first. A stream that works stays. */
+  setAddresses(addresses: readonly string[]): void {
+    this.#addresses = addresses;
+    const isKnown = addresses.includes(this.address) || this.address === this.#claimed;
+    if (!this.sends && !isKnown && addresses[0] !== undefined) this.#dialer.moveTo(addresses[0]);
+  }
+
+  /**
+   * Notes the address in the peer's hello. It is dialled only after a dial elsewhere has failed, so that a second process
+   * cannot draw the link away from a peer that runs.
+   */
+  claim(address: string): void {
+    this.#claimed = address;
+    if (this.sends || address === this.address) return;
+    if (this.failure === undefined) this.#claimWaits = true;
+    else this.#dialer.moveTo(address);
+  }
+
+  /** Chooses the address for the next dial, after one has failed. */
+  tryElsewhere(): void {
+    const claimed = this.#claimed;
+    const claimWaits = this.#claimWaits;
+    this.#claimWaits = false;
+    if (claimWaits && claimed !== undefined) return this.#dialer.moveTo(claimed);
+    const all = [...new Set(claimed === undefined ? this.#addresses : [...this.#addresses, claimed])];
+    this.#dialer.tryNext(all[(all.indexOf(this.address) + 1) % all.length] ?? this.address);
+  }
+
+  /**
+   * Whether a hello comes from a disk that got the name after that of the linked process. Undefined if the process that
+   * answers the dials is another one and has not sent its own hello yet.
+   */
+  isSucceededBy({ identity, since, incarnation }: Hello): boolean | undefined {
+    const linked = this.#dialer.incarnation;
+    if (linked === undefined || linked === incarnation) return false;
+    if (this.#inbound?.incarnation !== linked) return undefined;
+    return identity !== this.#inbound.disk && since > this.#inbound.since;
+  }
+
+  /**
+   * Like `moveTo`, for a node that may be replaying old replacements. A process on another disk must greet again, because its
+   * hello may date from before it became a member.
+   */
+  follow({ address, disk, since }: LinkMember): void {
+    const inbound = this.#inbound;
+    if (inbound && (inbound.disk === disk || inbound.since > since)) return;
+    this.#claimed = undefined;
+    this.#dialer.moveTo(address);
+    this.dismiss(status.UNAVAILABLE, `${this.peer} was replaced`);
+  }
+
+  /** Ends the peer's stream. */
+  dismiss(code: status, reason: string): void {
+    this.#inbound?.stream.end(code, reason);
+  }
+
   hold(held: boolean): void {
     this.#inbound?.stream.hold(held);
   }
@@ -125,6 +205,7 @@ export class PeerLink {
     const up = this.#inbound !== undefined && this.#inbound.incarnation === this.#dialer.incarnation;
     if (up === this.#up) return;
     this.#up = up;
+    this.#claimWaits = false;
     this.#changed(up);
   }
 }

@@ -15,17 +15,32 @@ import type { MessageCodec } from '../encoding/message-codec.js';
 import type { Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import type { GrpcService } from '../host/grpc-service.js';
 import { Dialer } from './dialer.js';
-import { helloTo, nameless, diskStateIn, whyNot, type DiskIdentity, type LinkIdentity } from './handshake.js';
-import { InboundStream, type Receiver } from './inbound-stream.js';
+import { Guests } from './guests.js';
+import {
+  helloTo,
+  isDialable,
+  nameless,
+  diskStateIn,
+  whyNot,
+  type DiskIdentity,
+  type LinkIdentity,
+} from './handshake.js';
+import { decodeFrom, InboundStream, type Receiver } from './inbound-stream.js';
 import type { LinkEvent, MissingPeer } from './link-event.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
 import { LinkLog } from './link-log.js';
 import { LinkMembers, supersededBy, type LinkMember } from './link-members.js';
+import { Outbox } from './outbox.js';
 import { closedForNow, PeerLink } from './peer-link.js';
 
 export interface PeerLinksOptions<M> extends LinkIdentity {
   /** Where the other nodes listen, `host:port`. This node itself may stand among them. */
   readonly peers: ReadonlyMap<NodeId, string>;
+  /**
+   * Lets the peers change: see `setPeers`. A node that is not listed may then link as a guest, and a peer that cannot be reached is
+   * dialled where its hello says. `address` returns this node's own `host:port`, for its hellos.
+   */
+  readonly dynamic?: { readonly address: () => string };
   readonly codec: MessageCodec<M>;
   readonly limits?: Partial<LinkLimits>;
   /**
@@ -51,31 +66,35 @@ export class PeerLinks<M> implements Transport<M> {
   readonly service: GrpcService;
   readonly #own: LinkIdentity;
   readonly #codec: MessageCodec<M>;
-  readonly #limits: LinkLimits;
-  readonly #audible: (message: M) => M | undefined;
+  readonly #dynamic: PeerLinksOptions<M>['dynamic'];
+  readonly #limits: Required<LinkLimits>;
+  readonly #outbox: Outbox<M>;
   readonly #log: LinkLog;
   readonly #replaced: (reason: string) => void;
   readonly #members = new LinkMembers();
   #disk: DiskIdentity = nameless;
-  readonly #links: ReadonlyMap<NodeId, PeerLink>;
+  readonly #links: Map<NodeId, PeerLink>;
+  readonly #guests: Guests;
   #events: TransportEvents<M> | undefined;
   #closed = false;
-  #allowed: ReadonlySet<NodeId>;
-  #dropTo: ReadonlySet<NodeId> = new Set();
+  /** The links that the operator switched on or off by name. All others, later ones too, follow `#allowsOthers`. */
+  #switched = new Map<NodeId, boolean>();
+  #allowsOthers = true;
   #dropFrom: ReadonlySet<NodeId> = new Set();
   #held = false;
 
   constructor(options: PeerLinksOptions<M>) {
-    const { peers, codec, limits, audible, report, replaced, ...own } = options;
+    const { peers, dynamic, codec, limits, audible = (message) => message, report, replaced, ...own } = options;
     this.#own = own;
+    this.#dynamic = dynamic;
     this.#codec = codec;
     this.#limits = { ...defaultLinkLimits, ...limits };
-    this.#audible = audible ?? ((message) => message);
     this.#log = new LinkLog(report);
     this.#replaced = replaced ?? (() => {});
     const others = [...peers].filter(([peer]) => peer !== own.self);
     this.#links = new Map(others.map(([peer, address]) => [peer, this.#link(peer, address)]));
-    this.#allowed = new Set(this.#links.keys());
+    this.#outbox = new Outbox({ links: this.#links, codec, audible, limits: this.#limits, log: this.#log });
+    this.#guests = new Guests(own.self, 2 * this.#limits.handshakeMs, (link) => this.#forget(link));
     this.service = {
       name: 'synod.peer.v1.PeerService',
       definition: { link: peerLink },
@@ -94,34 +113,11 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   send(messages: readonly Outgoing<M>[], number: number): void {
-    const turns = new Map<PeerLink, Uint8Array[]>();
-    let encoded: M | undefined;
-    let bytes: Uint8Array | undefined;
-    for (const { to, message: whole } of messages) {
-      const link = this.#links.get(to);
-      if (!link?.sends || this.#dropTo.has(to)) continue;
-      const message = this.#audible(whole);
-      if (message === undefined) continue;
-      // A message to several peers stands there once for each, one after the other.
-      if (message !== encoded) bytes = this.#encode(to, message);
-      encoded = message;
-      if (!bytes) continue;
-      if (bytes.length > this.#limits.messageBytes) {
-        this.#log.drop(to, 1, `a message of ${bytes.length} bytes is too long to send`);
-        continue;
-      }
-      const turn = turns.get(link);
-      if (turn === undefined) turns.set(link, [bytes]);
-      else turn.push(bytes);
-    }
-    for (const [link, turn] of turns) {
-      if (link.send(turn, number)) this.#log.sent(link.peer);
-      else this.#log.drop(link.peer, turn.length, `more than ${this.#limits.queueBytes} bytes are queued for sending`);
-    }
+    this.#outbox.send(messages, number);
   }
 
   announce(number: number): void {
-    for (const [peer, link] of this.#links) if (!this.#dropTo.has(peer)) link.announce(number);
+    this.#outbox.announce(number);
   }
 
   hold(held: boolean): void {
@@ -134,9 +130,34 @@ export class PeerLinks<M> implements Transport<M> {
    * refused until they are allowed again. Throws `SynodError` `unknown_server`, having changed nothing.
    */
   setLinks(allowed: readonly NodeId[] | 'all'): void {
-    const names = allowed === 'all' ? [...this.#links.keys()] : allowed;
+    const names = allowed === 'all' ? [] : allowed;
     this.#checkNames(names);
-    this.#allowed = new Set(names);
+    this.#switched = new Map(names.map((name) => [name, true]));
+    this.#allowsOthers = allowed === 'all';
+    this.#keepLinks();
+  }
+
+  /** Allows or closes the links to these peers, and leaves the others as they are. Throws as `setLinks` does. */
+  switchLinks(peers: readonly NodeId[], allowed: boolean): void {
+    this.#checkNames(peers);
+    for (const peer of peers) this.#switched.set(peer, allowed);
+    this.#keepLinks();
+  }
+
+  /**
+   * Replaces the list of peers; needs `dynamic`. Each has the addresses where it may be, which are dialled in turn. A peer that
+   * is no longer listed stays as a guest while it is connected.
+   */
+  setPeers(peers: ReadonlyMap<NodeId, readonly [string, ...string[]]>): void {
+    invariant(this.#dynamic, 'only dynamic links change their peers');
+    for (const [peer, addresses] of peers) {
+      if (peer === this.#own.self) continue;
+      const link = this.#links.get(peer) ?? this.#link(peer, addresses[0]);
+      this.#links.set(peer, link);
+      this.#guests.delete(link);
+      link.setAddresses(addresses);
+    }
+    for (const [peer, link] of this.#links) if (!peers.has(peer)) this.#guests.add(link);
     this.#keepLinks();
   }
 
@@ -148,12 +169,18 @@ export class PeerLinks<M> implements Transport<M> {
   /** A peer was replaced: it is dialled at its new address, and its name is closed to every disk before. */
   setMember(peer: NodeId, member: LinkMember): void {
     this.#members.set(peer, member);
-    this.#links.get(peer)?.moveTo(member.address, member.disk, supersededBy(peer, member));
+    if (this.#dynamic) this.#links.get(peer)?.follow(member);
+    else this.#links.get(peer)?.moveTo(member.address, member.disk, supersededBy(peer, member));
+  }
+
+  /** Undoes `setMember`, so that the name can be given to any disk again. */
+  forgetMember(peer: NodeId): void {
+    this.#members.forget(peer);
   }
 
   /** The peers that links are kept to, in natural order. */
   get allowed(): NodeId[] {
-    return [...this.#links.keys()].filter((peer) => this.#allowed.has(peer)).sort(compareNatural);
+    return [...this.#links.keys()].filter((peer) => this.#allows(peer)).sort(compareNatural);
   }
 
   /**
@@ -162,7 +189,7 @@ export class PeerLinks<M> implements Transport<M> {
    */
   setFaults({ dropTo, dropFrom }: LinkFaults): void {
     this.#checkNames([...dropTo, ...dropFrom]);
-    this.#dropTo = new Set(dropTo);
+    this.#outbox.dropTo = new Set(dropTo);
     this.#dropFrom = new Set(dropFrom);
   }
 
@@ -174,10 +201,10 @@ export class PeerLinks<M> implements Transport<M> {
       .sort(compareNatural);
   }
 
-  /** The peers whose links are down, and why, in natural order. */
+  /** The peers whose links are down, and why, in natural order. Guests are never missing. */
   get missing(): MissingPeer[] {
     return [...this.#links.values()]
-      .filter((link) => !link.up)
+      .filter((link) => !link.up && !this.#guests.has(link))
       .map((link) => ({ peer: link.peer, address: link.address, reason: this.#whyDown(link) }))
       .sort((a, b) => compareNatural(a.peer, b.peer));
   }
@@ -185,6 +212,12 @@ export class PeerLinks<M> implements Transport<M> {
   /** The identity of the disk that a peer runs on; undefined while it is out of reach, or where disks have none. */
   diskOf(peer: NodeId): string | undefined {
     return this.#links.get(peer)?.disk || undefined;
+  }
+
+  /** The address at which a peer is linked; undefined while its link is down. */
+  addressOf(peer: NodeId): string | undefined {
+    const link = this.#links.get(peer);
+    return link?.up ? link.address : undefined;
   }
 
   /** Resolves when every peer that links are kept to was reached once, has refused this node, or could not be reached. */
@@ -205,19 +238,40 @@ export class PeerLinks<M> implements Transport<M> {
 
   #link(peer: NodeId, address: string): PeerLink {
     const hello = (): Hello => {
-      return helloTo(peer, this.#own, this.#started().standing, this.#disk, this.#members.addressOf(this.#own.self));
+      const ownAddress = this.#dynamic?.address() ?? this.#members.addressOf(this.#own.self);
+      return helloTo(peer, this.#own, this.#started().standing, this.#disk, ownAddress);
     };
     const dialer = new Dialer(address, hello, this.#limits, {
       changed: () => link.judge(),
-      refused: (reason, code) => this.#refused(link, reason, code),
-      unreachable: (reason) => this.#log.unreachable(peer, link.address, reason),
+      refused: (reason, code) => {
+        this.#refused(link, reason, code);
+        if (this.#dynamic) link.tryElsewhere();
+      },
+      unreachable: (reason) => {
+        if (!this.#guests.has(link)) this.#log.unreachable(peer, link.address, reason);
+        if (this.#dynamic) link.tryElsewhere();
+      },
     });
-    const link: PeerLink = new PeerLink(peer, dialer, (up) => this.#changed(peer, up));
+    const link: PeerLink = new PeerLink(peer, dialer, (up) => this.#changed(link, up));
     return link;
   }
 
+  #forget(link: PeerLink): void {
+    this.#links.delete(link.peer);
+    link.keep(false);
+    this.#log.forget(link.peer);
+  }
+
+  #allows(peer: NodeId): boolean {
+    return this.#switched.get(peer) ?? this.#allowsOthers;
+  }
+
+  #keeps(peer: NodeId): boolean {
+    return this.#events !== undefined && !this.#closed && this.#allows(peer);
+  }
+
   #whyDown({ peer, sends }: PeerLink): string {
-    if (!this.#allowed.has(peer)) return 'the link is switched off on this server';
+    if (!this.#allows(peer)) return 'the link is switched off on this server';
     if (sends) return 'it answers, but has not connected to this server';
     return this.#log.failureOf(peer) ?? 'connecting';
   }
@@ -228,8 +282,7 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   #keepLinks(): void {
-    const running = this.#events !== undefined && !this.#closed;
-    for (const [peer, link] of this.#links) link.keep(running && this.#allowed.has(peer));
+    for (const [peer, link] of this.#links) link.keep(this.#keeps(peer));
   }
 
   #accept(call: ServerDuplexStream<LinkRequest, LinkResponse>): void {
@@ -241,22 +294,41 @@ export class PeerLinks<M> implements Transport<M> {
     const refuse = (code: status, reason: string) => void stream.end(code, reason);
     const problem = whyNot(hello, this.#own);
     if (problem !== undefined) return refuse(status.FAILED_PRECONDITION, problem);
-    const link = this.#links.get(hello.from);
-    if (link === undefined) return refuse(status.FAILED_PRECONDITION, `${self} knows no node '${hello.from}'`);
-    if (!link.kept) return refuse(status.UNAVAILABLE, closedForNow);
+    const known = this.#links.get(hello.from);
+    const hasAddress = this.#dynamic !== undefined && isDialable(hello.address);
+    if (!known && !(hasAddress && hello.from !== self && hello.from !== '')) {
+      return refuse(status.FAILED_PRECONDITION, `${self} knows no node '${hello.from}'`);
+    }
+    if (!this.#keeps(hello.from)) return refuse(status.UNAVAILABLE, closedForNow);
+    if (!known && this.#guests.size >= this.#limits.guests) {
+      return refuse(status.UNAVAILABLE, `${self} has too many links to non-members (limit ${this.#limits.guests})`);
+    }
     const rejection = this.#members.validate(hello);
     if (rejection) return void stream.refuse(rejection);
-    const isDuplicate = this.#members.isBehind(hello) ? undefined : link.isDuplicate(hello);
+    const link = known ?? this.#link(hello.from, hello.address);
+    // A server that joined is always ahead of the replacements known here, so it is compared with the linked process.
+    const isSuccessor = this.#members.isBehind(hello) && (!this.#dynamic || link.isSucceededBy(hello));
+    const isDuplicate = isSuccessor ? undefined : link.isDuplicate(hello);
     if (isDuplicate) {
-      return void isDuplicate.then((is) => (is ? this.#refuseDuplicate(stream, link) : stream.greetAgain(hello)));
+      return void isDuplicate.then((is) => {
+        if (!is) stream.greetAgain(hello);
+        else if (isSuccessor === undefined) refuse(status.UNAVAILABLE, closedForNow);
+        else this.#refuseDuplicate(stream, link);
+      });
     }
     const events = this.#started();
     const lacks = events.greet(link.peer, diskStateIn(hello));
     if (lacks !== undefined) return void stream.refuse(new SynodError('disk_cut', lacks));
     stream.welcome(events.standing.incarnation);
     // Only over a link does a node that is new here hear where its peers are: it must be able to answer one that moved.
-    if (this.#members.isBehind(hello)) link.dialAt(hello.address);
+    if (isSuccessor && (hasAddress || !this.#dynamic)) link.dialAt(hello.address);
+    if (hasAddress) link.claim(hello.address);
     link.accept(stream, hello);
+    if (!known) {
+      this.#links.set(link.peer, link);
+      link.keep(true);
+      this.#guests.add(link);
+    }
     if (this.#held) link.hold(true);
     return {
       heard: (number) => {
@@ -266,6 +338,7 @@ export class PeerLinks<M> implements Transport<M> {
       ended: (error) => {
         if (error) this.#log.failed(link.peer, error);
         link.lost(stream);
+        this.#guests.review(link);
       },
     };
   }
@@ -278,35 +351,13 @@ export class PeerLinks<M> implements Transport<M> {
 
   #deliver(from: NodeId, bytes: Uint8Array): void {
     if (this.#dropFrom.has(from)) return;
-    this.#events?.deliver(from, this.#decode(from, bytes));
+    this.#events?.deliver(from, decodeFrom(from, bytes, this.#codec));
   }
 
-  /** Undefined if the codec throws: a message may be lost, but no other with it. */
-  #encode(to: NodeId, message: M): Uint8Array | undefined {
-    try {
-      return this.#codec.encode(message);
-    } catch (error) {
-      this.#log.drop(
-        to,
-        1,
-        `the codec cannot encode a message: ${error instanceof Error ? error.message : String(error)}`,
-      );
-      return undefined;
-    }
-  }
-
-  #decode(from: NodeId, bytes: Uint8Array): M {
-    try {
-      return this.#codec.decode(bytes);
-    } catch (cause) {
-      const problem = cause instanceof Error ? cause.message : String(cause);
-      throw new SynodError('invalid_argument', `a message from ${from} cannot be decoded: ${problem}`, { cause });
-    }
-  }
-
-  #changed(peer: NodeId, up: boolean): void {
-    this.#log.changed(peer, up);
-    this.#events?.link(peer, up);
+  #changed(link: PeerLink, up: boolean): void {
+    this.#log.changed(link.peer, up);
+    this.#events?.link(link.peer, up);
+    this.#guests.review(link);
   }
 
   #refused({ peer, address }: PeerLink, reason: string, code: ErrorCode | undefined): void {
