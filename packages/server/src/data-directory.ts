@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { SynodError } from '@synod/kernel';
+import { RollbackDetector, rollbackDetectorKey, SynodError, type Storage } from '@synod/kernel';
 import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
 import { ensureWritable } from './writable.js';
 
@@ -23,6 +23,19 @@ export interface StoreConfiguration {
   difference(before: string, location: string): string | undefined;
   /** What an operator does about a store that is damaged or cut short: a sentence, to end the line that says so. */
   readonly whenDamaged: string;
+  /** Migrates a store of an older format before the machine starts. */
+  readonly upgrade?: StoreUpgrade;
+}
+
+/** The migration of a store from an older format. Once it has begun, programs that know only that format refuse the store. */
+export interface StoreUpgrade {
+  /** The older format. */
+  readonly from: string;
+  /**
+   * Rewrites the records, and resolves when all its writes are durable. After a kill it runs again on whatever it had written,
+   * even if that was everything. `configuration` is what the store was made with; it has passed `difference`, and stays.
+   */
+  run(storage: Storage, configuration: string): Promise<void>;
 }
 
 /** The data directory can not be this server's. Code `config`, `corrupt` or `storage_failed`. */
@@ -42,9 +55,12 @@ export async function openStore(
   try {
     if (!existsSync(directory)) await ensureWritable('the data directory', directory);
     const identity = { ...owner, format: made.format };
-    const storage = await LevelStorage.open({ directory: location, identity, diskIo });
+    const olderFormats = made.upgrade ? [made.upgrade.from, halfUpgraded(made.upgrade, made.format)] : [];
+    const storage = await LevelStorage.open({ directory: location, identity, olderFormats, diskIo });
     try {
       await requireConfiguration(storage, location, made);
+      if (made.upgrade && storage.identity.format !== made.format)
+        await upgradeStore(storage, made.upgrade, made.format);
       return storage;
     } catch (error) {
       await storage.close();
@@ -87,6 +103,19 @@ async function requireConfiguration(storage: LevelStorage, location: string, mad
   const difference = made.difference(new TextDecoder().decode(before), location);
   if (difference !== undefined)
     throw new SynodError('config', `the store in ${location} was created with ${difference}`);
+}
+
+function halfUpgraded({ from }: StoreUpgrade, format: string): string {
+  return `${format} (unfinished upgrade from ${from})`;
+}
+
+async function upgradeStore(storage: LevelStorage, upgrade: StoreUpgrade, format: string): Promise<void> {
+  await storage.setFormat(halfUpgraded(upgrade, format));
+  // The migration's writes get an epoch of their own. Otherwise they would make up for the writes that an old backup lacks.
+  const detector = new RollbackDetector(storage.opening, storage.get(rollbackDetectorKey));
+  await write(storage, rollbackDetectorKey, detector.record());
+  await upgrade.run(storage, new TextDecoder().decode(storage.get(configurationKey)));
+  await storage.setFormat(format);
 }
 
 function write(storage: LevelStorage, key: string, value: Uint8Array): Promise<void> {

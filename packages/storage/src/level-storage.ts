@@ -4,9 +4,10 @@ import { apply, changesIn, overlay, type Changes } from './changes.js';
 import { prepareCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
 import { closingOnError, openDatabase, type Database } from './database.js';
-import { requireNames, type StoreIdentity } from './identity.js';
+import { requireNames, sealIdentity, type StoreIdentity } from './identity.js';
 import type { Journal, OpenFile } from './journal/journal.js';
 import { SyncedFile } from './journal/synced-file.js';
+import { IDENTITY_KEY } from './layout.js';
 import { PagedEntries } from './pages.js';
 import { recover, type RecoveredStore } from './recovery.js';
 import { readTable, scanTable } from './table.js';
@@ -42,6 +43,8 @@ export interface LevelStorageOptions extends CheckpointLimits {
   readonly directory: string;
   /** Whose store it is: written into a new store, demanded of an existing one. */
   readonly identity: StoreIdentity;
+  /** Formats that an existing store may have instead of that of `identity`. The caller migrates it, see `setFormat`. */
+  readonly olderFormats?: readonly string[];
   /** Makes the store if it is absent. Default true. */
   readonly create?: boolean;
   /** Which disk IO may run on the event loop. Default `auto`. */
@@ -54,7 +57,6 @@ export interface LevelStorageOptions extends CheckpointLimits {
  * others are read from the table that checkpoints write.
  */
 export class LevelStorage implements Storage {
-  readonly identity: StoreIdentity;
   /** The store held nothing when it was opened. */
   readonly fresh: boolean;
   readonly opening: DiskEpoch;
@@ -64,6 +66,7 @@ export class LevelStorage implements Storage {
   readonly #checkpointOperations: number;
   readonly #commits: CommitQueue;
 
+  #identity: StoreIdentity;
   /** What changed since the last checkpoint was begun, durable or not. */
   #changes: Changes = new Map();
   /** What the checkpoint under way moves into the table. Nothing touches it any more. */
@@ -98,11 +101,11 @@ export class LevelStorage implements Storage {
   static async on(
     database: Database,
     identity: StoreIdentity,
-    limits: CheckpointLimits = {},
+    options: CheckpointLimits & Pick<LevelStorageOptions, 'olderFormats'> = {},
     openFile?: OpenFile,
   ): Promise<LevelStorage> {
     return closingOnError(database, async () => {
-      return new LevelStorage(database, await recover(database, identity, openFile), limits);
+      return new LevelStorage(database, await recover(database, identity, openFile, options.olderFormats), options);
     });
   }
 
@@ -113,7 +116,7 @@ export class LevelStorage implements Storage {
    */
   constructor(database: Database, store: RecoveredStore, limits: CheckpointLimits = {}) {
     const { identity, fresh, journal } = store;
-    this.identity = identity;
+    this.#identity = identity;
     this.fresh = fresh;
     const incarnation = randomBytes(8).readBigUInt64BE();
     this.opening = { disk: identity.disk, incarnation, recovered: journal.last.number };
@@ -123,6 +126,10 @@ export class LevelStorage implements Storage {
     this.#checkpointBytes = limits.checkpointBytes ?? 8 << 20;
     this.#checkpointOperations = limits.checkpointOperations ?? 20_000;
     invariant(this.#checkpointBytes > 0 && this.#checkpointOperations > 0, 'checkpoint limits are positive');
+  }
+
+  get identity(): StoreIdentity {
+    return this.#identity;
   }
 
   /** The number of the last durable journal entry; 0 if there never was one. One entry holds one group of writes. */
@@ -155,6 +162,17 @@ export class LevelStorage implements Storage {
     while (this.#checkpointing) await this.#checkpointing;
     if (this.#closed) throw this.#closedError();
     await this.#beginCheckpoint();
+  }
+
+  /** Durably gives the store another format, after all that was written so far. Rejects with the store's failure. */
+  async setFormat(format: string): Promise<void> {
+    const identity = { ...this.#identity, format, disk: this.opening.disk };
+    requireNames(this.#database.location, identity);
+    await this.checkpoint();
+    await this.#database.put(IDENTITY_KEY, sealIdentity(identity), { sync: true }).catch((error: unknown) => {
+      throw this.#commits.fail(error);
+    });
+    this.#identity = identity;
   }
 
   close(): Promise<void> {

@@ -29,7 +29,12 @@ export async function readIdentity(database: Database, directory: string): Promi
  * Makes sure whose store it is; an empty database becomes `wanted`'s. Throws `SynodError`: `config` if it is someone
  * else's, `corrupt` if it contradicts itself, or has content but no identity.
  */
-export async function recover(database: Database, wanted: StoreIdentity, open?: OpenFile): Promise<RecoveredStore> {
+export async function recover(
+  database: Database,
+  wanted: StoreIdentity,
+  open?: OpenFile,
+  olderFormats: readonly string[] = [],
+): Promise<RecoveredStore> {
   const directory = database.location;
   const [first] = await database.keys({ limit: 1 }).all();
   if (first === undefined) return make(database, wanted, open);
@@ -38,7 +43,11 @@ export async function recover(database: Database, wanted: StoreIdentity, open?: 
     throw new SynodError('corrupt', `the store in ${directory} has lost its identity but holds ${first}`);
   }
   const identity = unsealIdentity(directory, sealed);
-  requireIdentity(directory, identity, wanted);
+  requireIdentity(
+    directory,
+    identity,
+    olderFormats.includes(identity.format) ? { ...wanted, format: identity.format } : wanted,
+  );
   return { identity, fresh: false, journal: await replay(database, directory, open) };
 }
 
