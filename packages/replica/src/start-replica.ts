@@ -32,6 +32,7 @@ const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
   failpoints: true,
   links: true,
   logLevel: true,
+  logger: true,
   console: true,
   diskIo: true,
 };

@@ -1,4 +1,4 @@
-import type { MachineDefinition, Observer } from '@synod/kernel';
+import type { MachineDefinition, NodeId, Observer } from '@synod/kernel';
 import type { GrpcService, MessageCodec, Replaced, Replacement, SilenceSubject, Topic } from '@synod/rpc/server';
 import type { StoreConfiguration } from './data-directory.js';
 import type { RequestGate } from './handlers/request-gate.js';
@@ -9,6 +9,13 @@ import type { ServedProtocol } from './served-protocol.js';
 export interface Application<P extends ServedProtocol> {
   /** What all servers must agree on before they talk: a peer with another one is refused. */
   readonly fingerprint: string;
+  /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. The peer logs it. */
+  explainFingerprint?(theirs: string, peer: NodeId): string;
+  /**
+   * Set if servers come and go: the links then follow `Members.setPeers`, and accept unknown servers as guests. `join` holds the
+   * addresses (`host:port`) at which a new server asks for the members; it is empty for a founder.
+   */
+  readonly dynamic?: { readonly join: readonly string[] };
   readonly store: StoreConfiguration;
   readonly definition: MachineDefinition<P>;
   readonly codec: MessageCodec<P['message']>;

@@ -10,7 +10,7 @@ import type { Instruments } from './observation/instruments.js';
 import { MessageTrace } from './observation/message-trace.js';
 import { Members } from './members.js';
 import type { Opened } from './opened.js';
-import type { ServerOptions } from './options.js';
+import { checkJoin, type ServerOptions } from './options.js';
 import type { ServedProtocol } from './served-protocol.js';
 
 /** How many decided requests are kept one by one, for `Performance`. */
@@ -44,14 +44,15 @@ export function assemble<P extends ServedProtocol>(
   ends: Ends,
   opened: Opened,
 ): Assembly<P> {
-  const { id: server, cluster } = options;
+  const { id: server } = options;
   const metrics = opened.keep(new Metrics({ server, now: thisMoment, keepRequests }));
   const events = new EventLog(server);
   const silence: Silences = opened.keep(new Silences(systemClock, () => application.door.changes.tell('state')));
-  const members = new Members(cluster.servers, events);
+  const members = new Members(options, events);
   const instruments = { server, metrics, events, members, silence, backlog: new Backlog() };
   const application = build(instruments);
   opened.keep({ close: () => application.close?.() });
+  checkJoin(options, application.dynamic?.join ?? []);
   const failpoints = new Failpoints<P>(application.failpointTypes, () => process.kill(process.pid, 'SIGKILL'));
   for (const text of options.failpoints ?? []) failpoints.arm(text);
   const links = linksOf(options, application, instruments, ends.replaced);
@@ -64,14 +65,17 @@ export function assemble<P extends ServedProtocol>(
 
 function linksOf<P extends ServedProtocol>(
   { id, cluster, links: which }: ServerOptions,
-  { fingerprint, codec, audiblePart = unlessSilent }: Application<P>,
-  { events, silence }: Instruments,
+  application: Application<P>,
+  { events, silence, members }: Instruments,
   replaced: Ends['replaced'],
 ): PeerLinks<P['message']> {
+  const { fingerprint, dynamic, codec, audiblePart = unlessSilent } = application;
   const links = new PeerLinks<P['message']>({
     self: id,
     cluster: cluster.id,
     fingerprint,
+    explainFingerprint: application.explainFingerprint?.bind(application),
+    dynamic: dynamic && { address: () => members.ownAddress },
     peers: new Map(cluster.servers.map((server) => [server.id, server.address])),
     codec,
     audible: (message) => (silence.isEmpty ? message : audiblePart(message, (topic) => silence.mutes(topic))),

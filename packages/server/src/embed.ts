@@ -5,13 +5,13 @@
  */
 export { replicaService, type ReplicaBackend } from '@synod/rpc/server';
 export type { Application, Build, Recovered } from './application.js';
-export { DataDirectoryError, type StoreConfiguration } from './data-directory.js';
+export { DataDirectoryError, type StoreConfiguration, type StoreUpgrade } from './data-directory.js';
 export { RequestGate } from './handlers/request-gate.js';
 export { failpointNames } from './failpoints.js';
 export { EventLog } from './observation/event-log.js';
 export type { Instruments } from './observation/instruments.js';
 export { Listeners } from './observation/listeners.js';
-export type { LogLevel } from './observation/log.js';
+export type { Logger, LogLevel } from './observation/log.js';
 export type { RunOptions, ServerOptions } from './options.js';
 export { systemRandom } from './random.js';
 export type { RunningServer } from './running-server.js';

@@ -14,6 +14,7 @@ export {
   type Application,
   type Build,
   type Instruments,
+  type Logger,
   type RunningServer,
   type RunOptions,
   type ServedProtocol,
@@ -32,6 +33,7 @@ export {
   type LogLevel,
   type Recovered,
   type Refusal,
+  type StoreUpgrade,
 } from './embed.js';
 
 // Deprecated names.

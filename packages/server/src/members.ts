@@ -1,33 +1,39 @@
 import type { NodeId } from '@synod/kernel';
-import type { DiskIdentity, LinkMember, NodeDescription } from '@synod/rpc/server';
+import type { DiskIdentity, LinkMember, PeerLinks, ServerAddress } from '@synod/rpc/server';
 import type { EventLog } from './observation/event-log.js';
-
-type ServerAddress = NodeDescription['servers'][number];
+import type { ServerOptions } from './options.js';
 
 /** Who carries messages between the members. */
-export interface MemberLinks {
-  setDisk(disk: DiskIdentity): void;
-  setMember(peer: NodeId, member: LinkMember): void;
-}
+export type MemberLinks = Pick<PeerLinks<unknown>, 'setDisk' | 'setMember'> &
+  Partial<Pick<PeerLinks<unknown>, 'setPeers' | 'forgetMember' | 'addressOf'>>;
 
-/** Where the servers of a cluster are: as configured, until the application says that one was replaced. */
+/** Where the servers of a cluster are: as configured, until the application replaces one or changes the membership. */
 export class Members {
+  readonly #self: NodeId;
+  readonly #bindsElsewhere: boolean;
   readonly #configured: ReadonlyMap<NodeId, string>;
   readonly #events: EventLog;
-  readonly #addresses: Map<NodeId, string>;
+  /** What the application passed to `setPeers` last. */
+  #membership: ReadonlyMap<NodeId, string> | undefined;
+  /** Configured servers that were removed. If one is added again, its configured address is probably out of date. */
+  readonly #removed = new Set<NodeId>();
+  /** The members that each join address named. */
+  readonly #discovered = new Map<string, readonly ServerAddress[]>();
   readonly #replaced = new Map<NodeId, LinkMember>();
   #links: MemberLinks | undefined;
   #disk: DiskIdentity | undefined;
 
-  constructor(servers: readonly ServerAddress[], events: EventLog) {
-    this.#configured = new Map(servers.map(({ id, address }) => [id, address]));
-    this.#addresses = new Map(this.#configured);
+  constructor({ id, cluster, listen }: Pick<ServerOptions, 'id' | 'cluster' | 'listen'>, events: EventLog) {
+    this.#self = id;
+    this.#bindsElsewhere = listen !== undefined;
+    this.#configured = new Map(cluster.servers.map(({ id, address }) => [id, address]));
     this.#events = events;
   }
 
   /** Whom to tell; set before the machine recovers, which tells first of all. */
   linkedBy(links: MemberLinks): void {
     this.#links = links;
+    if (this.#membership) this.#updateLinks();
   }
 
   /** The disk of this server; undefined where disks have no identity. */
@@ -35,14 +41,54 @@ export class Members {
     return this.#disk;
   }
 
-  /** All servers of the cluster, in the order of the configuration. */
+  /** All servers of the cluster, in the order of the membership, or else of the configuration. */
   get addresses(): ServerAddress[] {
-    return [...this.#addresses].map(([id, address]) => ({ id, address }));
+    const ids = [...(this.#membership?.size ? this.#membership : this.#configured).keys()];
+    return ids.map((id) => {
+      const known = id === this.#self ? this.ownAddress : this.#links?.addressOf?.(id);
+      return { id, address: (this.#membership && known) ?? this.#addressesOf(id)[0] };
+    });
+  }
+
+  /** Where peers reach this server: at its configured address, unless it binds another one and replaced a server there. */
+  get ownAddress(): string {
+    const member = this.#replaced.get(this.#self);
+    const hasMoved = this.#bindsElsewhere && member !== undefined && member.disk === this.#disk?.identity;
+    return hasMoved ? member.address : this.#configured.get(this.#self)!;
   }
 
   setDisk(disk: DiskIdentity): void {
     this.#disk = disk;
     this.#links?.setDisk(disk);
+  }
+
+  /** Sets the whole membership, with or without this server. Only for an application that is `dynamic`. */
+  setPeers(servers: readonly ServerAddress[]): void {
+    const membership = new Map(servers.map(({ id, address }) => [id, address]));
+    for (const id of this.#membership?.keys() ?? []) {
+      if (!membership.has(id) && this.#configured.has(id)) this.#removed.add(id);
+    }
+    for (const id of this.#replaced.keys()) {
+      if (membership.has(id)) continue;
+      this.#replaced.delete(id);
+      this.#links?.forgetMember?.(id);
+    }
+    this.#membership = membership;
+    if (membership.has(this.#self)) this.#discovered.clear();
+    this.#updateLinks();
+  }
+
+  /** Links to the servers that a join address named, until a membership lists this server. */
+  discover(source: string, servers: readonly ServerAddress[]): void {
+    this.#discovered.set(source, servers);
+    this.#updateLinks();
+  }
+
+  /** Drops what was discovered after the membership came to list this server. */
+  endDiscovery(): void {
+    if (this.#discovered.size === 0 || !this.#membership?.has(this.#self)) return;
+    this.#discovered.clear();
+    this.#updateLinks();
   }
 
   /** A server is another. Told again, it is no news. */
@@ -51,11 +97,26 @@ export class Members {
     const before = this.#replaced.get(server);
     if (before?.since === since && before.disk === disk && before.address === address) return;
     this.#replaced.set(server, member);
-    this.#addresses.set(server, address);
     this.#links?.setMember(server, member);
-    const configured = this.#configured.get(server);
+    if (this.#membership) this.#updateLinks();
+    const configured = this.#configured.get(server) ?? address;
     const differs = configured === address ? '' : ` (the configuration says ${configured})`;
     const message = `${server} was replaced: it is at ${address}, on disk ${disk}${differs}`;
     this.#events.add('warn', 'server-replaced', message, { replaced: server, address, disk, since: String(since) });
+  }
+
+  #updateLinks(): void {
+    const discovered = [...this.#discovered.values()].flat().map(({ id }) => id);
+    const ids = [...(this.#membership ?? this.#configured).keys(), ...discovered];
+    this.#links?.setPeers?.(new Map(ids.map((id) => [id, this.#addressesOf(id)])));
+  }
+
+  /** Where a configured, listed or discovered server may be, the most likely address first. */
+  #addressesOf(id: NodeId): [string, ...string[]] {
+    const discovered = [...this.#discovered.values()].flat().filter((server) => server.id === id);
+    const learned = [...discovered.map(({ address }) => address), this.#membership?.get(id)];
+    const first = this.#replaced.get(id)?.address ?? (this.#removed.has(id) ? undefined : this.#configured.get(id));
+    const last = this.#replaced.has(id) ? undefined : this.#configured.get(id);
+    return [...new Set([first, ...learned, last].filter((address) => address !== undefined))] as [string, ...string[]];
   }
 }

@@ -1,7 +1,8 @@
 import type { Cluster, ClusterServer } from '@synod/cluster';
+import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { diskIoModes, type DiskIo } from '@synod/storage';
-import type { LogLevel } from './observation/log.js';
+import { loggerMethods, type Logger, type LogLevel } from './observation/log.js';
 
 /** How a server runs, whatever it serves. */
 export interface RunOptions {
@@ -19,6 +20,8 @@ export interface RunOptions {
   readonly links?: 'all' | 'none';
   /** What is logged. Default `info`. */
   readonly logLevel?: LogLevel;
+  /** Receives every event at or above `logLevel`, as the log file does. `console` works. Errors that it throws are ignored. */
+  readonly logger?: Logger;
   /** Whether the log goes to standard output as well. Default false. */
   readonly console?: boolean;
   /**
@@ -52,11 +55,27 @@ export function checkOptions(options: ServerOptions): ClusterServer {
   if (!diskIoModes.includes(diskIo)) {
     throw wrong('diskIo', `must be one of ${diskIoModes.join(', ')}, got ${JSON.stringify(diskIo)}`);
   }
+  if (options.logger !== undefined) checkLogger(options.logger);
   if (listen !== undefined) checkListen(listen, names.length);
   if (admin !== undefined) checkAddress('admin', admin);
   if (failpoints.length > 0 && !allowFaults)
     throw wrong('failpoints', 'requires fault injection to be enabled (--allow-faults)');
   return { ...own, admin: admin ?? own.admin };
+}
+
+/** Throws `SynodError` `config` if the server cannot join a cluster through these addresses. */
+export function checkJoin({ listen }: ServerOptions, join: readonly string[]): void {
+  for (const address of join) {
+    if (addressPattern.test(address)) continue;
+    throw wrong('join', `${JSON.stringify(address)} is not host:port, for example 127.0.0.1:7001`);
+  }
+  if (listen !== undefined) checkListen(listen, 1 + join.length);
+}
+
+function checkLogger(logger: Logger | null): void {
+  const missing = loggerMethods.filter((method) => typeof logger?.[method] !== 'function');
+  if (missing.length === 0) return;
+  throw wrong('logger', `must have the methods ${loggerMethods.join(', ')}, but lacks ${missing.join(', ')}`);
 }
 
 function checkListen(listen: string, servers: number): void {

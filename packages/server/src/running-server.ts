@@ -20,6 +20,7 @@ export interface ServerParts extends Instruments {
   };
   readonly loop: Pick<NodeLoop<ServedProtocol>, 'stop'>;
   readonly storage: LevelStorage;
+  readonly discovery?: { close(): void };
 }
 
 /** A server that runs. It ends in one of two ways: `stop`, or `fail`. */
@@ -74,6 +75,7 @@ export class RunningServer {
     const { host, page, application, loop, storage, events, metrics, silence } = this.#parts;
     try {
       events.add('info', 'server-stopping', 'refusing new calls, finishing those in flight');
+      this.#parts.discovery?.close();
       host.setServing(false);
       application.door.close();
       await application.door.drained(drainMs);
@@ -97,6 +99,7 @@ export class RunningServer {
 
   async #abandon(cause: Error): Promise<void> {
     const { host, page, application, loop, storage, metrics, silence } = this.#parts;
+    this.#parts.discovery?.close();
     application.door.close(cause);
     await host.close(0);
     await page?.close();

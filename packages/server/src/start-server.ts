@@ -6,6 +6,7 @@ import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { logIn, openStore, refusedByStore, toldDamage } from './data-directory.js';
+import { Discovery } from './discovery.js';
 import { HealthPage } from './observation/health-page.js';
 import { openLog } from './observation/log.js';
 import { ServerObserver } from './observation/server-observer.js';
@@ -67,8 +68,9 @@ async function open<P extends ServedProtocol>(
   const log = opened.keep(openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto' }));
   links.hold(true);
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
-  const server = new RunningServer({ ...assembly, host, page, storage, loop });
-  events.writeTo(log);
+  const discovery = opened.keep(new Discovery(application.dynamic?.join ?? [], { ...assembly, cluster: cluster.id }));
+  const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery });
+  events.writeTo(log, options.logger);
   // A peer may remember what the disk has lost. Whoever can be asked is asked before this server votes or serves.
   await Promise.race([links.tried(), server.ended, sleep(judgedWithinMs, undefined, { ref: false })]);
   if (server.failed) return server;

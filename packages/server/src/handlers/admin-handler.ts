@@ -49,13 +49,11 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
   }
 
   connect(peers: readonly NodeId[]): void {
-    this.#links.setLinks([...this.#links.allowed, ...peers]);
+    this.#links.switchLinks(peers, true);
   }
 
   disconnect(peers: readonly NodeId[]): void {
-    const stranger = peers.find((peer) => !this.#members.addresses.some(({ id }) => id === peer));
-    if (stranger !== undefined) throw new SynodError('unknown_server', `there is no server '${stranger}'`);
-    this.#links.setLinks(this.#links.allowed.filter((peer) => !peers.includes(peer)));
+    this.#links.switchLinks(peers, false);
   }
 
   setFaults(faults: LinkFaults): void {

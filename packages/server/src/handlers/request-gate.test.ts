@@ -11,7 +11,7 @@ const metrics = new Metrics({ server: 'S1', now: () => 0 });
 afterEach(() => metrics.close());
 const silence = new Silences(systemClock);
 const events = new EventLog('S1');
-const members = new Members([], events);
+const members = new Members({ id: 'S1', cluster: { id: 'test', servers: [] } }, events);
 const instruments = { server: 'S1', metrics, events, members, silence, backlog: new Backlog() };
 const counter = new Counter(instruments, ['S1']);
 

@@ -1,5 +1,5 @@
 import type { EventLevel, NodeId, ServerEvent } from '@synod/kernel';
-import type { Log } from './log.js';
+import { forward, type Log, type Logger } from './log.js';
 import { Listeners } from './listeners.js';
 
 /** How many events are kept for those who begin to watch later. */
@@ -9,6 +9,7 @@ const capacity = 10_000;
 export class EventLog {
   readonly #server: NodeId;
   #log: Log | undefined;
+  #logger: Logger | undefined;
   readonly #listeners = new Listeners<ServerEvent>();
   /** A ring: event n stands at n modulo its capacity. */
   readonly #kept: ServerEvent[] = [];
@@ -19,9 +20,10 @@ export class EventLog {
   }
 
   /** From now on writes all events to a log, those before included: what comes first may be that there is no log. */
-  writeTo(log: Log): void {
+  writeTo(log: Log, logger?: Logger): void {
     this.#log = log;
-    for (const event of this.last(capacity)) write(event, log);
+    this.#logger = logger;
+    for (const event of this.last(capacity)) write(event, log, logger);
   }
 
   /** What happens from now on does not concern the server any more. */
@@ -39,7 +41,7 @@ export class EventLog {
     const sequence = ++this.#count;
     const event = { sequence, timeMs: Date.now(), server: this.#server, level, kind, message, fields };
     this.#kept[sequence % capacity] = event;
-    if (this.#log) write(event, this.#log);
+    if (this.#log) write(event, this.#log, this.#logger);
     this.#listeners.tell(event);
   }
 
@@ -56,6 +58,8 @@ export class EventLog {
   }
 }
 
-function write({ server, level, kind, message, fields }: ServerEvent, { logger }: Log): void {
+function write(event: ServerEvent, { logger }: Log, other: Logger | undefined): void {
+  const { server, level, kind, message, fields } = event;
   logger[level]({ server, kind, ...fields }, message);
+  if (other && logger.isLevelEnabled(level)) forward(event, other);
 }

@@ -1,11 +1,20 @@
 import { openSync } from 'node:fs';
-import { pino, type DestinationStream, type Logger } from 'pino';
-import { escapeControls } from '@synod/kernel';
+import { pino, type DestinationStream, type Logger as PinoLogger } from 'pino';
+import { escapeControls, type ServerEvent } from '@synod/kernel';
 import { DataDirectoryError } from '../data-directory.js';
 
-export const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const;
+export const loggerMethods = ['debug', 'info', 'warn', 'error'] as const;
+export const logLevels = [...loggerMethods, 'silent'] as const;
 
 export type LogLevel = (typeof logLevels)[number];
+
+/** A program's own logger, such as `console`. `fields` holds `server`, the event's `kind` and its details. */
+export interface Logger {
+  debug(message: string, fields: Record<string, string>): void;
+  info(message: string, fields: Record<string, string>): void;
+  warn(message: string, fields: Record<string, string>): void;
+  error(message: string, fields: Record<string, string>): void;
+}
 
 export interface LogOptions {
   readonly file: string;
@@ -18,7 +27,7 @@ export interface LogOptions {
 }
 
 export interface Log {
-  readonly logger: Logger;
+  readonly logger: PinoLogger;
   /** Closes the file. Nothing may be logged after it. */
   close(): void;
 }
@@ -45,6 +54,16 @@ export function openLog({ file, level = 'info', console = false, sync = true }: 
     pino.multistream(destinations.map((stream) => ({ level: 'debug', stream }))),
   );
   return { logger, close: () => destination.end() };
+}
+
+/** Passes an event to a program's logger, whose failure is no failure of the server. */
+export function forward({ server, level, kind, message, fields }: ServerEvent, logger: Logger): void {
+  try {
+    const result: unknown = logger[level](escapeControls(message), { server, kind, ...fields });
+    if (result instanceof Promise) result.catch(ignore);
+  } catch {
+    // The log file has the event.
+  }
 }
 
 function openFile(file: string, sync: boolean): ReturnType<typeof pino.destination> {

@@ -67,6 +67,7 @@ export class Counter implements Application<CounterProtocol> {
   readonly door: RequestGate<CounterProtocol>;
   readonly services = [];
   readonly instruments: Instruments;
+  dynamic?: NonNullable<Application<CounterProtocol>['dynamic']>;
   observer?: NonNullable<Application<CounterProtocol>['observer']>;
   silenceKey?: NonNullable<Application<CounterProtocol>['silenceKey']>;
   close?: NonNullable<Application<CounterProtocol>['close']>;

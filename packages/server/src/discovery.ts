@@ -1,0 +1,85 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { addressPattern } from '@synod/cluster/vocabulary';
+import { NodeConnection } from '@synod/rpc/client';
+import type { NodeDescription, PeerLinks } from '@synod/rpc/server';
+import type { Instruments } from './observation/instruments.js';
+
+const retryMs = { first: 100, longest: 1_000 };
+const askTimeoutMs = 3_000;
+
+interface DiscoveryOptions extends Pick<Instruments, 'server' | 'members' | 'events'> {
+  readonly cluster: string;
+  readonly links: Pick<PeerLinks<unknown>, 'connected'>;
+}
+
+/** Asks the join addresses for the members of the cluster, whenever this server is no member yet or has no link. */
+export class Discovery {
+  readonly #options: DiscoveryOptions;
+  readonly #closed = new AbortController();
+
+  constructor(addresses: readonly string[], options: DiscoveryOptions) {
+    this.#options = options;
+    for (const address of new Set(addresses)) void this.#follow(address);
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  get #hasJoined(): boolean {
+    return (this.#options.members.disk?.since ?? 0) > 0;
+  }
+
+  get #isNeeded(): boolean {
+    return !this.#closed.signal.aborted && (!this.#hasJoined || this.#options.links.connected.length === 0);
+  }
+
+  async #follow(address: string): Promise<void> {
+    const { members, events } = this.#options;
+    let reported: string | undefined;
+    // A member that restarts first gives its links time to come up: its join addresses may be long gone.
+    let waitMs = this.#hasJoined ? retryMs.longest : 0;
+    for (;;) {
+      if (waitMs > 0) await sleep(waitMs, undefined, { ref: false });
+      if (this.#closed.signal.aborted) return;
+      waitMs = Math.min(Math.max(2 * waitMs, retryMs.first), retryMs.longest);
+      if (!this.#isNeeded) {
+        members.endDiscovery();
+        continue;
+      }
+      const reason = await this.#ask(address);
+      if (reason !== undefined && reason !== reported && this.#isNeeded) {
+        events.add('warn', 'link-refused', `cannot join through ${address}: ${reason}`, {
+          peer: address,
+          address,
+          reason,
+        });
+      }
+      reported = reason;
+    }
+  }
+
+  /** Returns why the address was of no use, if so. */
+  async #ask(address: string): Promise<string | undefined> {
+    const { cluster, server: self, members } = this.#options;
+    let description: NodeDescription;
+    const connection = new NodeConnection(address, { useProxy: false });
+    try {
+      description = await connection.describe({ timeoutMs: askTimeoutMs, signal: this.#closed.signal });
+    } catch {
+      return 'no Synod server answers there; still trying';
+    } finally {
+      connection.close();
+    }
+    const { server, servers, disk } = description;
+    if (description.cluster !== cluster)
+      return `${server} belongs to cluster '${description.cluster}', not to '${cluster}'`;
+    // All servers may be given one list of addresses, which then holds their own.
+    if (server === self)
+      return disk === (members.disk?.identity ?? '') ? undefined : `that server is also named ${self}`;
+    const found = servers.filter((member) => addressPattern.test(member.address));
+    if (found.some(({ id }) => id === server)) found.push({ id: server, address });
+    if (this.#isNeeded) members.discover(address, found);
+    return undefined;
+  }
+}
