@@ -200,7 +200,7 @@ export class DiskRegistration<T> {
 }
 
 /** 64 random bits as 16 hexadecimal digits. */
-function newIdentity(random: Random): string {
+export function newIdentity(random: Random): string {
   const half = () =>
     Math.floor(random() * 2 ** 32)
       .toString(16)

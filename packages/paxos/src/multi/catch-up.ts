@@ -1,0 +1,137 @@
+import type { NodeId, Time } from '@synod/kernel';
+import type { Context } from './context.js';
+import type { Block, Manifest } from './model.js';
+import type { Body } from './protocol.js';
+import type { Draft } from './snapshots.js';
+
+/** How often a chunk is asked for before the download is given up. */
+const pullAttempts = 8;
+/** What a block counts for beside its commands, in bytes. */
+const blockOverhead = 512;
+
+interface Download {
+  readonly from: NodeId;
+  readonly manifest: Manifest;
+  readonly draft: Draft;
+  attempts: number;
+}
+
+/**
+ * Fetches committed blocks from any peer that is ahead, or its snapshot if the blocks are deleted, and serves the same
+ * to others. One request is in flight, and the next is sent once the answer is durable, which bounds the memory.
+ */
+export class CatchUp {
+  readonly #context: Context;
+  #request: { readonly to: NodeId; readonly at: Time } | undefined;
+  #download: Download | undefined;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Asks a peer for what it has beyond the head, unless a request is in flight. */
+  from(peer: NodeId): void {
+    const { log, peers } = this.#context;
+    if (this.#request || (peers.get(peer)?.height ?? 0) <= log.head.height) return;
+    this.#ask(peer, { type: 'fetch', from: log.head.height + 1 });
+  }
+
+  receive(from: NodeId, message: Body<'fetch' | 'blocks' | 'offer' | 'pull' | 'chunk'>): void {
+    switch (message.type) {
+      case 'fetch':
+        return this.#serveBlocks(from, message.from);
+      case 'pull':
+        return this.#serveChunk(from, message);
+      case 'blocks':
+        return this.#takeBlocks(from, message.blocks);
+      case 'offer':
+        return this.#takeOffer(from, message.manifest);
+      case 'chunk':
+        return this.#takeChunk(from, message);
+    }
+  }
+
+  linkDown(peer: NodeId): void {
+    if (this.#request?.to === peer && !this.#download) this.#request = undefined;
+  }
+
+  /** Gives up on a late answer. The next message from a peer that is ahead starts a new request. */
+  tick(): void {
+    const { now, timeoutMs } = this.#context;
+    if (!this.#request || now - this.#request.at < timeoutMs) return;
+    if (this.#download && ++this.#download.attempts < pullAttempts) this.#pull(this.#download);
+    else this.#end();
+  }
+
+  #serveBlocks(to: NodeId, from: number): void {
+    const { log, snapshots, tuning } = this.#context;
+    if (from < snapshots.first) return this.#offer(to);
+    const blocks: Block[] = [];
+    for (let height = from, bytes = 0; height <= log.head.height && bytes < tuning.blockBytes; height++) {
+      const block = log.block(height);
+      blocks.push(block);
+      bytes += block.batches.reduce((sum, { data }) => sum + data.length, blockOverhead);
+    }
+    this.#context.send(to, { type: 'blocks', blocks });
+  }
+
+  #serveChunk(to: NodeId, { id, index }: Body<'pull'>): void {
+    const { snapshots } = this.#context;
+    const data = snapshots.chunk(id, index);
+    if (!data) return this.#offer(to);
+    snapshots.lease(id);
+    this.#context.send(to, { type: 'chunk', id, index, data });
+  }
+
+  #offer(to: NodeId): void {
+    const { snapshots, peers } = this.#context;
+    const manifest = snapshots.current;
+    if (!manifest) return;
+    snapshots.lease(manifest.id);
+    peers.get(to)!.offered = manifest.head.height;
+    this.#context.send(to, { type: 'offer', manifest });
+  }
+
+  #takeBlocks(from: NodeId, blocks: readonly Block[]): void {
+    const { log } = this.#context;
+    const before = log.head;
+    for (const block of blocks) if (block.height === log.head.height + 1) log.commit(block);
+    // A repeated answer must not start a second chain of requests.
+    const isAnswer = log.head !== before || blocks.length === 0;
+    if (isAnswer && this.#request?.to === from && !this.#download) this.#request = undefined;
+  }
+
+  #takeOffer(from: NodeId, manifest: Manifest): void {
+    if (this.#request?.to !== from || manifest.id <= (this.#download?.manifest.id ?? 0)) return;
+    this.#end();
+    if (manifest.head.height <= this.#context.log.head.height) return;
+    this.#download = { from, manifest, draft: this.#context.snapshots.begin(), attempts: 0 };
+    this.#pull(this.#download);
+  }
+
+  #takeChunk(from: NodeId, { id, index, data }: Body<'chunk'>): void {
+    const download = this.#download;
+    if (download?.from !== from || id !== download.manifest.id || index !== download.draft.chunks) return;
+    this.#context.snapshots.add(download.draft, data);
+    download.attempts = 0;
+    this.#pull(download);
+  }
+
+  #pull({ from, manifest, draft }: Download): void {
+    if (draft.chunks < manifest.chunks) return this.#ask(from, { type: 'pull', id: manifest.id, index: draft.chunks });
+    this.#download = this.#request = undefined;
+    const { log, snapshots } = this.#context;
+    if (manifest.head.height <= log.head.height) snapshots.discard(draft);
+    else snapshots.seal(draft, manifest.head, manifest.reserved, manifest.checksum);
+  }
+
+  #ask(to: NodeId, message: Body): void {
+    this.#request = { to, at: this.#context.now };
+    this.#context.send(to, message);
+  }
+
+  #end(): void {
+    if (this.#download) this.#context.snapshots.discard(this.#download.draft);
+    this.#download = this.#request = undefined;
+  }
+}

@@ -1,0 +1,76 @@
+import { Effects, type NodeId, type OperationId, type RecordReader, type SynodError, type Time } from '@synod/kernel';
+import { Identity } from './identity.js';
+import { Log } from './log.js';
+import type { Head } from './model.js';
+import { defaultTuning, type Body, type MultiOptions, type MultiProtocol, type Tuning } from './protocol.js';
+import type { MultiRecord } from './records.js';
+import { Snapshots } from './snapshots.js';
+
+/** The effects of a step, and the head of the log after it. Once they are released, that head may be applied. */
+export class MultiOutput extends Effects<MultiProtocol> {
+  head!: Head;
+}
+
+/** What a server last heard from a peer. */
+export interface Peer {
+  heardAt: Time;
+  /** Its committed height. */
+  height: number;
+  /** The height of the snapshot that it was last offered. */
+  offered: number;
+  /** The identity of its disk, if it is a founder. */
+  founderDisk: string | undefined;
+}
+
+/** What the parts of one server share: its durable state, what it knows of its peers, and the current step. */
+export class Context {
+  readonly self: NodeId;
+  readonly options: MultiOptions;
+  readonly tuning: Tuning;
+  readonly reader: RecordReader<MultiRecord>;
+  readonly log: Log;
+  readonly snapshots: Snapshots;
+  readonly identity: Identity;
+  readonly linked = new Set<NodeId>();
+  /** A peer is forgotten when its link goes down. */
+  readonly peers = new Map<NodeId, Peer>();
+  now: Time;
+  effects = new MultiOutput();
+  /** The election timeout. */
+  timeoutMs: number;
+  /** A moving average of how late this server's event loop and disk let it respond. */
+  delayMs = 0;
+
+  constructor(options: MultiOptions, reader: RecordReader<MultiRecord>, now: Time) {
+    this.self = options.self;
+    this.options = options;
+    this.tuning = { ...defaultTuning, ...options.tuning };
+    this.timeoutMs = this.tuning.electionMs;
+    this.reader = reader;
+    this.now = now;
+    this.identity = new Identity(this);
+    this.log = new Log(this);
+    this.snapshots = new Snapshots(this);
+  }
+
+  /** Sends one message to one server or to several. */
+  send(to: NodeId | Iterable<NodeId>, body: Body): void {
+    const { disk, since } = this.identity;
+    const { height, ballot } = this.log.head;
+    this.effects.toAll(typeof to === 'string' ? [to] : to, { sender: { disk, since, height, ballot }, ...body });
+  }
+
+  /** Completes an operation. */
+  done(id: OperationId, height = this.log.head.height): void {
+    this.effects.answer(id, { type: 'done', height });
+  }
+
+  fail(id: OperationId, error: SynodError): void {
+    this.effects.answer(id, { type: 'error', error });
+  }
+
+  /** Whether a server is this one, or was heard recently. */
+  isLive(id: NodeId): boolean {
+    return id === this.self || this.now - (this.peers.get(id)?.heardAt ?? -Infinity) < 2 * this.timeoutMs;
+  }
+}

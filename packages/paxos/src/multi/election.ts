@@ -1,0 +1,276 @@
+import type { NodeId, Time } from '@synod/kernel';
+import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
+import type { Context } from './context.js';
+import { Leader } from './leader.js';
+import { isMajority, type Config } from './model.js';
+import type { Body, Message, Vote } from './protocol.js';
+
+/** The timeout grows to at most this multiple of `electionMs`. */
+const longest = 16;
+/** After this many timeouts, a leader has lasted. */
+const lasting = 10;
+
+/** The leader, as far as a server knows. */
+export interface Route {
+  readonly ballot: Ballot;
+  /** Where requests go: to the leader, or to a peer that hears it while this server does not. */
+  readonly via: NodeId;
+}
+
+interface Candidacy {
+  readonly ballot: Ballot;
+  readonly config: Config;
+  readonly at: Time;
+  readonly promises: Map<NodeId, Message<'promise'>>;
+}
+
+/**
+ * Finds the leader, or becomes it. A server first probes, and prepares only if a majority hears no other leader. Any
+ * voter that reaches a majority can win, however short its log is, because it catches up first.
+ */
+export class Election {
+  route: Route | undefined;
+  leader: Leader | undefined;
+  /** It is stopping, and does not seek to lead. */
+  retired = false;
+  readonly #context: Context;
+  #candidacy: Candidacy | undefined;
+  /** While it probes: since when, and when each peer was last willing. */
+  #probing: { readonly since: Time; readonly willing: Map<NodeId, Time> } | undefined;
+  /** When it gives up waiting for the leader or for a candidate. */
+  #suspectAt: Time;
+  #routedAt: Time = -Infinity;
+  #highest: Ballot = noBallot;
+  /** Peers that reach the leader through this server, and when they last probed. */
+  readonly #dependents = new Map<NodeId, Time>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#suspectAt = context.now;
+  }
+
+  /** Whether this server is the leader or hears it. */
+  get isDirect(): boolean {
+    return this.route !== undefined && this.route.via === this.route.ballot.server;
+  }
+
+  /** Whether it neither has a leader nor expects one. */
+  get isProbing(): boolean {
+    return this.#probing !== undefined;
+  }
+
+  get isVoter(): boolean {
+    return this.#context.identity.selfIn(this.#context.log.head.config)?.role === 'voter';
+  }
+
+  /** A leader was heard. Returns false, and informs it, if its ballot is outdated. */
+  follow(ballot: Ballot): boolean {
+    const { log, self } = this.#context;
+    const outdated = [log.promised, this.isDirect ? this.route!.ballot : noBallot].find(
+      (known) => compareBallots(ballot, known) < 0,
+    );
+    if (ballot.server === self) return outdated === undefined;
+    if (outdated) this.#context.send(ballot.server, { type: 'nack', promised: outdated });
+    else this.#wait({ ballot, via: ballot.server });
+    return outdated === undefined;
+  }
+
+  /** `isMember`: whether the sender's vote counts. */
+  receive(
+    from: NodeId,
+    message: Message<'probe' | 'stance' | 'prepare' | 'promise' | 'nack'>,
+    isMember: boolean,
+  ): void {
+    switch (message.type) {
+      case 'probe':
+        if (this.isDirect && !this.leader) this.#dependents.set(from, this.#context.now);
+        return this.#answerProbe(from, message.at);
+      case 'stance':
+        return this.#takeStance(from, message, isMember);
+      case 'prepare':
+        return this.#promise(from, message.ballot);
+      case 'promise':
+        if (isMember && this.#candidacy && sameBallot(message.ballot, this.#candidacy.ballot)) {
+          this.#candidacy.promises.set(from, message);
+        }
+        return;
+      case 'nack':
+        return this.#refused(message.promised);
+    }
+  }
+
+  /** The leader has stepped down in favour of this server. */
+  takeOver(ballot: Ballot): void {
+    if (compareBallots(ballot, this.#context.log.promised) < 0 || !this.isVoter || this.retired) return;
+    if (!this.route || compareBallots(ballot, this.route.ballot) >= 0) this.#prepare(ballot);
+  }
+
+  link(peer: NodeId, up: boolean): void {
+    if (up) return this.#probing && this.#probe();
+    this.#probing?.willing.delete(peer);
+    this.#dependents.delete(peer);
+    this.leader?.linkDown(peer);
+    const awaited = this.route?.via ?? this.#context.log.promised.server;
+    if (peer === awaited || this.leader?.hasMajority === false) this.#suspect();
+  }
+
+  tick(): void {
+    const context = this.#context;
+    const { now, timeoutMs, tuning } = context;
+    const hasLasted = now - this.#routedAt > lasting * timeoutMs;
+    if (this.route && hasLasted) context.timeoutMs = tuning.electionMs;
+    if (this.leader ? !this.leader.hasMajority : now >= this.#suspectAt) {
+      // Slow disks or a slow network must not depose one leader after another.
+      const isUnstable = this.#candidacy !== undefined || (this.isDirect && !hasLasted);
+      if (isUnstable) context.timeoutMs = Math.min(2 * timeoutMs, longest * tuning.electionMs);
+      return this.#suspect();
+    }
+    this.leader?.tick();
+    if (this.#probing) this.#probe();
+    if (this.#candidacy && now - this.#candidacy.at > tuning.heartbeatMs) this.#sendPrepare(this.#candidacy);
+  }
+
+  /** Passes the news of a commit on to the peers that do not hear the leader. */
+  committed(): void {
+    for (const [peer, at] of this.#dependents) {
+      if (this.#context.now - at < this.#context.timeoutMs) this.#answerProbe(peer, 0);
+      else this.#dependents.delete(peer);
+    }
+  }
+
+  /** Acts on all that this step has changed. */
+  review(): void {
+    const { log, identity } = this.#context;
+    if (identity.isNew) return;
+    const config = (this.leader ?? this.#candidacy)?.config;
+    if (config && config !== log.head.config) {
+      // The majorities of the new members need not overlap with the one that promised.
+      if (this.isVoter && !this.retired) this.#prepare();
+      else this.#suspect();
+    }
+    const { leader } = this;
+    if (leader?.successor !== undefined) {
+      this.#context.send(leader.successor, { type: 'takeover', ballot: leader.ballot });
+      this.#wait(undefined);
+    }
+    if (this.#mayPrepare()) this.#prepare();
+    if (this.#candidacy) this.#countPromises(this.#candidacy);
+  }
+
+  #answerProbe(to: NodeId, at: number): void {
+    const { log, now } = this.#context;
+    const leader = this.isDirect ? this.route!.ballot : undefined;
+    const isElecting = !this.route && !this.#probing && now < this.#suspectAt;
+    const backed = leader?.server ?? (isElecting ? log.promised.server : to);
+    this.#context.send(to, { type: 'stance', at, willing: backed === to, promised: log.promised, leader });
+  }
+
+  #takeStance(from: NodeId, { at, willing, promised, leader }: Body<'stance'>, isMember: boolean): void {
+    const { self, now, timeoutMs } = this.#context;
+    const probing = this.#probing;
+    this.#see(promised);
+    if (!probing || at < probing.since) return;
+    if (willing && isMember) probing.willing.set(from, now);
+    else probing.willing.delete(from);
+    if (this.leader) return;
+    const { route } = this;
+    if (!leader || leader.server === self) {
+      if (route?.via === from) this.route = undefined;
+      return;
+    }
+    if (leader.server === from) return; // its heartbeat is on the way
+    if (!route || compareBallots(leader, route.ballot) > 0) this.route = { ballot: leader, via: from };
+    if (this.route!.via === from) this.#suspectAt = now + timeoutMs;
+  }
+
+  #promise(to: NodeId, ballot: Ballot): void {
+    const { log } = this.#context;
+    const isNews = compareBallots(ballot, log.promised) > 0;
+    if (!log.promise(ballot)) return this.#context.send(to, { type: 'nack', promised: log.promised });
+    if (isNews && !(this.route && sameBallot(this.route.ballot, ballot))) this.#wait(undefined);
+    this.#context.send(to, { type: 'promise', ballot, accepted: log.accepted });
+  }
+
+  #refused(promised: Ballot): void {
+    this.#see(promised);
+    const own = (this.leader ?? this.#candidacy)?.ballot;
+    if (!own || compareBallots(promised, own) <= 0) return;
+    // A leader stays one. If the majority still follows it, the probe lets it take a higher ballot.
+    if (!this.leader) this.#wait(undefined);
+    else if (!this.#probing) this.#probe();
+  }
+
+  #see(ballot: Ballot): void {
+    if (ballot.round > this.#highest.round) this.#highest = ballot;
+  }
+
+  /** Becomes a follower: of a leader, or of whoever wins the election that has begun. */
+  #wait(route: Route | undefined): void {
+    const { now, timeoutMs, options } = this.#context;
+    this.leader = this.#candidacy = this.#probing = undefined;
+    this.#suspectAt = now + timeoutMs * (1 + options.random() / 2);
+    if (route && this.isDirect && sameBallot(route.ballot, this.route!.ballot)) return;
+    this.route = route;
+    if (route) this.#routedAt = now;
+  }
+
+  #suspect(): void {
+    this.route = this.leader = this.#candidacy = undefined;
+    this.#suspectAt = Infinity;
+    this.#probe();
+  }
+
+  #probe(): void {
+    const { now, linked, identity } = this.#context;
+    const at = Math.floor(now);
+    this.#probing ??= { since: at, willing: new Map() };
+    if (!identity.isNew) this.#context.send(linked, { type: 'probe', at });
+  }
+
+  #mayPrepare(): boolean {
+    const probing = this.#probing;
+    if (!probing || this.retired || !this.isVoter) return false;
+    const { self, now, timeoutMs, log, peers } = this.#context;
+    return isMajority(log.head.config.members, (id) => {
+      if (id === self) return true;
+      const isWilling = now - (probing.willing.get(id) ?? -Infinity) < timeoutMs;
+      return isWilling && (peers.get(id)?.height ?? Infinity) <= log.head.height;
+    });
+  }
+
+  #prepare(above = noBallot): void {
+    const { self, log, now, timeoutMs } = this.#context;
+    const ballot = { round: Math.max(log.promised.round, this.#highest.round, above.round) + 1, server: self };
+    log.promise(ballot); // durable before it is sent, so that no later start uses it again
+    this.#wait(undefined);
+    this.#suspectAt = now + 2 * timeoutMs;
+    this.#candidacy = { ballot, config: log.head.config, at: now, promises: new Map() };
+    this.#sendPrepare(this.#candidacy);
+  }
+
+  #sendPrepare({ ballot, config, promises }: Candidacy): void {
+    const { self, log } = this.#context;
+    const owes = (id: NodeId): boolean =>
+      id !== self && (promises.get(id)?.sender.height ?? Infinity) > log.head.height;
+    const voters = config.members.filter(({ id, role }) => role === 'voter' && owes(id)).map(({ id }) => id);
+    this.#context.send(voters, { type: 'prepare', ballot });
+  }
+
+  /** A promise counts once this server has every block that its sender had committed. */
+  #countPromises({ ballot, config, promises }: Candidacy): void {
+    const { self, log, now } = this.#context;
+    const { height } = log.head;
+    const usable = new Map([...promises].filter(([, { sender }]) => sender.height <= height));
+    if (!isMajority(config.members, (id) => id === self || usable.has(id))) return;
+    // P2c: of the blocks that may have been chosen, the one with the highest ballot must be proposed again.
+    let inherited: Vote | undefined = log.accepted;
+    for (const { accepted } of usable.values()) {
+      if (accepted?.block.height !== height + 1) continue;
+      if (!inherited || compareBallots(accepted.ballot, inherited.ballot) > 0) inherited = accepted;
+    }
+    this.#candidacy = undefined;
+    this.route = { ballot, via: self };
+    this.#routedAt = now;
+    this.leader = new Leader(this.#context, ballot, usable.keys(), inherited?.block);
+  }
+}

@@ -1,0 +1,193 @@
+import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
+import { newIdentity } from '../membership/disk-registration.js';
+import type { Context } from './context.js';
+import { memberOf, type Config, type Member } from './model.js';
+import type { Message, Sender } from './protocol.js';
+import { multiKeys, type MultiRecord } from './records.js';
+
+/**
+ * What the sender of a message is, by this server's log. Only a `member` can vote. `newer`: it was admitted after the
+ * last change known here. `unadmitted`: a new disk. `former`: it was removed or replaced.
+ */
+export type Trust = 'member' | 'newer' | 'unadmitted' | 'former';
+
+/**
+ * Decides which disk may act under a server's id (docs/concepts/disks.md). A founder's disk is admitted once a majority
+ * of the other founders has recorded it, so that a second disk meets one that knows the first. Every other disk is
+ * admitted by a block that names it.
+ */
+export class Identity {
+  readonly disk: string;
+  /** The ids of the founders. Empty on a disk that a block must admit. */
+  readonly founders: string;
+  /** Counts the starts on this disk. */
+  readonly session: number;
+  /** See {@link Member.since}. Undefined while this disk is not admitted. */
+  since: number | undefined;
+  /** The newest membership that a peer has reported. The log may not have reached it yet. */
+  reported: Config | undefined;
+  /** Why peers do not record this disk. */
+  readonly refusals = new Map<NodeId, string>();
+  readonly #context: Context;
+  readonly #known = new Map<NodeId, string>();
+  readonly #acquainted = new Set<NodeId>();
+  #end: MultiRecord<'identity'>['end'];
+
+  constructor(context: Context) {
+    this.#context = context;
+    const { random, founders, replacement } = context.options;
+    const stored = context.reader.get(multiKeys.identity) as MultiRecord<'identity'> | undefined;
+    this.disk = stored?.disk ?? newIdentity(random);
+    this.session = (stored?.session ?? 0) + 1;
+    this.since = stored?.since;
+    this.#end = stored?.end;
+    const wanted = replacement ? '' : founders.map(({ id }) => id).join(' ');
+    // A disk that has never taken part may still become a replacement, or join.
+    this.founders = stored && (stored.since !== undefined || wanted !== '') ? stored.founders : wanted;
+  }
+
+  recoverPeer({ id, disk }: MultiRecord<'peer'>): void {
+    this.#known.set(id, disk);
+  }
+
+  /** Throws `SynodError` if this disk is no longer a member, or if the options name other founders. */
+  recovered(): void {
+    if (this.end) throw this.end;
+    const { options, log } = this.#context;
+    const given = options.founders.map(({ id }) => id).join(' ');
+    if (log.head.config.height > 0 || given === '' || this.founders === '' || given === this.founders) return;
+    throw new SynodError('config', `servers ${this.founders}, not ${given}`);
+  }
+
+  /** Why this server must stop. */
+  get end(): SynodError | undefined {
+    return this.#end && new SynodError(this.#end.code, this.#end.reason);
+  }
+
+  /** A founder that too few others have recorded. It may stand in for a lost disk, so it takes no part. */
+  get isNew(): boolean {
+    return this.since === undefined && this.founders !== '';
+  }
+
+  /** This server in a membership, if that includes this disk. */
+  selfIn(config: Config): Member | undefined {
+    const member = memberOf(config, this.#context.self);
+    return member && isOn(member, this) ? member : undefined;
+  }
+
+  trust(from: NodeId, sender: Sender): Trust {
+    const { config } = this.#context.log.head;
+    const member = memberOf(config, from);
+    if (member && isOn(member, sender)) return 'member';
+    if (sender.since === undefined) return 'unadmitted';
+    return sender.since > config.height || config.members.length === 0 ? 'newer' : 'former';
+  }
+
+  /** Records this start. */
+  begin(): void {
+    if (this.isNew && this.founders === this.#context.self) this.since = 0;
+    this.#save();
+  }
+
+  /** Asks to be recorded by the founders that have not confirmed this disk since its start, or to join. */
+  announce(): void {
+    const { linked, log, options } = this.#context;
+    if (this.founders === '') {
+      if (this.since === undefined && options.join) this.#context.send(linked, { type: 'join', ...options.join });
+      return;
+    }
+    if (!this.isNew && this.selfIn(log.head.config)?.disk !== '') return;
+    const strangers = [...linked].filter(
+      (id) => !this.#acquainted.has(id) && memberOf(log.head.config, id)?.since === 0,
+    );
+    if (strangers.length > 0) this.#context.send(strangers, { type: 'introduce', founders: this.founders });
+  }
+
+  introduced(from: NodeId, { founders, sender }: Message<'introduce'>): void {
+    const context = this.#context;
+    const { config } = context.log.head;
+    const member = memberOf(config, from);
+    if (config.height > 0 && (member?.since !== 0 || member.disk !== '') && sender.since === undefined) {
+      return context.send(from, { type: 'members', disk: sender.disk, config });
+    }
+    // Another disk does not know which disks the founder of its name has recorded.
+    if (this.founders === '') return;
+    if (founders !== this.founders)
+      return context.send(from, { type: 'acquainted', founders: this.founders, disk: '' });
+    let disk = this.#known.get(from);
+    // What a new disk met first may have been another empty one. That must not stop the real one.
+    if (disk === undefined || (this.isNew && sender.since === 0 && disk !== sender.disk)) {
+      this.#known.set(from, (disk = sender.disk));
+      context.effects.put(multiKeys.peer(from), { type: 'peer', id: from, disk });
+    }
+    context.send(from, { type: 'acquainted', founders, disk });
+  }
+
+  acquainted(from: NodeId, { founders, disk }: Message<'acquainted'>): void {
+    if (this.founders === '') return;
+    if (founders !== this.founders) {
+      return void this.refusals.set(from, `${from} was started with the servers ${founders}, not ${this.founders}`);
+    }
+    if (disk !== this.disk) throw new SynodError('disk_lost', this.#lost(from));
+    this.refusals.delete(from);
+    this.#acquainted.add(from);
+    if (!this.isNew || this.#acquainted.size < quorumSize(this.#context.log.head.config.members.length - 1)) return;
+    this.since = 0;
+    this.#save();
+  }
+
+  /** A peer reports the membership, because this disk asked to be admitted or is no longer a member. */
+  told(from: NodeId, config: Config): void {
+    if (this.since === undefined && !this.selfIn(config)) {
+      const { self } = this.#context;
+      if (memberOf(config, self)) throw new SynodError('disk_lost', this.#lost(from));
+      throw new SynodError('removed', `${self} is not a member of the cluster: start it with \`join\` to add it`);
+    }
+    if (config.height > (this.reported?.height ?? 0)) this.reported = config;
+    this.review(config, true);
+  }
+
+  /** Follows a membership that admits this disk, or that has settled without it. */
+  review(config: Config, settled: boolean): void {
+    const own = this.selfIn(config);
+    if (own) {
+      if (own.since <= (this.since ?? 0)) return;
+      this.since = own.since;
+      return this.#save();
+    }
+    if (!settled || this.#end || this.since === undefined || config.height <= this.since) return;
+    this.#end = this.#endBy(config);
+    this.#save();
+    this.#context.send(this.#context.self, { type: 'echo', at: 0 }); // the server stops when this is durable
+  }
+
+  #endBy(config: Config): MultiRecord<'identity'>['end'] {
+    const { self } = this.#context;
+    const next = memberOf(config, self);
+    if (next?.since === 0) return { code: 'disk_lost', reason: this.#lost('the cluster') };
+    if (!next?.replaces) {
+      const advice = 'To add it again, start it with `join` and an empty data directory';
+      return { code: 'removed', reason: `${self} was removed from the cluster. ${advice}` };
+    }
+    const reason = `${self} was replaced in block ${next.since} by disk ${next.disk} at ${next.address}`;
+    return { code: 'replaced', reason: `${reason}: this disk (${this.disk}) is no longer a member` };
+  }
+
+  #lost(peer: string): string {
+    return (
+      `${this.#context.self} starts with a disk that ${peer} does not know (it remembers another one): its promises ` +
+      'are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older ' +
+      'backup), replace the server, or remove it and let it join again.'
+    );
+  }
+
+  #save(): void {
+    const { disk, founders, since, session } = this;
+    this.#context.effects.put(multiKeys.identity, { type: 'identity', disk, founders, since, session, end: this.#end });
+  }
+}
+
+/** Whether a member runs on this disk. A founder that no block has named runs on the one that the founders admitted. */
+function isOn(member: Member, { disk, since }: Pick<Sender, 'disk' | 'since'>): boolean {
+  return member.disk === disk || (member.disk === '' && member.since === 0 && since === 0);
+}

@@ -1,0 +1,244 @@
+import type { NodeId, Time } from '@synod/kernel';
+import { sameBallot, type Ballot } from '../ballot.js';
+import type { Context } from './context.js';
+import { isMajority, isSettled, memberOf, type Batch, type Block, type Config, type Member } from './model.js';
+import type { Body } from './protocol.js';
+import { Reconfiguration } from './reconfiguration.js';
+
+/** Followers without a batch in a block hear of its commit this much later, unless the next block comes first. */
+const announceMs = 5;
+/** A leader is slow if its delay is more than `factor` times that of a follower, plus `marginMs`, for `ticks` ticks. */
+const slow = { factor: 3, marginMs: 10, ticks: 8 };
+
+interface Follower {
+  /** When it last confirmed this ballot. */
+  readonly at: Time;
+  readonly round: number;
+  readonly delayMs: number | undefined;
+}
+
+interface Proposal {
+  readonly block: Block;
+  readonly votes: Set<NodeId>;
+  readonly at: Time;
+  resendAt: Time;
+}
+
+/** One leadership: phase 2 of Paxos for one block after another, under one ballot and one membership. */
+export class Leader {
+  readonly ballot: Ballot;
+  readonly config: Config;
+  readonly reconfiguration: Reconfiguration;
+  /** Set when this leader should step down in favour of that server. */
+  successor: NodeId | undefined;
+  /** When the followers must hear of the last commit. */
+  announceAt: Time | undefined;
+  readonly #context: Context;
+  readonly #followers = new Map<NodeId, Follower>();
+  /** The last height that an earlier leader may have chosen. */
+  readonly #inherited: number;
+  #queue: Body<'forward'>[] = [];
+  #proposal: Proposal | undefined;
+  #round = 0;
+  readonly #reads: { readonly round: number; readonly done: (height: number) => void }[] = [];
+  /** The last height whose commit each follower was sent. */
+  #announced = 0;
+  /** The origins of the last committed block, which wait for that news. */
+  #waiting: NodeId[] = [];
+  #slowTicks = 0;
+
+  constructor(context: Context, ballot: Ballot, promisers: Iterable<NodeId>, inherited: Block | undefined) {
+    this.#context = context;
+    this.ballot = ballot;
+    this.config = context.log.head.config;
+    this.reconfiguration = new Reconfiguration(context, ballot);
+    this.#inherited = inherited?.height ?? 0;
+    for (const id of promisers) this.#followers.set(id, { at: context.now, round: 0, delayMs: undefined });
+    this.#heartbeat();
+    if (inherited) this.#propose(inherited);
+  }
+
+  /** Whether a majority has confirmed this ballot recently. */
+  get hasMajority(): boolean {
+    const { self, now, timeoutMs } = this.#context;
+    return isMajority(this.config.members, (id) => {
+      return id === self || now - (this.#followers.get(id)?.at ?? -Infinity) < 2 * timeoutMs;
+    });
+  }
+
+  /** Whether {@link Leader.turn} has something to do. */
+  get hasWork(): boolean {
+    if (this.#waiting.length > 0 || (this.#reads.at(-1)?.round ?? 0) > this.#round) return true;
+    if (this.#proposal) return false;
+    return this.#queue.length > 0 || this.reconfiguration.hasWork || !isSettled(this.#context.log.head);
+  }
+
+  forward(message: Body<'forward'>): void {
+    if (memberOf(this.config, message.batch.origin)?.since === message.since) this.#queue.push(message);
+  }
+
+  /** Calls `done` with the committed height, once a majority has confirmed this ballot after the call. */
+  read(done: (height: number) => void): void {
+    this.#reads.push({ round: this.#round + 1, done });
+  }
+
+  accepted(from: NodeId, { ballot, height }: Body<'accepted'>): void {
+    const proposal = this.#proposal;
+    if (height !== proposal?.block.height || !sameBallot(ballot, this.ballot)) return;
+    proposal.votes.add(from);
+    if (isMajority(this.config.members, (id) => proposal.votes.has(id))) this.#commit(proposal.block);
+  }
+
+  acknowledged(from: NodeId, { ballot, round, delayMs }: Body<'ack'>): void {
+    if (!sameBallot(ballot, this.ballot) || round < (this.#followers.get(from)?.round ?? 0)) return;
+    this.#followers.set(from, { at: this.#context.now, round, delayMs });
+    this.#answerReads();
+  }
+
+  linkDown(peer: NodeId): void {
+    this.#followers.delete(peer);
+  }
+
+  /** The head has moved: by this leader's commit, or by a block that a peer had. */
+  advanced(): void {
+    if (this.#proposal && this.#proposal.block.height <= this.#context.log.head.height) this.#proposal = undefined;
+    this.#answerReads();
+  }
+
+  /** Steps down in favour of the quickest other voter, if one is in reach. */
+  handOver(): void {
+    this.successor = this.#quickest()?.id;
+  }
+
+  /** Ends a turn, so that all which arrived in it shares one block and one round of confirmation. */
+  turn(): void {
+    if (!this.#proposal) this.#proposeNext();
+    const { ballot } = this;
+    if ((this.#reads.at(-1)?.round ?? 0) > this.#round) this.#heartbeat();
+    if (this.#announced < this.#context.log.head.height) {
+      this.#context.send(this.#waiting, { type: 'heartbeat', ballot, round: 0 });
+    }
+    this.#waiting = [];
+  }
+
+  announce(): void {
+    this.announceAt = undefined;
+    if (this.#announced < this.#context.log.head.height) this.#heartbeat();
+  }
+
+  tick(): void {
+    const { now, linked, delayMs } = this.#context;
+    this.#heartbeat();
+    this.reconfiguration.tick();
+    const proposal = this.#proposal;
+    if (proposal && now >= proposal.resendAt) {
+      proposal.resendAt = now + Math.min(now - proposal.at, this.#context.timeoutMs);
+      const silent = [...linked].filter((id) => !proposal.votes.has(id) && memberOf(this.config, id)?.role === 'voter');
+      this.#context.send(silent, { type: 'accept', ballot: this.ballot, block: proposal.block });
+    }
+    const isSlow = delayMs > slow.factor * (this.#quickest()?.delayMs ?? Infinity) + slow.marginMs;
+    this.#slowTicks = Math.max(0, this.#slowTicks + (isSlow ? 1 : -1));
+    if (this.#slowTicks >= slow.ticks) this.handOver();
+  }
+
+  /** Voters that report no delay come last: they are stopping, poorly connected, or have not answered yet. */
+  #quickest(): { readonly id: NodeId; readonly delayMs: number } | undefined {
+    const context = this.#context;
+    return this.config.members
+      .filter(({ id, role }) => role === 'voter' && this.#followers.has(id) && context.isLive(id))
+      .map(({ id }) => {
+        const isBehind = context.peers.get(id)!.height < this.reconfiguration.recentHeight;
+        return { id, delayMs: (isBehind ? undefined : this.#followers.get(id)!.delayMs) ?? Number.MAX_VALUE };
+      })
+      .sort((a, b) => a.delayMs - b.delayMs)[0];
+  }
+
+  #proposeNext(): void {
+    const { self, log, options } = this.#context;
+    const { head } = log;
+    const members = isSettled(head) ? this.reconfiguration.next() : undefined;
+    // The next leader makes this change, so that the cluster never waits for one that has left.
+    if (members && !this.#keepsVote(members, self)) return this.handOver();
+    const batches = members ? [] : this.#takeBatches();
+    if (!members && batches.length === 0 && isSettled(head)) return;
+    const time = Math.max(head.time, Math.floor(options.wallClock()));
+    const { ballot } = this;
+    this.#propose({
+      height: head.height + 1,
+      ballot,
+      index: head.index,
+      time,
+      previous: head.ballot,
+      batches,
+      members,
+    });
+  }
+
+  #keepsVote(members: readonly Member[], self: NodeId): boolean {
+    const { since } = memberOf(this.config, self)!;
+    return members.some((member) => member.id === self && member.role === 'voter' && member.since === since);
+  }
+
+  /** Takes each batch at most once, and those of one server in their order. The origin sends again what is dropped. */
+  #takeBatches(): Batch[] {
+    const { log, tuning } = this.#context;
+    const batches: Batch[] = [];
+    let taken = 0;
+    for (let bytes = 0; taken < this.#queue.length && bytes < tuning.blockBytes; taken++) {
+      const { batch, previous } = this.#queue[taken]!;
+      const isItsOrigin = ({ origin }: Pick<Batch, 'origin'>): boolean => origin === batch.origin;
+      const last = batches.findLast(isItsOrigin) ?? log.head.watermarks.find(isItsOrigin);
+      if (last && last.session > batch.session) continue;
+      const sequence = last?.session === batch.session ? last.sequence : 0;
+      if (batch.sequence <= sequence || previous > sequence) continue;
+      batches.push(batch);
+      bytes += batch.data.length;
+    }
+    this.#queue = this.#queue.slice(taken);
+    return batches;
+  }
+
+  #propose(block: Block): void {
+    const { self, now, log, tuning } = this.#context;
+    const { members } = this.config;
+    // A sole voter chooses in one write.
+    const isSole = isMajority(members, (id) => id === self);
+    // The leader's own vote is a message too. So the followers get the block before its write begins, and all sync at once.
+    const recipients = members.map(({ id }) => id).filter((id) => (id === self ? !isSole : this.#context.isLive(id)));
+    this.#context.send(recipients, { type: 'accept', ballot: this.ballot, block });
+    this.#announced = log.head.height;
+    this.#proposal = { block, votes: new Set(), at: now, resendAt: now + tuning.heartbeatMs / 2 };
+    if (isSole) this.#commit(block);
+  }
+
+  #commit(block: Block): void {
+    const { self, now, log } = this.#context;
+    log.commit(block);
+    this.#proposal = undefined;
+    if (this.config.members.length === 1) return;
+    this.announceAt ??= now + announceMs;
+    for (const { origin } of block.batches) {
+      if (origin !== self && !this.#waiting.includes(origin)) this.#waiting.push(origin);
+    }
+  }
+
+  /** It also goes to linked servers that are no members: their answer shows that they have yet to learn it. */
+  #heartbeat(): void {
+    const { linked, log } = this.#context;
+    this.#announced = log.head.height;
+    this.#context.send(linked, { type: 'heartbeat', ballot: this.ballot, round: ++this.#round });
+    this.#answerReads();
+  }
+
+  #answerReads(): void {
+    const { self, log } = this.#context;
+    if (this.#reads.length === 0 || log.head.height < this.#inherited || log.head.config !== this.config) return;
+    const isConfirmed = (round: number): boolean =>
+      isMajority(
+        this.config.members,
+        (id) => (id === self ? this.#round : (this.#followers.get(id)?.round ?? 0)) >= round,
+      );
+    const open = this.#reads.findIndex(({ round }) => !isConfirmed(round));
+    for (const { done } of this.#reads.splice(0, open < 0 ? Infinity : open)) done(log.head.height);
+  }
+}

@@ -1,0 +1,134 @@
+import { invariant } from '@synod/kernel';
+import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
+import type { Context } from './context.js';
+import { advance, firstHead, type Block, type Head } from './model.js';
+import type { Vote } from './protocol.js';
+import { multiKeys, type MultiRecord } from './records.js';
+
+/** How many of the last blocks stay in memory. */
+const cached = 8;
+
+/**
+ * The committed blocks, and the acceptor for the height after them. A server votes only for that one height, so it
+ * has accepted nothing above it, and one promise covers all heights to come.
+ *
+ * A block is written once, when it is accepted. Its commit goes with the next write: after a crash before that, the
+ * server has an accepted block again, and any leader will choose the same one.
+ */
+export class Log {
+  head: Head;
+  promised: Ballot = noBallot;
+  accepted: Vote | undefined;
+  /** The application has recorded the notes of all blocks up to this height. */
+  applied = 0;
+  readonly #context: Context;
+  readonly #recent: (Block | undefined)[] = [];
+  readonly #notes = new Map<number, string | undefined>();
+  /** `later`: with the next write or flush. `now`: in this step. */
+  #write: 'later' | 'now' | undefined;
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.head = firstHead(context.identity.founders === '' ? [] : context.options.founders);
+  }
+
+  recover({ head, promised, accepted, applied }: MultiRecord<'log'>): void {
+    // Until the membership first changes, the options say where the founders are.
+    const config = head.config.height === 0 && this.head.config.members.length > 0 ? this.head.config : head.config;
+    this.head = { ...head, config };
+    this.promised = promised;
+    this.accepted = accepted && { ballot: accepted, block: this.block(head.height + 1) };
+    this.applied = applied;
+  }
+
+  /** A stored block. */
+  block(height: number): Block {
+    const recent = this.#recent[height % cached];
+    if (recent?.height === height) return recent;
+    const record = this.#context.reader.get(multiKeys.block(height));
+    invariant(record?.type === 'block', () => `block ${height} is stored`);
+    return record.block;
+  }
+
+  /** P1a: promises only a ballot that is at least as high as any promised before. */
+  promise(ballot: Ballot): boolean {
+    const order = compareBallots(ballot, this.promised);
+    if (order <= 0) return order === 0;
+    this.promised = ballot;
+    this.#write = 'now';
+    return true;
+  }
+
+  /** Votes for the block after the head, unless a higher ballot was promised. */
+  accept(vote: Vote): boolean {
+    if (!this.promise(vote.ballot)) return false;
+    if (this.accepted && sameBallot(this.accepted.ballot, vote.ballot)) return true;
+    this.#store(vote.block);
+    this.accepted = vote;
+    return true;
+  }
+
+  /** Appends the chosen block after the head. */
+  commit(block: Block): void {
+    if (!this.accepted || !sameBallot(this.accepted.block.ballot, block.ballot)) this.#store(block);
+    this.#write ??= 'later';
+    this.#recent[block.height % cached] = block;
+    this.head = advance(this.head, block);
+    this.accepted = undefined;
+  }
+
+  /** Moves the head to that of an installed snapshot. */
+  skipTo(head: Head): void {
+    this.head = head;
+    this.accepted = undefined;
+    this.#write = 'now';
+  }
+
+  /** What the application noted about a block. */
+  note(height: number): string | undefined {
+    if (this.#notes.has(height)) return this.#notes.get(height);
+    const record = this.#context.reader.get(multiKeys.note(height));
+    return record?.type === 'note' ? record.text : undefined;
+  }
+
+  /** Sets or removes the note of a block. It may be called between steps, and goes with the next write. */
+  setNote(height: number, text: string | undefined): void {
+    this.#notes.set(height, text);
+    this.#write ??= 'later';
+  }
+
+  /** Raises {@link Log.applied}. It may be called between steps, and goes with the next write. */
+  setApplied(height: number): void {
+    if (height <= this.applied) return;
+    this.applied = height;
+    this.#write ??= 'later';
+  }
+
+  /** Makes this step write whatever is waiting. */
+  flush(): void {
+    if (this.#write) this.#write = 'now';
+  }
+
+  /** Ends a step. Whatever else the step writes may rest on the head, so the head goes with it. */
+  save(): void {
+    const { effects } = this.#context;
+    if (this.#write !== 'now' && effects.persist.length === 0) return;
+    this.#write = undefined;
+    const { head, promised, accepted, applied } = this;
+    effects.put(multiKeys.log, { type: 'log', head, promised, accepted: accepted?.ballot, applied });
+    if (this.#notes.size === 0) return;
+    for (const [height, text] of this.#notes) {
+      effects.put(multiKeys.note(height), text === undefined ? undefined : { type: 'note', text });
+    }
+    this.#notes.clear();
+  }
+
+  #store(block: Block): void {
+    const { height, ballot } = this.head;
+    invariant(
+      block.height === height + 1 && sameBallot(block.previous, ballot),
+      () => `block ${block.height} continues the log, which ends at ${height}`,
+    );
+    this.#context.effects.put(multiKeys.block(block.height), { type: 'block', block });
+  }
+}

@@ -1,0 +1,327 @@
+import type { Input, Machine, MachineDefinition, NodeId, OperationId, Time } from '@synod/kernel';
+import { sameBallot } from '../ballot.js';
+import { CatchUp } from './catch-up.js';
+import { Context, MultiOutput } from './context.js';
+import { Election, type Route } from './election.js';
+import { multiRecordCodec } from './encoding.js';
+import { isMajority, isSettled, memberOf, type Head } from './model.js';
+import type { Body, Message, MultiOptions, MultiProtocol, Sender } from './protocol.js';
+import { multiKeys } from './records.js';
+import { Requests } from './requests.js';
+import type { Draft } from './snapshots.js';
+
+/** The weight of one measurement in `Context.delayMs`, and the most that it counts for, so that one pause fades quickly. */
+const delaySample = { weight: 0.3, mostMs: 200 };
+
+/**
+ * A replicated log on Multi-Paxos, with snapshots and changes of membership (docs/concepts/replica.md).
+ *
+ * @param onStart - Receives the machine after each recovery. Its owner reads blocks and snapshots from `context`.
+ */
+export function multiPaxos(
+  options: MultiOptions,
+  onStart: (machine: MultiPaxos) => void,
+): MachineDefinition<MultiProtocol> {
+  return {
+    codec: multiRecordCodec,
+    live: multiKeys.live,
+    recover(reader, now) {
+      const context = new Context(options, reader, now);
+      return {
+        add(_key, record) {
+          if (record.type === 'log') context.log.recover(record);
+          if (record.type === 'snapshots') context.snapshots.recover(record);
+          if (record.type === 'peer') context.identity.recoverPeer(record);
+        },
+        build() {
+          context.identity.recovered();
+          const machine = new MultiPaxos(context);
+          onStart(machine);
+          return machine;
+        },
+      };
+    },
+  };
+}
+
+/** One server of the log. It passes each input to the part that handles it, and is itself the follower. */
+export class MultiPaxos implements Machine<MultiProtocol> {
+  readonly context: Context;
+  readonly #election: Election;
+  readonly #requests: Requests;
+  readonly #catchUp: CatchUp;
+  #hasBegun = false;
+  #tickAt: Time;
+  /** The head that the parts last acted on. */
+  #head: Head;
+  /** A proposal that arrived before the blocks below it. */
+  #early: Body<'accept'> | undefined;
+  /** The snapshot that this server is taking. */
+  #draft: Draft | undefined;
+  readonly #retiring: OperationId[] = [];
+
+  constructor(context: Context) {
+    this.context = context;
+    this.#election = new Election(context);
+    this.#requests = new Requests(context, this.#election);
+    this.#catchUp = new CatchUp(context);
+    this.#tickAt = context.now;
+    this.#head = context.log.head;
+  }
+
+  /** The leader, while this server can send it requests. */
+  get route(): Route | undefined {
+    return this.#requests.route;
+  }
+
+  get hasGathered(): boolean {
+    return this.#election.leader?.hasWork === true && !this.context.identity.end;
+  }
+
+  get wakeAt(): Time | undefined {
+    if (this.context.identity.end) return undefined;
+    if (this.hasGathered) return this.context.now;
+    return Math.min(this.#tickAt, this.#election.leader?.announceAt ?? Infinity);
+  }
+
+  step(input: Input<MultiProtocol>, now: Time): MultiOutput {
+    const { context } = this;
+    const effects = (context.effects = new MultiOutput());
+    context.now = now;
+    const { end } = context.identity;
+    if (!end) {
+      if (!this.#hasBegun) context.identity.begin();
+      this.#hasBegun = true;
+      this.#handle(input);
+      this.#review();
+      context.log.save();
+    } else if (input.kind === 'invoke') context.fail(input.id, end);
+    else if (input.kind === 'deliver' && input.message.type === 'echo' && input.message.at === 0) throw end;
+    effects.head = context.log.head;
+    return effects;
+  }
+
+  #handle(input: Input<MultiProtocol>): void {
+    switch (input.kind) {
+      case 'invoke':
+        return this.#invoke(input.id, input.command);
+      case 'deliver':
+        return this.#deliver(input.from, input.message);
+      case 'link':
+        return this.#link(input.peer, input.up);
+      case 'wake':
+        return this.#wake();
+      case 'turn':
+        return this.#election.leader?.turn();
+    }
+  }
+
+  #invoke(id: OperationId, command: MultiProtocol['command']): void {
+    const { log, snapshots } = this.context;
+    switch (command.type) {
+      case 'append':
+        return this.#requests.append(id, command);
+      case 'change':
+        return this.#requests.change(id, command.ticket, command.change);
+      case 'sync':
+        return this.#requests.sync(id);
+      case 'retire':
+        this.#election.retired = true;
+        this.#election.leader?.handOver();
+        log.flush();
+        if (this.#election.leader?.successor === undefined) break;
+        return void this.#retiring.push(id);
+      case 'abandon':
+        this.#requests.abandon(command.ticket);
+        break;
+      case 'store':
+        snapshots.add((this.#draft ??= snapshots.begin()), command.data);
+        break;
+      case 'seal':
+        if (command.head) snapshots.seal(this.#draft ?? snapshots.begin(), command.head, command.reserved);
+        else if (this.#draft) snapshots.discard(this.#draft);
+        this.#draft = undefined;
+        break;
+      case 'flush':
+        log.flush();
+    }
+    this.context.done(id);
+  }
+
+  #link(peer: NodeId, up: boolean): void {
+    const { linked, peers, identity } = this.context;
+    if (up) {
+      linked.add(peer);
+      identity.announce();
+    } else {
+      linked.delete(peer);
+      peers.delete(peer);
+      this.#catchUp.linkDown(peer);
+      if (this.#early?.ballot.server === peer) this.#early = undefined;
+    }
+    this.#election.link(peer, up);
+  }
+
+  #wake(): void {
+    const { context } = this;
+    const { now, self, tuning, options } = context;
+    if (now >= (this.#election.leader?.announceAt ?? Infinity)) this.#election.leader!.announce();
+    if (now < this.#tickAt) return;
+    if (context.linked.size > 0) context.send(self, { type: 'echo', at: this.#tickAt + 1 });
+    // At random intervals, or an event loop that is blocked at the same rhythm would seem punctual.
+    this.#tickAt = now + (tuning.heartbeatMs * (1 + options.random())) / 2;
+    context.identity.announce();
+    this.#election.tick();
+    this.#requests.tick();
+    this.#catchUp.tick();
+    context.snapshots.tick();
+    context.log.flush();
+  }
+
+  #deliver(from: NodeId, message: Message): void {
+    const { context } = this;
+    const { self, identity, log } = context;
+    const { sender } = message;
+    if (from === self) return this.#dispatch(from, message, true);
+    const trust = identity.trust(from, sender);
+    if (trust === 'former') {
+      const { config } = log.head;
+      if (message.type === 'members' || config.height === 0 || !isSettled(log.head)) return;
+      return context.send(from, { type: 'members', disk: sender.disk, config });
+    }
+    if (message.type === 'introduce') return identity.introduced(from, message);
+    if (message.type === 'acquainted') return identity.acquainted(from, message);
+    if (message.type === 'join') return this.#election.leader?.reconfiguration.join(from, message);
+    if (trust === 'unadmitted') return;
+    if (message.type === 'members') {
+      if (message.disk !== identity.disk) return;
+      identity.told(from, message.config);
+      return identity.end && this.#requests.settleChanges(message.config, true);
+    }
+    if (identity.isNew) return;
+    const { head } = log;
+    this.#hear(from, sender);
+    if (log.head !== head) {
+      this.#review();
+      if (identity.end) return;
+      // If the block changed the membership, the sender must be judged again.
+      if (log.head.config !== head.config) return this.#deliver(from, message);
+    }
+    this.#dispatch(from, message, trust === 'member');
+    this.#catchUp.from(from);
+  }
+
+  /** Notes how far a peer is. If it has committed the block that this server accepted, that block is chosen. */
+  #hear(from: NodeId, { disk, since, height, ballot }: Sender): void {
+    const { peers, now, log } = this.context;
+    const offered = peers.get(from)?.offered ?? 0;
+    peers.set(from, { heardAt: now, height, offered, founderDisk: since === 0 ? disk : undefined });
+    const block = log.accepted?.block;
+    if (block?.height === height && sameBallot(block.ballot, ballot)) log.commit(block);
+  }
+
+  #dispatch(from: NodeId, message: Message, isMember: boolean): void {
+    const election = this.#election;
+    switch (message.type) {
+      case 'accept':
+        return this.#accept(message);
+      case 'accepted':
+        if (isMember) election.leader?.accepted(from, message);
+        return;
+      case 'heartbeat':
+        // Round 0 only carries the news of a commit.
+        if (election.follow(message.ballot) && message.round > 0) this.#acknowledge(from, message);
+        return;
+      case 'ack':
+        if (isMember) election.leader?.acknowledged(from, message);
+        return;
+      case 'takeover':
+        return election.takeOver(message.ballot);
+      case 'probe':
+      case 'stance':
+      case 'prepare':
+      case 'promise':
+      case 'nack':
+        return election.receive(from, message, isMember);
+      case 'forward':
+      case 'sync':
+      case 'synced':
+      case 'change':
+      case 'declined':
+        return this.#requests.receive(from, message);
+      case 'fetch':
+      case 'blocks':
+      case 'offer':
+      case 'pull':
+      case 'chunk':
+        return this.#catchUp.receive(from, message);
+      case 'echo':
+        if (from === this.context.self) this.#measure(this.context.now - message.at + 1);
+        return;
+      default:
+    }
+  }
+
+  #accept(message: Body<'accept'>): void {
+    const { context } = this;
+    const { log } = context;
+    const { ballot, block } = message;
+    if (!this.#election.follow(ballot)) return;
+    if (block.height > log.head.height + 1) return void (this.#early = message);
+    // For a block that is committed here, the header of this answer informs the leader.
+    if (block.height <= log.head.height) return context.send(ballot.server, { type: 'nack', promised: log.promised });
+    if (log.accept({ ballot, block })) context.send(ballot.server, { type: 'accepted', ballot, height: block.height });
+  }
+
+  #acknowledge(to: NodeId, { ballot, round }: Body<'heartbeat'>): void {
+    const { self, linked, log, delayMs } = this.context;
+    const isConnected = isMajority(log.head.config.members, (id) => id === self || linked.has(id));
+    const canLead = isConnected && !this.#election.retired;
+    this.context.send(to, { type: 'ack', ballot, round, delayMs: canLead ? Math.round(delayMs) : undefined });
+  }
+
+  #measure(delayMs: number): void {
+    const sample = Math.max(0, Math.min(delayMs, delaySample.mostMs));
+    this.context.delayMs += delaySample.weight * (sample - this.context.delayMs);
+  }
+
+  /** Lets each part act on what the step has changed. */
+  #review(): void {
+    const { log, identity } = this.context;
+    const election = this.#election;
+    do {
+      if (log.head !== this.#head) this.#advanced();
+      if (identity.end) return;
+      for (const { to, message } of election.leader?.reconfiguration.declined.splice(0) ?? []) {
+        if (to === this.context.self) this.#requests.declined(message);
+        else this.context.send(to, message);
+      }
+      election.review();
+      this.#requests.review();
+    } while (log.head !== this.#head); // a sole voter commits an inherited block at once
+    if (this.#retiring.length === 0 || !(election.route ?? election.isProbing)) return;
+    log.flush();
+    for (const id of this.#retiring.splice(0)) this.context.done(id);
+  }
+
+  #advanced(): void {
+    const { log, identity, peers } = this.context;
+    const { head } = log;
+    if (head.config !== this.#head.config) {
+      // What was heard from one disk must not be taken for its successor's.
+      for (const id of peers.keys()) {
+        if (memberOf(head.config, id)?.since !== memberOf(this.#head.config, id)?.since) peers.delete(id);
+      }
+    }
+    this.#head = head;
+    identity.review(head.config, isSettled(head));
+    this.#requests.advanced();
+    this.#election.leader?.advanced();
+    this.#election.committed();
+    if (this.#election.retired) log.flush();
+    const early = this.#early;
+    if (!early || early.block.height > head.height + 1) return;
+    this.#early = undefined;
+    if (early.block.height > head.height) this.#accept(early);
+  }
+}

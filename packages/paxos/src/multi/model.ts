@@ -1,0 +1,130 @@
+import type { NodeId } from '@synod/kernel';
+import { noBallot, type Ballot } from '../ballot.js';
+
+/** Commands that one server submitted together. The log does not look into them. */
+export interface Batch {
+  readonly origin: NodeId;
+  /** Counts the starts of the origin's disk. */
+  readonly session: number;
+  /** Increases with each batch of a session. */
+  readonly sequence: number;
+  /** The number of commands in `data`. */
+  readonly count: number;
+  /** Whether any of them has an id. */
+  readonly hasIds: boolean;
+  readonly data: Uint8Array;
+}
+
+/** `joining`: has no vote yet, and gets one when it has caught up. `learner`: stays without a vote. */
+export type Role = 'voter' | 'joining' | 'learner';
+
+/** A server of the cluster. */
+export interface Member {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly role: Role;
+  /** The identity of its disk. Empty until a block names it. */
+  readonly disk: string;
+  /** The height of the block that admitted it. 0 for a founder. */
+  readonly since: number;
+  /** Whether its disk replaced another one under the same id. */
+  readonly replaces: boolean;
+}
+
+/** The membership that decides all heights above `height`, up to the next change. */
+export interface Config {
+  readonly height: number;
+  readonly members: readonly Member[];
+}
+
+/** The value chosen at one height. Its height and ballot identify it, because a leader proposes once for each height. */
+export interface Block {
+  readonly height: number;
+  /** The ballot of its first proposal. A later leader that takes the block over leaves it unchanged. */
+  readonly ballot: Ballot;
+  /** The `ballot` of the block before it. */
+  readonly previous: Ballot;
+  /** The number of commands in all earlier blocks. */
+  readonly index: number;
+  /** Unix time in milliseconds, at least that of the block before it. */
+  readonly time: number;
+  readonly batches: readonly Batch[];
+  /** The membership from the next height on, if it changes. */
+  readonly members: readonly Member[] | undefined;
+}
+
+/** The last committed batch of one server. */
+export type Watermark = Pick<Batch, 'origin' | 'session' | 'sequence'>;
+
+/** All that the protocol needs to know about the blocks up to one height. */
+export interface Head {
+  readonly height: number;
+  /** The `ballot` of the block at that height. */
+  readonly ballot: Ballot;
+  /** The number of commands so far. */
+  readonly index: number;
+  readonly time: number;
+  /** Whether any command so far had an id. */
+  readonly hasIds: boolean;
+  readonly config: Config;
+  readonly watermarks: readonly Watermark[];
+}
+
+/** Describes a stored snapshot. */
+export interface Manifest {
+  /** Names it on the server that stores it. From 1. */
+  readonly id: number;
+  readonly head: Head;
+  readonly chunks: number;
+  /** How many chunks at the start belong to the library and not to the application. */
+  readonly reserved: number;
+  readonly bytes: number;
+  /** Hexadecimal SHA-256 of all chunks. */
+  readonly checksum: string;
+}
+
+/** The head of an empty log. */
+export function firstHead(founders: readonly Pick<Member, 'id' | 'address'>[]): Head {
+  const members = founders.map(({ id, address }): Member => {
+    return { id, address, role: 'voter', disk: '', since: 0, replaces: false };
+  });
+  const config = { height: 0, members };
+  return { height: 0, ballot: noBallot, index: 0, time: 0, hasIds: false, config, watermarks: [] };
+}
+
+/** The head after the next block. */
+export function advance(head: Head, { height, ballot, time, batches, members }: Block): Head {
+  let { index, hasIds, config } = head;
+  let watermarks = [...head.watermarks];
+  for (const { origin, session, sequence, count, hasIds: withIds } of batches) {
+    index += count;
+    hasIds ||= withIds;
+    const at = watermarks.findIndex((mark) => mark.origin === origin);
+    watermarks[at < 0 ? watermarks.length : at] = { origin, session, sequence };
+  }
+  if (members) {
+    config = { height, members };
+    // A new disk counts its sessions from the start.
+    watermarks = watermarks.filter(({ origin }) => members.some(({ id, since }) => id === origin && since < height));
+  }
+  return { height, ballot, index, time, hasIds, config, watermarks };
+}
+
+export function memberOf({ members }: Config, id: NodeId): Member | undefined {
+  return members.find((member) => member.id === id);
+}
+
+/** Whether `holds` is true for more than half of all voters. */
+export function isMajority(members: readonly Member[], holds: (id: NodeId) => boolean): boolean {
+  let lead = 0;
+  for (const { id, role } of members) if (role === 'voter') lead += holds(id) ? 1 : -1;
+  return lead > 0;
+}
+
+/**
+ * Whether a majority of the current members knows that they are the members, because it has voted since. Until then
+ * a removed server may be needed to choose the change again.
+ */
+export function isSettled({ height, config }: Head): boolean {
+  return config.height === 0 || height > config.height;
+}

@@ -1,0 +1,125 @@
+import type { ErrorCode, NodeId, Random, SynodError } from '@synod/kernel';
+import type { Ballot } from '../ballot.js';
+import type { Batch, Block, Config, Head, Manifest, Member } from './model.js';
+import type { MultiRecord } from './records.js';
+
+/** A change of membership that a caller asks for. */
+export type Change =
+  /** Adds a server, or changes whether it may vote. `learner` undefined: a member keeps its role. */
+  | { readonly type: 'add'; readonly id: NodeId; readonly address: string; readonly learner: boolean | undefined }
+  | { readonly type: 'remove'; readonly id: NodeId }
+  | { readonly type: 'replace'; readonly id: NodeId; readonly address: string; readonly disk: string };
+
+/** Goes with every message, so that any message can commit a block or start a catch-up. */
+export interface Sender {
+  /** The identity of the sender's disk. */
+  readonly disk: string;
+  /** See {@link Member.since}. Undefined while the disk is not admitted. */
+  readonly since: number | undefined;
+  /** Its last committed block. */
+  readonly height: number;
+  readonly ballot: Ballot;
+}
+
+/** A block that an acceptor has voted for, and the ballot of that vote. */
+export interface Vote {
+  readonly ballot: Ballot;
+  readonly block: Block;
+}
+
+interface Bodies {
+  /** Pre-vote: would the recipient vote for the sender? It changes nothing there. */
+  probe: { at: number };
+  /** The answer to a probe. `leader`: the ballot of the leader that the sender hears directly. */
+  stance: { at: number; willing: boolean; promised: Ballot; leader: Ballot | undefined };
+  /** Phase 1a, for all heights that the recipient has not committed. */
+  prepare: { ballot: Ballot };
+  promise: { ballot: Ballot; accepted: Vote | undefined };
+  /** Phase 2a. */
+  accept: { ballot: Ballot; block: Block };
+  accepted: { ballot: Ballot; height: number };
+  nack: { promised: Ballot };
+  heartbeat: { ballot: Ballot; round: number };
+  /** The sender has promised no higher ballot. `delayMs`: how slowly it responds; undefined if it cannot lead. */
+  ack: { ballot: Ballot; round: number; delayMs: number | undefined };
+  /** The leader has stepped down and asks the recipient to prepare at once. */
+  takeover: { ballot: Ballot };
+  /** A batch for the leader. It may be committed only after the batch `previous` of its session; 0 if there is none. */
+  forward: { batch: Batch; since: number; previous: number };
+  sync: { id: number };
+  synced: { id: number; height: number };
+  /** Only the leader of `ballot` may propose it, and only while the membership is that of height `base`. */
+  change: { origin: NodeId; id: number; ballot: Ballot; base: number; change: Change };
+  declined: { origin: NodeId; id: number; ballot: Ballot; code: ErrorCode; reason: string };
+  fetch: { from: number };
+  blocks: { blocks: readonly Block[] };
+  /** The blocks that were asked for are deleted; this snapshot replaces them. */
+  offer: { manifest: Manifest };
+  pull: { id: number; index: number };
+  chunk: { id: number; index: number; data: Uint8Array };
+  /** A founder asks the others to record its disk. */
+  introduce: { founders: string };
+  /** `disk`: the one on record for the recipient. Empty if the two do not agree on the founders. */
+  acquainted: { founders: string; disk: string };
+  join: { address: string; learner: boolean };
+  /** Informs the holder of `disk` that it was admitted, or that it is no member. */
+  members: { disk: string; config: Config };
+  /** Sent by a server to itself only. It returns once all earlier writes are durable. */
+  echo: { at: number };
+}
+
+/** A message without its sender. */
+export type Body<T extends keyof Bodies = keyof Bodies> = { [K in T]: Readonly<{ type: K } & Bodies[K]> }[T];
+export type Message<T extends keyof Bodies = keyof Bodies> = Body<T> & { readonly sender: Sender };
+
+/** The vocabularies of a Multi-Paxos log. Callers number their appends and changes with increasing tickets. */
+export interface MultiProtocol {
+  command:
+    /** Retried until it is committed or abandoned. The ticket becomes the batch's sequence. */
+    | ({ readonly type: 'append'; readonly ticket: number } & Pick<Batch, 'count' | 'hasIds' | 'data'>)
+    | { readonly type: 'change'; readonly ticket: number; readonly change: Change }
+    /** Stops retrying. What was sent may still be committed. */
+    | { readonly type: 'abandon'; readonly ticket: number }
+    /** Finds a height that includes every block that was committed anywhere before the call. */
+    | { readonly type: 'sync' }
+    /** Adds a chunk to the snapshot that this server is taking. */
+    | { readonly type: 'store'; readonly data: Uint8Array }
+    /** Completes that snapshot, or without `head` discards it. */
+    | { readonly type: 'seal'; readonly head: Head | undefined; readonly reserved: number }
+    /** Writes what would otherwise wait for the next write. */
+    | { readonly type: 'flush' }
+    /** Hands the leadership over, and never seeks it again. */
+    | { readonly type: 'retire' };
+  result:
+    /** `height`: committed here. For an append it is at least that of its block; for a sync, the height it found. */
+    { readonly type: 'done'; readonly height: number } | { readonly type: 'error'; readonly error: SynodError };
+  message: Message;
+  record: MultiRecord;
+}
+
+export interface Tuning {
+  /** The longest time between two heartbeats. */
+  readonly heartbeatMs: number;
+  /** A leader that is silent for this long, plus up to half as much, is suspected. It grows while leaders do not last. */
+  readonly electionMs: number;
+  /** A block, or a page of blocks, is full at this size. */
+  readonly blockBytes: number;
+  /** How many blocks before a snapshot are kept, so that a server which is slightly behind does not need it. */
+  readonly keptBlocks: number;
+}
+
+export const defaultTuning: Tuning = { heartbeatMs: 100, electionMs: 600, blockBytes: 2 << 20, keptBlocks: 16 };
+
+export interface MultiOptions {
+  readonly self: NodeId;
+  /** The servers that start the cluster. Empty on a server that joins it. */
+  readonly founders: readonly Pick<Member, 'id' | 'address'>[];
+  /** Asks the leader to admit a new disk. */
+  readonly join?: { readonly address: string; readonly learner: boolean } | undefined;
+  /** A new disk waits until a `replace` change names it. */
+  readonly replacement?: boolean | undefined;
+  readonly random: Random;
+  /** Unix time in milliseconds. It is only stamped on blocks; no decision depends on it. */
+  readonly wallClock: () => number;
+  readonly tuning?: Partial<Tuning> | undefined;
+}

@@ -1,0 +1,107 @@
+import { SynodError, type NodeId, type Time } from '@synod/kernel';
+import { sameBallot, type Ballot } from '../ballot.js';
+import { isAwaited, membersAfter, type Join } from './changes.js';
+import type { Context } from './context.js';
+import { isMajority, memberOf, type Member } from './model.js';
+import type { Body, Message } from './protocol.js';
+
+/** A leader's decisions about the membership: requested changes, servers that ask to join, and their promotion. */
+export class Reconfiguration {
+  /** The height that was committed one to two ticks ago. A server that has reached it has caught up. */
+  recentHeight: number;
+  /** Receives the refusal of a requested change, and the peer through which the request came. */
+  readonly declined: { readonly to: NodeId; readonly message: Body<'declined'> }[] = [];
+  readonly #context: Context;
+  readonly #ballot: Ballot;
+  readonly #since: Time;
+  /** A copy of a refused request may arrive later, and must be refused too. */
+  readonly #refusals = new Map<string, SynodError>();
+  #requests: { readonly from: NodeId; readonly message: Body<'change'> }[] = [];
+  #join: Join | undefined;
+  #promotion: NodeId | undefined;
+  #heightAtTick: number;
+
+  constructor(context: Context, ballot: Ballot) {
+    this.#context = context;
+    this.#ballot = ballot;
+    this.#since = context.now;
+    this.recentHeight = this.#heightAtTick = context.log.head.height;
+  }
+
+  get hasWork(): boolean {
+    return this.#requests.length > 0 || this.#join !== undefined || this.#promotion !== undefined;
+  }
+
+  request(from: NodeId, message: Body<'change'>): void {
+    const { config } = this.#context.log.head;
+    if (sameBallot(message.ballot, this.#ballot) && message.base === config.height)
+      this.#requests.push({ from, message });
+  }
+
+  join(id: NodeId, { address, learner, sender: { disk } }: Message<'join'>): void {
+    const { config } = this.#context.log.head;
+    const member = memberOf(config, id);
+    if (member && !isAwaited(member)) this.#context.send(id, { type: 'members', disk, config });
+    else this.#join = { type: 'join', id, address, disk, learner };
+  }
+
+  tick(): void {
+    const { log, peers } = this.#context;
+    this.recentHeight = this.#heightAtTick;
+    this.#heightAtTick = log.head.height;
+    this.#promotion = log.head.config.members.find(({ id, role, since }) => {
+      if (role !== 'joining' || !this.#context.isLive(id)) return false;
+      return peers.get(id)!.height >= Math.max(since, this.recentHeight);
+    })?.id;
+  }
+
+  /** The members that the next block should make, if any. Whoever is passed over asks again. */
+  next(): Member[] | undefined {
+    if (!this.hasWork) return undefined;
+    const { config, height } = this.#context.log.head;
+    const [requests, join, promotion] = [this.#requests, this.#join, this.#promotion];
+    this.#requests = [];
+    this.#join = this.#promotion = undefined;
+    for (const { from, message } of requests) {
+      const members = this.#decide(from, message);
+      if (members) return this.#withFounderDisks(members);
+    }
+    const joined = join && membersAfter(config, join, height + 1);
+    if (Array.isArray(joined)) return this.#withFounderDisks(joined);
+    if (promotion === undefined) return undefined;
+    const promoted = config.members.map((member): Member => {
+      return member.id === promotion ? { ...member, role: 'voter' } : member;
+    });
+    return isMajority(promoted, (id) => this.#context.isLive(id)) ? this.#withFounderDisks(promoted) : undefined;
+  }
+
+  #decide(from: NodeId, { origin, id, change }: Body<'change'>): Member[] | undefined {
+    const context = this.#context;
+    const { config, height } = context.log.head;
+    const key = `${id} ${origin}`;
+    let outcome = this.#refusals.get(key) ?? membersAfter(config, change, height + 1);
+    if (!(outcome instanceof SynodError)) {
+      // A replacement cannot connect before it is admitted.
+      const isLive = (server: NodeId): boolean =>
+        context.isLive(server) || (change.type === 'replace' && server === change.id);
+      if (!outcome || isMajority(outcome, isLive)) return outcome;
+      if (context.now - this.#since < context.tuning.heartbeatMs * 3) return undefined; // not all have answered yet
+      const down = outcome.filter((member) => member.role === 'voter' && !isLive(member.id)).map((member) => member.id);
+      const reason = `the change would leave the cluster without a majority, because it cannot reach ${down.join(', ')}`;
+      outcome = new SynodError('no_quorum', reason);
+    }
+    this.#refusals.set(key, outcome);
+    const { code, message: reason } = outcome;
+    this.declined.push({ to: from, message: { type: 'declined', origin, id, ballot: this.#ballot, code, reason } });
+    return undefined;
+  }
+
+  /** Names the disks of the founders, because servers that join cannot know them otherwise. */
+  #withFounderDisks(members: readonly Member[]): Member[] {
+    const { self, identity, peers } = this.#context;
+    return members.map((member) => {
+      if (member.since > 0 || member.disk !== '') return member;
+      return { ...member, disk: member.id === self ? identity.disk : (peers.get(member.id)?.founderDisk ?? '') };
+    });
+  }
+}

@@ -1,0 +1,58 @@
+import { keyPart, type NodeId } from '@synod/kernel';
+import type { Ballot } from '../ballot.js';
+import type { Block, Head, Manifest } from './model.js';
+
+/** Records that are no longer needed: the chunks `from` to `to` of a snapshot, or for snapshot 0 those blocks. */
+export interface Garbage {
+  readonly snapshot: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+interface Records {
+  /** `accepted`: the ballot of the vote for the block after the head. `applied`: see `Log.applied`. */
+  log: { head: Head; promised: Ballot; accepted: Ballot | undefined; applied: number };
+  /** A committed block, or the accepted one after the head. */
+  block: { block: Block };
+  /** What the application noted about a block. */
+  note: { text: string };
+  /** `first`: the oldest stored block. `drafts`: unfinished snapshots, which a restart turns into garbage. */
+  snapshots: {
+    current: Manifest | undefined;
+    lastId: number;
+    first: number;
+    garbage: readonly Garbage[];
+    drafts: readonly Garbage[];
+  };
+  chunk: { data: Uint8Array };
+  /** `founders`: their ids, or empty on a disk that a block must admit. `end`: why it is no longer a member. */
+  identity: {
+    disk: string;
+    founders: string;
+    since: number | undefined;
+    session: number;
+    end: { readonly code: 'removed' | 'replaced' | 'disk_lost'; readonly reason: string } | undefined;
+  };
+  /** The disk of another founder. */
+  peer: { id: NodeId; disk: string };
+}
+
+/** What a Multi-Paxos log keeps on disk. */
+export type MultiRecord<T extends keyof Records = keyof Records> = { [K in T]: Readonly<{ type: K } & Records[K]> }[T];
+
+/** Where each record lives. Only those in `live` are read at start. */
+export const multiKeys = {
+  live: { from: 'multi/', to: 'multi0' },
+  log: 'multi/log',
+  snapshots: 'multi/snapshots',
+  identity: 'multi/identity',
+  peer: (id: NodeId): string => `multi/peer/${keyPart(id)}`,
+  block: (height: number): string => `log/${hex(height)}`,
+  note: (height: number): string => `note/${hex(height)}`,
+  chunk: (snapshot: number, index: number): string => `snapshot/${hex(snapshot)}/${hex(index)}`,
+};
+
+/** Fixed width, so that keys sort like numbers. */
+function hex(number: number): string {
+  return number.toString(16).padStart(14, '0');
+}

@@ -1,0 +1,178 @@
+import { SynodError, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { sameBallot, type Ballot } from '../ballot.js';
+import { membersAfter, unknownServer } from './changes.js';
+import type { Context } from './context.js';
+import type { Election, Route } from './election.js';
+import { isSettled, memberOf, type Batch, type Config } from './model.js';
+import type { Body, Change, MultiProtocol } from './protocol.js';
+
+interface PendingChange {
+  readonly operation: OperationId;
+  readonly ticket: number;
+  readonly id: number;
+  readonly change: Change;
+  /** The leaders that it was sent to. */
+  readonly ballots: Ballot[];
+}
+
+interface PendingSync {
+  /** The first request that was sent after it arrived. */
+  readonly id: number;
+  readonly isLocal: boolean;
+  readonly done: (height: number) => void;
+}
+
+/** Sends this server's appends, syncs and changes to the leader until they are answered, and relays those of peers. */
+export class Requests {
+  readonly #context: Context;
+  readonly #election: Election;
+  #appends: { readonly operation: OperationId; readonly batch: Batch }[] = [];
+  #changes: PendingChange[] = [];
+  #syncs: PendingSync[] = [];
+  /** Starts at random, so that an answer to an earlier process matches no request of this one. */
+  #lastId: number;
+  /** The route over which all that is pending was sent, and when an append last made progress. */
+  #route: Route | undefined;
+  #progressAt: Time = 0;
+
+  constructor(context: Context, election: Election) {
+    this.#context = context;
+    this.#election = election;
+    this.#lastId = Math.floor(context.options.random() * 2 ** 48);
+  }
+
+  /** Undefined while requests have nowhere to go. */
+  get route(): Route | undefined {
+    return this.#context.identity.since === undefined ? undefined : this.#election.route;
+  }
+
+  append(operation: OperationId, command: Extract<MultiProtocol['command'], { type: 'append' }>): void {
+    const { self: origin, identity, now } = this.#context;
+    const { ticket: sequence, count, hasIds, data } = command;
+    if (this.#appends.length === 0) this.#progressAt = now;
+    this.#appends.push({ operation, batch: { origin, session: identity.session, sequence, count, hasIds, data } });
+    this.#sendAppend(this.#appends.length - 1);
+  }
+
+  change(operation: OperationId, ticket: number, change: Change): void {
+    const { config } = this.#context.log.head;
+    if (change.type === 'remove' && !memberOf(config, change.id)) {
+      return this.#context.fail(operation, unknownServer(config, change.id));
+    }
+    this.#changes.push({ operation, ticket, id: ++this.#lastId, change, ballots: [] });
+    this.advanced();
+    this.#sendChanges();
+  }
+
+  sync(operation: OperationId): void {
+    this.#syncs.push({ id: this.#lastId + 1, isLocal: true, done: (height) => this.#context.done(operation, height) });
+    this.#sendSync();
+  }
+
+  abandon(ticket: number): void {
+    const isKept = (operation: OperationId, own: number): boolean => {
+      if (own === ticket) this.#context.fail(operation, new SynodError('cancelled', 'abandoned', { definite: false }));
+      return own !== ticket;
+    };
+    this.#appends = this.#appends.filter(({ operation, batch }) => isKept(operation, batch.sequence));
+    this.#changes = this.#changes.filter((pending) => isKept(pending.operation, pending.ticket));
+  }
+
+  receive(from: NodeId, message: Body<'forward' | 'sync' | 'synced' | 'change' | 'declined'>): void {
+    if (message.type === 'synced') return this.#synced(message.id, message.height);
+    if (message.type === 'declined') return this.declined(message);
+    if (!this.#election.isDirect) return; // one hop only, so that nothing circles
+    if (message.type !== 'sync') return this.#toLeader(message, from);
+    const done = (height: number): void => this.#context.send(from, { type: 'synced', id: message.id, height });
+    this.#syncs.push({ id: this.#lastId + 1, isLocal: false, done });
+    this.#sendSync();
+  }
+
+  declined(message: Body<'declined'>): void {
+    const { origin, id, ballot, code, reason } = message;
+    if (origin !== this.#context.self) return this.#context.send(origin, message);
+    const pending = this.#changes.find((change) => change.id === id);
+    if (!pending) return;
+    this.#changes = this.#changes.filter((change) => change !== pending);
+    // An earlier leader may have proposed it.
+    const definite = pending.ballots.every((asked) => sameBallot(asked, ballot));
+    this.#context.fail(pending.operation, new SynodError(code, reason, { definite }));
+  }
+
+  /** The head has moved. */
+  advanced(): void {
+    const { self, log, identity, now } = this.#context;
+    const { head } = log;
+    if (this.#changes.length > 0) this.settleChanges(head.config, isSettled(head));
+    const mark = head.watermarks.find(({ origin }) => origin === self);
+    if (mark?.session !== identity.session || identity.selfIn(head.config)?.since !== identity.since) return;
+    while (this.#appends.length > 0 && this.#appends[0]!.batch.sequence <= mark.sequence) {
+      this.#context.done(this.#appends.shift()!.operation);
+      this.#progressAt = now;
+    }
+  }
+
+  /** Answers the changes that a membership fulfils or rules out. A replacement does not wait until it has settled. */
+  settleChanges(config: Config, settled: boolean): void {
+    this.#changes = this.#changes.filter(({ operation, change }) => {
+      const outcome = membersAfter(config, change, config.height + 1);
+      if (outcome instanceof SynodError) this.#context.fail(operation, outcome);
+      else if (outcome || !(settled || change.type === 'replace')) return true;
+      else this.#context.done(operation, memberOf(config, change.id)?.since);
+      return false;
+    });
+  }
+
+  /** Sends everything again if the leader has changed. */
+  review(): void {
+    if (this.route === this.#route) return;
+    this.#route = this.route;
+    this.#syncs = this.#syncs.filter(({ isLocal }) => isLocal);
+    this.#progressAt = -Infinity;
+    this.tick();
+  }
+
+  tick(): void {
+    const { now, timeoutMs } = this.#context;
+    if (this.#syncs.length > 0) this.#sendSync();
+    this.#sendChanges();
+    if (now - this.#progressAt < timeoutMs) return;
+    this.#progressAt = now;
+    for (const at of this.#appends.keys()) this.#sendAppend(at);
+  }
+
+  #sendAppend(at: number): void {
+    const { since } = this.#context.identity;
+    const previous = this.#appends[at - 1]?.batch.sequence ?? 0;
+    if (since !== undefined) this.#toLeader({ type: 'forward', batch: this.#appends[at]!.batch, since, previous });
+  }
+
+  #sendChanges(): void {
+    const ballot = this.route?.ballot;
+    if (!ballot) return;
+    const { self: origin, log } = this.#context;
+    for (const { id, change, ballots } of this.#changes) {
+      if (ballots.at(-1) !== ballot) ballots.push(ballot);
+      this.#toLeader({ type: 'change', origin, id, ballot, base: log.head.config.height, change });
+    }
+  }
+
+  #sendSync(): void {
+    const { leader } = this.#election;
+    const id = ++this.#lastId;
+    if (leader) leader.read((height) => this.#synced(id, height));
+    else if (this.route) this.#context.send(this.route.via, { type: 'sync', id });
+  }
+
+  #synced(id: number, height: number): void {
+    if (id > this.#lastId) return;
+    while (this.#syncs.length > 0 && this.#syncs[0]!.id <= id) this.#syncs.shift()!.done(height);
+  }
+
+  #toLeader(message: Body<'forward' | 'change'>, from = this.#context.self): void {
+    const { leader } = this.#election;
+    if (!leader) return this.route && this.#context.send(this.route.via, message);
+    if (message.type === 'forward') leader.forward(message);
+    else leader.reconfiguration.request(from, message);
+  }
+}

@@ -1,0 +1,161 @@
+import { createHash } from 'node:crypto';
+import type { Time } from '@synod/kernel';
+import type { Context } from './context.js';
+import type { Head, Manifest } from './model.js';
+import { multiKeys, type Garbage, type MultiRecord } from './records.js';
+
+/** How many blocks or chunks one tick deletes. */
+const sweptPerTick = 2_000;
+
+/** A snapshot that is being taken or received. */
+export class Draft {
+  readonly id: number;
+  readonly hash = createHash('sha256');
+  chunks = 0;
+  bytes = 0;
+
+  constructor(id: number) {
+    this.id = id;
+  }
+}
+
+/**
+ * Stores snapshots as chunks, and deletes what they make needless. One record names the current snapshot and all
+ * garbage, so a snapshot takes effect atomically and a crash leaks nothing.
+ */
+export class Snapshots {
+  current: Manifest | undefined;
+  /** The height of the oldest stored block. */
+  first = 1;
+  readonly #context: Context;
+  readonly #drafts = new Set<Draft>();
+  /** Snapshots that peers are reading, and until when they are kept. */
+  readonly #leases = new Map<number, Time>();
+  /** The snapshot that this server is restoring. */
+  #pinned: number | undefined;
+  #lastId = 0;
+  #garbage: readonly Garbage[] = [];
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  recover({ current, lastId, first, garbage, drafts }: MultiRecord<'snapshots'>): void {
+    this.current = current;
+    this.first = first;
+    this.#lastId = lastId;
+    this.#garbage = [...garbage, ...drafts];
+  }
+
+  /** Undefined if the chunk was deleted. */
+  chunk(id: number, index: number): Uint8Array | undefined {
+    const record = this.#context.reader.get(multiKeys.chunk(id, index));
+    return record?.type === 'chunk' ? record.data : undefined;
+  }
+
+  /** Keeps a snapshot until the next call, even if a newer one arrives. */
+  pin(id: number | undefined): void {
+    this.#pinned = id;
+  }
+
+  /** Keeps a snapshot for a peer that is reading it. */
+  lease(id: number): void {
+    this.#leases.set(id, this.#context.now + 10 * this.#context.timeoutMs);
+  }
+
+  begin(): Draft {
+    const draft = new Draft(++this.#lastId);
+    this.#drafts.add(draft);
+    return draft;
+  }
+
+  add(draft: Draft, data: Uint8Array): void {
+    this.#context.effects.put(multiKeys.chunk(draft.id, draft.chunks++), { type: 'chunk', data });
+    draft.bytes += data.length;
+    draft.hash.update(data);
+    this.#save();
+  }
+
+  discard(draft: Draft): void {
+    this.#drafts.delete(draft);
+    this.#collect(chunksOf(draft));
+  }
+
+  /**
+   * Makes a draft the current snapshot, unless that is newer or the checksum is not the expected one. If the snapshot
+   * is ahead of the log, it replaces the log.
+   */
+  seal(draft: Draft, head: Head, reserved: number, expected?: string): void {
+    const { id, chunks, bytes } = draft;
+    const checksum = draft.hash.digest('hex');
+    const { current } = this;
+    if (checksum !== (expected ?? checksum) || head.height <= (current?.head.height ?? 0)) return this.discard(draft);
+    this.#drafts.delete(draft);
+    this.current = { id, head, chunks, reserved, bytes, checksum };
+    if (current) this.#collect(chunksOf(current));
+    const { log } = this.#context;
+    if (head.height > log.head.height) {
+      this.#collect({ snapshot: 0, from: this.first, to: log.head.height + 1 });
+      this.first = head.height + 1;
+      log.skipTo(head);
+    }
+    this.#save();
+    this.#trim();
+  }
+
+  tick(): void {
+    this.#trim();
+    for (const [id, until] of this.#leases) if (until < this.#context.now) this.#leases.delete(id);
+    const next = this.#garbage.find(({ snapshot }) => snapshot !== this.#pinned && !this.#leases.has(snapshot));
+    if (!next) return;
+    let left = sweptPerTick;
+    this.#garbage = this.#garbage.flatMap((range) => {
+      const { snapshot, from } = range;
+      if (snapshot === this.#pinned || this.#leases.has(snapshot)) return [range];
+      const end = Math.min(range.to + 1, from + left);
+      for (let at = from; at < end; at++) this.#delete(snapshot, at);
+      left -= end - from;
+      return end > range.to ? [] : [{ ...range, from: end }];
+    });
+    this.#save();
+  }
+
+  /** Gives up the blocks before the snapshot, except those that a live peer still needs. */
+  #trim(): void {
+    const context = this.#context;
+    let last = (this.current?.head.height ?? 0) - context.tuning.keptBlocks;
+    if (last < this.first) return;
+    for (const [id, { height, offered }] of context.peers) {
+      const has = Math.max(height, offered);
+      if (context.isLive(id) && has >= this.first - 1) last = Math.min(last, has);
+    }
+    if (last < this.first) return;
+    const from = this.first;
+    this.first = last + 1;
+    this.#collect({ snapshot: 0, from, to: last });
+  }
+
+  #delete(snapshot: number, at: number): void {
+    const { effects, log } = this.#context;
+    if (snapshot > 0) return effects.put(multiKeys.chunk(snapshot, at), undefined);
+    effects.put(multiKeys.block(at), undefined);
+    if (log.note(at) !== undefined) log.setNote(at, undefined);
+  }
+
+  #collect(range: Garbage): void {
+    this.#garbage = [...this.#garbage, range];
+    this.#save();
+  }
+
+  #save(): void {
+    const { current, first } = this;
+    const drafts = [...this.#drafts].filter(({ chunks }) => chunks > 0).map(chunksOf);
+    const garbage = (this.#garbage = this.#garbage.filter(({ from, to }) => from <= to));
+    const record = { type: 'snapshots', current, lastId: this.#lastId, first, garbage, drafts } as const;
+    this.#context.effects.put(multiKeys.snapshots, record);
+  }
+}
+
+function chunksOf({ id, chunks }: Draft | Manifest): Garbage {
+  return { snapshot: id, from: 0, to: chunks - 1 };
+}
