@@ -3,6 +3,7 @@ import {
   NodeLoop,
   Recovery,
   SynodError,
+  type Clock,
   type MachineDefinition,
   type NodeId,
   type NodeLoopOptions,
@@ -26,7 +27,7 @@ export interface NodeWorld<P extends Protocol> {
   readonly directory: Directory;
   readonly disk: SimulatedDisk;
   readonly recorder: Recorder;
-  readonly define: () => MachineDefinition<P>;
+  readonly define: (clock: Clock) => MachineDefinition<P>;
   readonly observer: Observer<P> | undefined;
   /** `node` heard of one that bears its name no more, as far as it knows. */
   readonly former: (node: NodeId, from: NodeId) => void;
@@ -82,7 +83,7 @@ export class SimulatedNode<P extends Protocol> {
     this.#process = process;
     this.#crashed = false;
     try {
-      const definition = define();
+      const definition = define(process);
       const options: NodeLoopOptions<P> = {
         self: directory.nameOf(this.id),
         definition,

@@ -1,5 +1,6 @@
 import {
   invariant,
+  type Clock,
   type MachineDefinition,
   type NodeId,
   type Observer,
@@ -29,8 +30,11 @@ export interface SimulationOptions<P extends Protocol> {
   readonly nodes: readonly NodeId[];
   /** Replacement nodes, each mapped to the name of the node that it may replace. They do not start with the others. */
   readonly spares?: ReadonlyMap<NodeId, NodeId>;
-  /** Called at each start of a node. `random` is that node's own stream, which continues across restarts. */
-  readonly definition: (node: NodeId, random: Random) => MachineDefinition<P>;
+  /**
+   * Called at each start of a node. `random` is that node's own stream, which continues across restarts, and
+   * `clock` is that of the new process.
+   */
+  readonly definition: (node: NodeId, random: Random, clock: Clock) => MachineDefinition<P>;
   /** Overrides the default network conditions. */
   readonly network?: Partial<NetworkConditions>;
   /**
@@ -137,7 +141,7 @@ export class Simulation<P extends Protocol> {
         directory: this.#directory,
         disk,
         recorder: this.#recorder,
-        define: () => definition(id, random),
+        define: (clock) => definition(id, random, clock),
         former: (node, from) => {
           const message = options.former?.(node, from);
           if (message !== undefined) this.#network.send(node, [{ to: from, message }], 0);
