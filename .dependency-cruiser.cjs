@@ -34,6 +34,7 @@ const may = {
     'transport',
     'client',
     'server',
+    'replica',
     'linearizability',
     'simulator',
     'paxos-server',
@@ -45,6 +46,7 @@ const may = {
 const mayToSimulate = {
   register: ['simulator', 'linearizability'],
   ledger: ['simulator'],
+  replica: ['simulator'],
 };
 /** What a published `testing` folder may import besides, as an optional peer dependency. */
 const mayInTesting = { server: ['transport'] };

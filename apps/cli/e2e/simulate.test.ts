@@ -22,19 +22,22 @@ afterEach(async () => {
 const losing = ['--faults', 'lost-write', '--servers', '3', '--seeds', '5..20'] as const;
 
 describe('synod simulate', () => {
-  test.each(['register', 'ledger'])('%s: clean seeds end with 0, counted in words and in JSON', async (system) => {
-    const words = await runMain('simulate', system, '--seeds', '1..12');
-    expect(words.stdout).toMatch(new RegExp(`^${system}: seeds 1 to 12, 12 clean, 0\\.1 simulated hours in `));
-    expect(words.stdout).toMatch(
-      /^crash points: after-release \d+, after-write \d+, before-write \d+, during-write \d+$/m,
-    );
-    const { code, stdout } = await runMain('simulate', system, '--seeds', '1..12', '--json');
-    const { seeds, operations, faults, never } = JSON.parse(stdout) as SimulationReport;
-    expect([code, seeds, never]).toEqual([exitCodes.done, 12, []]);
-    expect(operations).toBeGreaterThan(12 * 200);
-    expect(Object.keys(faults)).toContain('torn-tail');
-    expect(await readdir(folder)).toEqual([]);
-  });
+  test.each(['register', 'ledger', 'replica'])(
+    '%s: clean seeds end with 0, counted in words and in JSON',
+    async (system) => {
+      const words = await runMain('simulate', system, '--seeds', '1..12');
+      expect(words.stdout).toMatch(new RegExp(`^${system}: seeds 1 to 12, 12 clean, 0\\.1 simulated hours in `));
+      expect(words.stdout).toMatch(
+        /^crash points: after-release \d+, after-write \d+, before-write \d+, during-write \d+$/m,
+      );
+      const { code, stdout } = await runMain('simulate', system, '--seeds', '1..12', '--json');
+      const { seeds, operations, faults, never } = JSON.parse(stdout) as SimulationReport;
+      expect([code, seeds, never]).toEqual([exitCodes.done, 12, []]);
+      expect(operations).toBeGreaterThan(12 * 200);
+      expect(Object.keys(faults)).toContain('torn-tail');
+      expect(await readdir(folder)).toEqual([]);
+    },
+  );
 
   test.each(['register', 'ledger'])(
     '%s: a violation ends with 1, leaves its schedule, and that replays it',

@@ -45,6 +45,7 @@ export type { DiskEpoch, DiskState, EarlierDiskEpoch } from './disk/disk-state.j
 export { systemClock } from './system-clock.js';
 
 // Building blocks for other Synod packages.
+export { Alarm } from './alarm.js';
 export { escapeControls, escapeLine } from './input/escape-controls.js';
 export { Fifo } from './collections/fifo.js';
 export { grown } from './collections/grown.js';

@@ -1,172 +1,278 @@
-import { invariant, SynodError, type NodeId } from '@synod/kernel';
-import type { Block } from '@synod/paxos';
+import { invariant, SynodError } from '@synod/kernel';
+import type { Batch, Block, Head, Manifest } from '@synod/paxos/multi';
+import type { Call } from './calls.js';
+import { unpackBatch } from './commands.js';
 import type { Position, ReplicaOptions } from './options.js';
-import type { OutcomeRecords, Throws } from './outcome-records.js';
-import { messageOf, type Thrown } from './thrown.js';
+import type { Ports } from './ports.js';
+import { ReplayCheck } from './replay-check.js';
+import { Results, type Outcome } from './results.js';
+import { isPromise, SnapshotWriter } from './snapshot-writer.js';
+import type { Progress, Submission } from './submissions.js';
+import { messageOf, Thrown } from './thrown.js';
 
-type Outcome<Result> =
-  { readonly threw: false; readonly result: Result } | { readonly threw: true; readonly error: unknown };
+/** What a block counts for beside its commands, in bytes. */
+const blockOverhead = 128;
+/** After so many bytes of blocks, the event loop gets a turn. */
+const sliceBytes = 256 << 10;
+/** Without `snapshotEvery`, the log grows by at least this much between snapshots. */
+const leastLogBytes = 4 << 20;
 
-type Options<Command, Result> = Pick<
-  ReplicaOptions<Command, Result>,
-  'id' | 'apply' | 'after' | 'acceptChangedOutcomes'
->;
+/** The application's state machine, as the applier drives it. */
+export interface StateMachine<Command> extends Pick<
+  ReplicaOptions<Command, unknown>,
+  'apply' | 'snapshot' | 'snapshotEvery' | 'codec' | 'after' | 'acceptChangedOutcomes'
+> {
+  /** Replaces the state. `done` gets a failure, if there is one. */
+  readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
+  /** The size of a snapshot's chunks. Default 512 KiB. */
+  readonly chunkBytes?: number;
+}
 
-/** How many characters of an error's message are stored. */
-const storedMessageLength = 200;
+export interface ApplierEvents {
+  /** The calls that wait for a batch, if this process sent it. */
+  submissionsOf(batch: Batch, height: number): readonly Submission[] | undefined;
+  settle(call: Call, outcome: Outcome): void;
+  /** The state cannot follow the log any further. */
+  fail(error: Error): void;
+}
 
-/**
- * Applies the commands of committed blocks, each once and in order: first those that were on disk at the start, which
- * must end as they did the first time, then those that arrive.
- */
-export class Applier<Command, Result> {
-  readonly #self: NodeId;
-  readonly #apply: (command: Command, position: Position) => Result;
+/** Keeps the state in step with the log: applies each committed block once and in order, and takes and restores snapshots. */
+export class Applier<Command> implements Progress {
+  /** The last block that the state includes, and its last command. */
+  height = 0;
+  index = 0;
+  readonly #ports: Ports;
+  readonly #machine: StateMachine<Command>;
+  readonly #events: ApplierEvents;
   readonly #after: number;
-  readonly #acceptsChanges: boolean;
-  readonly #records: Pick<OutcomeRecords, 'get' | 'set'>;
-  readonly #log: Pick<Thrown, 'tell' | 'unverified' | 'changed'>;
-  #height: number;
-  #live = false;
-  /** Committed since the start, and not applied yet. */
-  readonly #arrived: Block<string>[] = [];
-  /** What came of the commands of this server whose submission is not answered yet, by sequence. */
-  readonly #outcomes = new Map<number, Outcome<Result>>();
+  readonly #results = new Results();
+  readonly #check: ReplayCheck;
+  /** The blocks up to this height were on disk at the start. */
+  readonly #stored: number;
+  /** The head that is durable, and may be applied. */
+  #head: Head;
+  /** `replaying`: only what was on disk. `live`: everything. */
+  #phase: 'idle' | 'replaying' | 'live' | 'ended' = 'idle';
+  /** A snapshot is being restored or read, or a slice has ended. */
+  #isPaused = false;
+  #isRestoring = false;
+  #waiting: { readonly height: number; readonly done: () => void }[] = [];
+  #writer: SnapshotWriter | undefined;
+  /** The index at the last snapshot, and how many bytes of blocks have followed. */
+  #snapshotIndex = 0;
+  #logBytes = 0;
 
-  constructor(
-    { id, apply, after = 0, acceptChangedOutcomes = false }: Options<Command, Result>,
-    records: Pick<OutcomeRecords, 'get' | 'set'>,
-    log: Pick<Thrown, 'tell' | 'unverified' | 'changed'>,
-  ) {
-    this.#self = id;
-    this.#apply = apply;
-    this.#after = after;
-    this.#acceptsChanges = acceptChangedOutcomes;
-    this.#height = after;
-    this.#records = records;
-    this.#log = log;
+  constructor(ports: Ports, machine: StateMachine<Command>, events: ApplierEvents) {
+    const { log } = ports.context;
+    this.#ports = ports;
+    this.#machine = machine;
+    this.#events = events;
+    this.#after = machine.after ?? 0;
+    this.#check = new ReplayCheck(log, new Thrown(ports), machine.acceptChangedOutcomes ?? false);
+    this.#head = log.head;
+    this.#stored = log.head.height;
   }
 
-  /** Throws `SynodError` `config` if the log ends at `height`, where the state is said to hold more: it is another log's. */
-  mustReach(height: number): void {
-    if (height >= this.#after) return;
+  /** Restores the snapshot and applies the blocks that were on disk. */
+  replay(done: () => void): void {
+    this.#phase = 'replaying';
+    this.#waiting.push({ height: this.#stored, done });
+    const { current } = this.#ports.context.snapshots;
+    this.#run(current && (() => this.#restore(current)));
+  }
+
+  /** Applies new blocks from now on. A first outcome must not depend on what the program sets up after the start. */
+  goLive(): void {
+    if (this.#phase === 'replaying') this.#phase = 'live';
+    this.#run();
+  }
+
+  advance(head: Head): void {
+    this.#head = head;
+    this.#run();
+  }
+
+  end(): void {
+    this.#phase = 'ended';
+    this.#writer?.cancel();
+  }
+
+  when(height: number, done: () => void): void {
+    if (height <= this.height && !this.#isRestoring) done();
+    else this.#waiting.push({ height, done });
+  }
+
+  skipped(id: string | undefined): Outcome {
+    return this.#results.get(id);
+  }
+
+  beyond(height: number): Error | undefined {
+    if (height >= this.#after) return undefined;
     const message = `after: the state claims to include block ${this.#after}, but the log ends at block ${height}: the state does not belong to this log`;
-    throw new SynodError('config', message, { definite: false });
+    return new SynodError('config', message, { definite: false });
   }
 
-  /** Of the last block whose commands the state holds. */
-  get height(): number {
-    return this.#height;
-  }
-
-  /** Whether the block was on disk at the start. */
-  isReplay({ height }: Block<string>): boolean {
-    return height < (this.#arrived[0]?.height ?? Number.POSITIVE_INFINITY);
-  }
-
-  /**
-   * Applies the next of the blocks that were on disk at the start. Throws `SynodError` `config` at the first command that
-   * throws although it first returned, or the reverse.
-   */
-  replay(block: Block<string>): void {
-    const { height } = block;
-    const recorded = this.#records.get(height);
-    const firstThrows = new Map(recorded);
-    const throws: Throws[number][] = [];
-    for (const index of block.entries.keys()) {
-      const outcome = this.#applyCommand(block, index);
-      const first = recorded ? firstThrows.get(index) : null;
-      if (first === null) {
-        // A throw may be the fault of this start. Recording it would lock out a corrected `apply`.
-        if (outcome.threw) this.#log.unverified(height, outcome.error);
-      } else if (outcome.threw !== (first !== undefined)) {
-        const error = changedOutcome(height, index, first, outcome);
-        if (!this.#acceptsChanges) throw error;
-        this.#log.changed(height, error);
-      }
-      if (outcome.threw) throws.push([index, first === undefined ? storedMessage(outcome.error) : first]);
-    }
-    if (JSON.stringify(throws) !== JSON.stringify(recorded)) this.#records.set(height, throws);
-    this.#height = height;
-  }
-
-  /** The replay is over: from now on `applyArrived` applies. */
-  caughtUp(): void {
-    this.#live = true;
-  }
-
-  /** Takes a block that was just committed. */
-  arrive(block: Block<string>): void {
-    this.#arrived.push(block);
-  }
-
-  /**
-   * Applies the blocks that have arrived, and records their outcomes. During the start they wait: a first outcome must
-   * not depend on what the program sets up only when `startReplica` has resolved.
-   */
-  applyArrived(): void {
-    if (!this.#live || this.#arrived.length === 0) return;
-    for (const block of this.#arrived.splice(0)) {
-      if (block.height !== this.#height + 1) continue; // the state holds it already
-      const throws: Throws[number][] = [];
-      for (const [index, { owner, sequence }] of block.entries.entries()) {
-        const outcome = this.#applyCommand(block, index);
-        if (outcome.threw) throws.push([index, storedMessage(outcome.error)]);
-        if (owner === this.#self) this.#outcomes.set(sequence, outcome);
-      }
-      this.#records.set(block.height, throws);
-      this.#height = block.height;
-    }
-  }
-
-  /** What `apply` returned for a command of this server, or throws what it threw. Once; what came before is forgotten. */
-  resultOf(sequence: number): Result {
-    const outcome = this.#outcomes.get(sequence);
-    invariant(outcome, `command ${sequence} was answered, so it was applied`);
-    for (const before of this.#outcomes.keys()) {
-      if (before > sequence) break;
-      this.#outcomes.delete(before);
-    }
-    if (outcome.threw) throw outcome.error;
-    return outcome.result;
-  }
-
-  #applyCommand({ height, entries }: Block<string>, index: number): Outcome<Result> {
-    const command = JSON.parse(entries[index]!.value) as Command;
+  #run(first?: () => void): void {
+    if (this.#phase === 'idle' || this.#phase === 'ended' || this.#isPaused) return;
     try {
-      const result = this.#apply(command, { height, last: index === entries.length - 1 });
-      if (isPromise(result)) throw asynchronous(result);
-      return { threw: false, result };
+      first?.();
+      if (!this.#isPaused) this.#applyBlocks();
+      if (this.#isRestoring) return;
+      const due = this.#waiting.filter(({ height }) => height <= this.height);
+      if (due.length > 0) this.#waiting = this.#waiting.filter(({ height }) => height > this.height);
+      for (const { done } of due) done();
+      if (!this.#isPaused && this.#isSnapshotDue()) this.#snapshot();
     } catch (error) {
-      this.#log.tell(height, error);
-      return { threw: true, error };
+      this.end();
+      this.#events.fail(error as Error);
     }
   }
-}
 
-function storedMessage(error: unknown): string {
-  return messageOf(error).slice(0, storedMessageLength);
-}
+  readonly #resume = (): void => {
+    this.#isPaused = false;
+    this.#run();
+  };
 
-/** `first`: the message that the command first threw, if it did. */
-function changedOutcome(height: number, index: number, first: string | undefined, now: Outcome<unknown>): SynodError {
-  const change = now.threw
-    ? `returned when it was first applied, but threw on replay: ${messageOf(now.error)}`
-    : `returned on replay, but threw when it was first applied: ${first}`;
-  const advice = 'Correct `apply` and start again, or set `acceptChangedOutcomes` if the change is intended';
-  return new SynodError('config', `apply: command ${index + 1} of the block at height ${height} ${change}. ${advice}`, {
-    cause: now.threw ? now.error : undefined,
-  });
-}
+  #applyBlocks(): void {
+    const { log, snapshots } = this.#ports.context;
+    const last = this.#phase === 'live' ? this.#head.height : this.#stored;
+    for (let bytes = 0; this.height < last;) {
+      if (this.height + 1 < snapshots.first) return this.#restore(snapshots.current!);
+      if (bytes >= sliceBytes) {
+        this.#isPaused = true;
+        return this.#ports.clock.soon(this.#resume);
+      }
+      // Blocks that the state includes are read only for their ids.
+      const height = Math.max(this.height + 1, this.#head.hasIds ? 0 : Math.min(this.#after, last));
+      const block = log.block(height);
+      this.#applyBlock(block);
+      const size = block.batches.reduce((sum, { data }) => sum + data.length, blockOverhead);
+      bytes += size;
+      this.#logBytes += size;
+    }
+  }
 
-function isPromise(result: unknown): result is PromiseLike<unknown> {
-  return typeof (result as PromiseLike<unknown> | undefined)?.then === 'function';
-}
+  #applyBlock(block: Block): void {
+    const { height, time } = block;
+    const [results, isIncluded] = [this.#results, height <= this.#after];
+    const batches = block.batches.map((batch) => ({ batch, ...unpackBatch(batch, this.#machine.codec) }));
+    const repeats = new Set<number>();
+    let count = 0;
+    for (const { batch, ids } of batches) {
+      ids.forEach((id, at) => results.add(id!) || repeats.add(count + at));
+      count += batch.count;
+    }
+    let last = count - 1;
+    while (repeats.has(last)) last--;
+    const rejections: [Call, Outcome][] = [];
+    this.#check.begin(height, height <= this.#stored && !isIncluded);
+    let place = 0;
+    for (const { batch, ids, command } of isIncluded ? [] : batches) {
+      const submissions = this.#events.submissionsOf(batch, height);
+      for (let at = 0; at < batch.count; at++, place++) {
+        const [id, call] = [ids[at], submissions?.[at]!.call];
+        if (id !== undefined && repeats.has(place)) {
+          if (call) this.#events.settle(call, results.get(id));
+          continue;
+        }
+        const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
+        const outcome = this.#applyCommand(command, at, position);
+        this.#check.check(place, outcome);
+        if (id !== undefined) results.set(id, outcome);
+        if (call && outcome.threw) rejections.push([call, outcome]);
+        else if (call) this.#events.settle(call, outcome);
+      }
+    }
+    if (!isIncluded) this.#check.end();
+    results.trim();
+    this.height = height;
+    this.index = block.index + count;
+    if (rejections.length === 0) return;
+    // A throw is on record before its caller hears of it.
+    this.#ports.invoke({ type: 'flush' }, () => {
+      for (const [call, outcome] of rejections) this.#events.settle(call, outcome);
+    });
+  }
 
-/** What comes of the promise is of no account: unhandled, a rejection would end this server, and all others, at every start. */
-function asynchronous(promise: PromiseLike<unknown>): SynodError {
-  promise.then(undefined, () => {});
-  return new SynodError('invalid_argument', '`apply` returned a promise: it must be done when it returns', {
-    definite: false,
-  });
+  #applyCommand(command: (at: number) => Command, at: number, position: Position): Outcome {
+    try {
+      const { apply } = this.#machine;
+      const value = apply(command(at), position);
+      if (!isPromise(value)) return { threw: false, value };
+      value.then(undefined, () => {}); // unhandled, a rejection would end every server, at every start
+      const message = '`apply` returned a promise: it must be done when it returns';
+      throw new SynodError('invalid_argument', message, { definite: false });
+    } catch (error) {
+      return { threw: true, value: error };
+    }
+  }
+
+  #isSnapshotDue(): boolean {
+    const { snapshot, snapshotEvery } = this.#machine;
+    const isAtHead = this.#phase === 'live' && this.height === this.#head.height && this.height >= this.#after;
+    if (!snapshot || this.#writer || !isAtHead) return false;
+    if (snapshotEvery !== undefined) return this.index - this.#snapshotIndex >= snapshotEvery;
+    return this.#logBytes >= Math.max(leastLogBytes, this.#ports.context.snapshots.current?.bytes ?? 0);
+  }
+
+  #snapshot(): void {
+    this.#snapshotIndex = this.index;
+    this.#logBytes = 0;
+    this.#isPaused = true;
+    this.#writer = new SnapshotWriter(this.#ports, {
+      snapshot: this.#machine.snapshot!,
+      head: this.#head,
+      prelude: this.#results.save(),
+      chunkBytes: this.#machine.chunkBytes ?? 512 << 10,
+      onRead: () => this.#ports.clock.soon(this.#resume),
+      onEnd: () => {
+        this.#writer = undefined;
+        this.#run();
+      },
+    });
+    this.#writer.start();
+  }
+
+  #restore({ id, head, chunks, reserved }: Manifest): void {
+    const { snapshots } = this.#ports.context;
+    const { restore } = this.#machine;
+    const isIncluded = head.height <= this.#after;
+    if (!restore && !isIncluded) {
+      throw new SynodError(
+        'config',
+        `restore: is missing, but a snapshot has replaced the log up to block ${head.height}`,
+      );
+    }
+    function* read(from: number, to: number): Generator<Uint8Array> {
+      for (let index = from; index < to; index++) {
+        const chunk = snapshots.chunk(id, index);
+        invariant(chunk, `chunk ${index} of the snapshot is stored`);
+        yield chunk;
+      }
+    }
+    this.#writer?.cancel();
+    this.#results.load(Buffer.concat([...read(0, reserved)]));
+    this.#isPaused = this.#isRestoring = true;
+    snapshots.pin(id);
+    const done = (failure?: { error: unknown }): void => {
+      if (this.#phase === 'ended') return;
+      if (failure) {
+        this.end();
+        const message = `restore failed for the snapshot of block ${head.height}: ${messageOf(failure.error)}`;
+        const isStore = failure.error instanceof SynodError && failure.error.code === 'corrupt';
+        return this.#events.fail(new SynodError(isStore ? 'corrupt' : 'config', message, { cause: failure.error }));
+      }
+      snapshots.pin(undefined);
+      this.height = head.height;
+      this.#snapshotIndex = this.index = head.index;
+      this.#logBytes = 0;
+      this.#isRestoring = false;
+      const fields = { height: String(head.height) };
+      if (!isIncluded)
+        this.#ports.report('info', 'snapshot-restored', `restored the snapshot of block ${head.height}`, fields);
+      this.#ports.clock.soon(this.#resume);
+    };
+    if (isIncluded) done();
+    else restore!(read(reserved, chunks), done);
+  }
 }

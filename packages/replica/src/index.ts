@@ -7,7 +7,9 @@
 
 // The stable front.
 export { SynodError, type ErrorCode } from '@synod/kernel';
-export { DataDirectoryError } from '@synod/server/embed';
-export type { Position, ReplicaOptions } from './options.js';
-export type { Replica } from './replica.js';
+export { DataDirectoryError, type Logger } from '@synod/server/embed';
+export { structuredCodec } from './commands.js';
+export type { CallOptions, Codec, Position, ReplicaOptions, SubmitOptions } from './options.js';
+export type { NewServer, Replica } from './replica.js';
+export type { MemberStatus, ReplicaEvents, ReplicaStatus } from './status.js';
 export { startReplica } from './start-replica.js';

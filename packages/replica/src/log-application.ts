@@ -1,66 +1,172 @@
-import { hash as digest } from 'node:crypto';
-import { messageCodec, replicatedLog, type ValueCodec } from '@synod/paxos';
-import { RequestGate, systemRandom, type Application, type Instruments } from '@synod/server/embed';
-import type { Applier } from './applier.js';
+import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
+import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
+import { replicaService, RequestGate, systemRandom, type Application, type Instruments } from '@synod/server/embed';
+import type { CheckedOptions } from './check-options.js';
 import type { ReplicaOptions } from './options.js';
-import type { Log, OutcomeRecords } from './outcome-records.js';
+import { ReplicaNode, restoreFrom } from './replica-node.js';
+import type { Replica } from './replica.js';
 
-const textCodec: ValueCodec<string> = {
-  write: (writer, text) => void writer.text(text),
-  read: (reader) => reader.text(),
-  size: (text) => Buffer.byteLength(text),
-};
+const format = 'replica-2';
+/** So many of the last events are searched for why peers refuse this server. */
+const refusalsAmong = 1_000;
+/** How long a stop waits for another server to take the leadership. */
+const handOverMs = 500;
 
-interface LogOptions extends Pick<ReplicaOptions<never, never>, 'cluster' | 'servers' | 'id' | 'replacement'> {
-  readonly quorumTimeoutMs: number;
+interface Owner<Command, Result> {
+  readonly onFatal: (error: Error) => void;
+  /** Undefined until the start has ended. */
+  readonly replica: () => Replica<Command, Result> | undefined;
 }
 
-/** All that makes a server one of a replicated log. `applier` gets what is committed while it runs. */
-export function logApplication(
-  { cluster, servers, id, replacement, quorumTimeoutMs }: LogOptions,
-  { members, ...instruments }: Instruments,
-  applier: Pick<Applier<never, never>, 'arrive' | 'applyArrived'>,
-  records: OutcomeRecords,
-): Application<Log> {
-  const names = servers.map((server) => server.id);
-  const configuration = names.join(' ');
-  const door = new RequestGate<Log>({ members, ...instruments });
-  const log = replicatedLog({
-    self: id,
-    members: names,
-    genesis: digest('sha256', `${cluster} ${configuration}`, 'hex'),
-    codec: textCodec,
-    random: systemRandom,
-    timing: { noQuorumMs: quorumTimeoutMs },
-    replacement,
-    onBlock: (block) => applier.arrive(block),
-    onDisk: (disk) => members.setDisk(disk),
-    onMember: (server, { height, disk, address }) => members.setMember(server, { since: height, disk, address }),
+/** Makes a server the server of a replica. */
+export function logApplication<Command, Result>(
+  options: ReplicaOptions<Command, Result>,
+  { cluster, quorumTimeoutMs }: CheckedOptions,
+  instruments: Instruments,
+  owner: Owner<Command, Result>,
+): { readonly application: Application<MultiProtocol>; readonly node: ReplicaNode<Command, Result> } {
+  const { id: self, join, replacement, learner = false, version } = options;
+  const { members, events } = instruments;
+  const node: ReplicaNode<Command, Result> = new ReplicaNode({
+    log: {
+      self,
+      founders: join ? [] : cluster.servers,
+      join: join && !replacement ? { address: cluster.servers[0]!.address, learner } : undefined,
+      replacement,
+      random: systemRandom,
+      wallClock: Date.now,
+    },
+    machine: { ...options, restore: restoreFrom(options.restore) },
+    quorumTimeoutMs,
+    clock: systemClock,
+    invoke: (command, done) => door.pass(command, done),
+    report: (level, kind, message, fields) => events.add(level, kind, message, fields),
+    onFatal: owner.onFatal,
+    onMembership(config, { identity, since }) {
+      members.setDisk({ identity, since: since ?? 0, waits: replacement === true && since === undefined });
+      link(config, members);
+    },
+    refusals: () => refusalsIn(events.last(refusalsAmong)),
   });
-  return {
-    fingerprint: configuration,
+  const door: ReplicaGate = new ReplicaGate(instruments, node);
+  const started = (): Replica<Command, Result> => {
+    const replica = owner.replica();
+    if (!replica) throw new SynodError('not_ready', `${self} is starting; nothing was done`);
+    return replica;
+  };
+  const ownVersion = version === undefined ? 'none' : JSON.stringify(String(version));
+  const application: Application<MultiProtocol> = {
+    fingerprint: `${format}, version ${ownVersion}`,
+    explainFingerprint(theirs, peer) {
+      const theirVersion = /^replica-2, version (.*)$/s.exec(theirs)?.[1];
+      return theirVersion === undefined
+        ? `${peer} runs another release of Synod or another system than ${self}: stop all servers to upgrade`
+        : `the application's \`version\` differs: ${self} has ${ownVersion}, ${peer} has ${theirVersion}`;
+    },
+    dynamic: { join: join ?? [] },
     store: {
-      format: 'replica-1',
-      configuration,
-      difference: (before) => (before === configuration ? undefined : `servers ${before}, not ${configuration}`),
+      format,
+      // The machine compares the founders, because it knows whether the membership has changed since.
+      configuration: format,
+      difference: () => undefined,
       whenDamaged:
-        'Restore the data directory as it was when the server last ran, or replace the server: it cannot start with ' +
-        'an empty one.',
+        'Restore the data directory as it was when the server last ran, or remove the server and let it join again ' +
+        'with an empty one.',
     },
-    definition: records.attach(log, () => applier.applyArrived()),
-    codec: messageCodec(textCodec),
-    subjectOf: ({ height }) => `height ${height}`,
-    failpointTypes: [],
+    definition: node.definition,
+    observer: { released: node.released },
+    codec: multiMessageCodec,
+    subjectOf: ({ sender }) => `height ${sender.height}`,
+    failpointTypes: multiMessageTypes,
     door,
-    services: [],
-    async replace(change) {
-      const { height, sequence } = await door.ask({ type: 'replace', change }, 'replaced');
-      return { type: 'block', height, sequence };
+    services: [
+      replicaService({
+        status: () => started().status(),
+        addServer: (server) => started().addServer(server),
+        removeServer: (id) => started().removeServer(id),
+      }),
+    ],
+    async replace({ server: id, disk, address }) {
+      started();
+      if (!/^[0-9a-f]{16}$/.test(disk)) {
+        throw new SynodError('invalid_argument', `disk: expected 16 hexadecimal digits, got ${JSON.stringify(disk)}`);
+      }
+      if (address === '') throw new SynodError('invalid_argument', 'address: is empty: write host:port');
+      const height = await new Promise<number>((resolve, reject) => {
+        node.change({ type: 'replace', id, disk, address }, {}, { resolve, reject });
+      });
+      return { type: 'block', height, sequence: 0 };
     },
-    ready: async () => (await door.ask({ type: 'status' }, 'status')).ready,
+    ready: async () => !door.refusal && node.isAdmitted,
     async recovered() {
-      const { height } = await door.ask({ type: 'status' }, 'status');
+      const { height } = node.status();
       return { text: `block ${height}`, fields: { height: String(height) } };
     },
   };
+  return { application, node };
+}
+
+/** Lets the server's stop reach the replica, whose calls wait outside the loop. */
+class ReplicaGate extends RequestGate<MultiProtocol> {
+  readonly #node: Pick<ReplicaNode<never, never>, 'inFlight' | 'close' | 'retire' | 'end'>;
+  #isOpen = false;
+
+  constructor(
+    instruments: Instruments,
+    node: Pick<ReplicaNode<never, never>, 'inFlight' | 'close' | 'retire' | 'end'>,
+  ) {
+    super(instruments);
+    this.#node = node;
+  }
+
+  /** The replica's own commands pass while the server stops, too. */
+  pass(command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void): void {
+    if (this.#isOpen) this.invokeWithin(command, done);
+  }
+
+  override open(loop: Parameters<RequestGate<MultiProtocol>['open']>[0]): void {
+    super.open(loop);
+    this.#isOpen = true;
+  }
+
+  override close(cause?: Error): void {
+    super.close(cause);
+    this.#node.close(this.refusal!);
+    if (cause) this.#node.end(cause);
+  }
+
+  override get underWay(): number {
+    return this.#node.inFlight;
+  }
+
+  override async drained(timeoutMs: number): Promise<void> {
+    await super.drained(timeoutMs);
+    await new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, handOverMs);
+      this.#node.retire(() => resolve(clearTimeout(timer)));
+    });
+  }
+
+  override abandon(cause?: Error): void {
+    this.#node.end(cause);
+    super.abandon(cause);
+  }
+}
+
+function link(config: Config, members: Instruments['members']): void {
+  if (config.members.length === 0) return; // a new disk, which has yet to learn them
+  members.setPeers(config.members);
+  for (const { id, since, disk, address, replaces } of config.members) {
+    if (replaces) members.setMember(id, { since, disk, address });
+  }
+}
+
+/** The last refusal by each peer that has not accepted this server since. */
+function refusalsIn(events: readonly ServerEvent[]): string[] {
+  const refusals = new Map<string | undefined, string>();
+  for (const { kind, fields, message } of events) {
+    if (kind === 'link-refused') refusals.set(fields['peer'], message);
+    if (kind === 'link-up') refusals.delete(fields['peer']);
+  }
+  return [...refusals.values()];
 }

@@ -7,38 +7,104 @@ export interface Position {
   readonly height: number;
   /** True for the last command of its block. State saved at this point can be resumed with `after: height`. */
   readonly last: boolean;
+  /** Numbers the commands of the log from 1. It is unique and increases; the repeat of an id leaves a gap. */
+  readonly index: number;
+  /** The id of the server where the command was submitted. */
+  readonly origin: NodeId;
+  /**
+   * When the leader proposed the block, in Unix milliseconds. It is the same on every server and in every replay, and
+   * never decreases. 0 for blocks written by the first release.
+   */
+  readonly time: number;
+}
+
+/** Converts commands to bytes and back. */
+export interface Codec<Command> {
+  encode(command: Command): Uint8Array;
+  decode(bytes: Uint8Array): Command;
+}
+
+/** Options of a call that waits for the cluster. */
+export interface CallOptions {
+  /** Ends the call with `cancelled`. */
+  readonly signal?: AbortSignal | undefined;
+  /** Ends the call with `deadline` after this many milliseconds. It replaces `quorumTimeoutMs` for this call. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Options of `submit`. */
+export interface SubmitOptions extends CallOptions {
+  /**
+   * Makes a retry safe: of all commands with this id only the first is applied, and the others get a copy of its
+   * result, on any server. The cluster remembers the last 100,000 ids. At most 256 characters.
+   */
+  readonly id?: string | undefined;
 }
 
 /**
  * Options of {@link startReplica}.
  *
- * @typeParam Command - What `submit` accepts and `apply` receives. It must survive a round trip through JSON.
+ * @typeParam Command - What `submit` accepts and `apply` receives. It must survive a round trip through JSON, or
+ *   through `codec`.
  * @typeParam Result - What `apply` returns and `submit` resolves to.
  */
 export interface ReplicaOptions<Command, Result> extends Pick<
   RunOptions,
-  'dataDirectory' | 'listen' | 'allowFaults' | 'logLevel' | 'console' | 'diskIo'
+  'dataDirectory' | 'listen' | 'allowFaults' | 'logLevel' | 'console' | 'logger' | 'diskIo'
 > {
   /** The name of the cluster. Servers with a different cluster name are refused. */
   readonly cluster: string;
   /**
-   * All servers of the cluster; pass the same list to each. `address` is the `host:port` that peers connect to, and
-   * `admin` the `host:port` that serves `GET /health` and `/metrics`. Addresses may change between starts; ids may not.
+   * The servers that start the cluster; pass the same list to each. `address` is the `host:port` that peers connect
+   * to, and `admin` the `host:port` that serves `GET /health` and `/metrics`. Addresses may change between starts. The
+   * list need not follow later changes of membership. A server that is added later has `address` and `join` instead.
    */
-  readonly servers: readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];
-  /** The id of this server in `servers`. */
+  readonly servers?: readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];
+  /** With `join`: the `host:port` at which peers reach this server. */
+  readonly address?: string;
+  /**
+   * The addresses of one or more servers of a running cluster. This server asks the cluster to add it, catches up
+   * without a vote, and then gets one.
+   */
+  readonly join?: readonly string[];
+  /** With `join`: stays without a vote. It still applies all commands and takes `submit` and `sync`. Default false. */
+  readonly learner?: boolean;
+  /** `host:port` that serves `GET /health` and `/metrics`. Default: this server's `admin` in `servers`, if any. */
+  readonly admin?: string;
+  /** The id of this server. */
   readonly id: NodeId;
   /**
    * Applies a committed command to your state. It receives every command in the same order on every server, and
-   * receives them all again after a restart (see `after`).
+   * receives those since the last snapshot again after a restart (see also `after`).
    *
-   * It must be deterministic and synchronous: no clock, no random numbers, no promise. On the server where the command
+   * It must be deterministic and synchronous: no clock but `position.time`, no random numbers, no promise. On the server where the command
    * was submitted, `submit` resolves to its return value or rejects with what it throws. After a throw, the next
    * command is applied as usual.
    *
    * If a command that first returned throws on replay, or the reverse, the start fails (see `acceptChangedOutcomes`).
    */
   readonly apply: (command: Command, position: Position) => Result;
+  /**
+   * Returns the state at the moment of the call, so that the log before it can be deleted. It needs `restore`.
+   *
+   * `apply` waits until bytes or a synchronous iterable have been read. It continues while an asynchronous iterable is
+   * read, so that one must capture the state before its first `await` or `yield`.
+   */
+  readonly snapshot?: () => Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  /**
+   * Replaces the whole state with a snapshot: at a start, and when this server is far behind. The bytes are those that
+   * `snapshot` returned on any server, in other chunks. If it throws, the replica ends.
+   */
+  readonly restore?: (data: AsyncIterable<Uint8Array>) => void | Promise<void>;
+  /**
+   * Takes a snapshot after this many commands. By default one is taken when the log has grown by the size of the last
+   * snapshot, and by at least 4 MiB.
+   */
+  readonly snapshotEvery?: number;
+  /** Encodes commands. Default: JSON. `structuredCodec` keeps bytes, BigInt, Date, Map and Set. */
+  readonly codec?: Codec<Command>;
+  /** The version of `apply` and of the snapshot format. Servers with different versions refuse each other. */
+  readonly version?: string | number;
   /** The height that your saved state already includes. Blocks up to it are not applied again. Default 0. */
   readonly after?: number;
   /**

@@ -1,9 +1,10 @@
 import { cpSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ByteWriter } from '@synod/kernel';
+import { multiKeys, multiRecordCodec, type MultiRecord } from '@synod/paxos/multi';
 import { LevelStorage } from '@synod/storage';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Applier } from './applier.js';
 import { WordCluster } from '../test/words.js';
 
 let cluster: WordCluster;
@@ -38,7 +39,7 @@ test('a command that throws only on replay fails the start, and a corrected `app
   expect((await cluster.start('S1')).words).toEqual(['a', 'b']);
 });
 
-test.each(['auto', 'async'])('with diskIo %s outcomes are on disk when a command is answered', async (diskIo) => {
+test.each(['auto', 'async'])('with diskIo %s a throw is on disk when it is answered', async (diskIo) => {
   const replica = await written({ diskIo });
   await replica.submit('no').catch(() => cpSync(cluster.dataOf('S1'), cluster.dataOf('killed'), { recursive: true }));
   await replica.stop();
@@ -58,11 +59,16 @@ test('an intended change is accepted once, and is then what later starts are hel
 
 test('without records, a throw on replay is logged and binds nobody; a return is recorded', async () => {
   await (await written()).stop();
-  const identity = { cluster: 'words', node: 'S1', format: 'replica-1' };
+  const identity = { cluster: 'words', node: 'S1', format: 'replica-2' };
   const storage = await LevelStorage.open({ directory: join(cluster.dataOf('S1'), 'store'), identity });
-  for await (const [key] of storage.scan({ from: 'outcomes/', to: 'outcomes0' })) {
-    storage.write([{ key, value: undefined }], () => {});
-  }
+  const log = multiRecordCodec.decode(multiKeys.log, storage.get(multiKeys.log)!) as MultiRecord<'log'>;
+  const writer = new ByteWriter();
+  multiRecordCodec.encode(multiKeys.log, { ...log, applied: 0 }, writer);
+  const forgotten = [
+    { key: multiKeys.log, value: writer.finish() },
+    { key: multiKeys.note(2), value: undefined },
+  ];
+  storage.write(forgotten, () => {});
   await storage.close();
 
   await (await cluster.start('S1', { apply: broken })).stop();
@@ -81,25 +87,20 @@ test('a thrown value that cannot be turned into a string is an answer like any o
   await expect((await cluster.start('S1', { apply })).submit('a')).rejects.toBe(odd);
 });
 
-test('a block that is committed during the start is no replay, and is applied only after it', () => {
-  const applied: string[] = [];
-  const records = new Map();
-  const log = { tell() {}, unverified() {}, changed() {} };
-  const applier = new Applier({ id: 'S1', apply: (word: string) => applied.push(word) }, records, log);
-  const [stored, arriving] = ['stored', 'arriving'].map(
-    (word, i) => ({ height: i + 1, entries: [{ owner: 'S2', sequence: i + 1, value: `"${word}"` }] }) as never,
-  );
-  applier.arrive(arriving!);
-  expect([applier.isReplay(stored!), applier.isReplay(arriving!)]).toEqual([true, false]);
-  applier.replay(stored!);
-  applier.applyArrived();
-  expect(applied).toEqual(['stored']);
-  applier.caughtUp();
-  applier.applyArrived();
-  expect([applied, [...records.keys()]]).toEqual([
-    ['stored', 'arriving'],
-    [1, 2],
-  ]);
+test('a block that is committed during the start is no replay, and is applied only after it', async () => {
+  const three = await WordCluster.make(3);
+  try {
+    const [s1, , s3] = await three.startAll();
+    await s3!.submit('stored');
+    await s3!.stop();
+    await s1!.submit('arriving');
+    const back = await three.start('S3');
+    expect(back.words).toEqual(['stored']);
+    await back.sync();
+    expect(back.words).toEqual(['stored', 'arriving']);
+  } finally {
+    await three.close();
+  }
 });
 
 test('with diskIo async the log of the server is written all the same', async () => {

@@ -108,7 +108,8 @@ test('without a majority `submit` and `sync` end, and say whether anything may h
   const [s2, s3] = await Promise.all([cluster.start('S2'), cluster.start('S3')]);
   await alone.sync();
   await Promise.all([s2.stop(), s3.stop()]);
-  const late = expect(alone.submit('late')).rejects.toMatchObject({ code: 'no_quorum', definite: false });
+  while (alone.status().hasMajority) await new Promise((resolve) => alone.once('majority', resolve));
+  const late = expect(alone.submit('late')).rejects.toMatchObject({ code: 'no_quorum', definite: true });
   await expect(alone.sync()).rejects.toMatchObject({ code: 'no_quorum', definite: true });
   await late;
 });
@@ -150,7 +151,7 @@ test('a function may make replicas of any type of command and result', () => {
     <V>(): ReplicaOptions<V, V | undefined>['apply'] =>
     (command: V): V | undefined =>
       command;
-  expect(echo<number>()(7, { height: 1, last: true })).toBe(7);
+  expect(echo<number>()(7, { height: 1, last: true, index: 1, origin: 'S1', time: 0 })).toBe(7);
 });
 
 test('an `apply` that returns a promise is refused by name, and its rejection ends no server', async () => {
@@ -208,7 +209,10 @@ describe('after a restart', () => {
 
     const again = await cluster.start('S1'); // nobody else runs: it is on this disk
     expect(again.words).toEqual(['a', 'b', 'c']);
-    expect(again.positions).toEqual([1, 2, 3].map((height) => ({ height, last: true })));
+    expect(again.positions).toMatchObject(
+      [1, 2, 3].map((height) => ({ height, last: true, index: height, origin: 'S1' })),
+    );
+    expect(again.positions).toEqual(s1!.positions);
     await again.stop();
 
     const rest = await cluster.start('S1', { after: 2 });
@@ -221,6 +225,6 @@ describe('after a restart', () => {
     await (await cluster.start('S1')).stop();
     const servers = [...cluster.servers.slice(0, 2), { id: 'S9', address: cluster.servers[2]!.address }];
     const refused = cluster.start('S1', { servers });
-    await expect(refused).rejects.toThrow(/the store in .* was created with servers S1 S2 S3, not S1 S2 S9$/);
+    await expect(refused).rejects.toThrow(/the store in .* was created with .* servers S1 S2 S3, not S1 S2 S9$/);
   });
 });

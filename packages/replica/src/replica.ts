@@ -1,14 +1,28 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import { EventEmitter } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { checkCluster } from '@synod/cluster/check';
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { RequestGate, RunningServer } from '@synod/server/embed';
-import type { Applier } from './applier.js';
-import type { Log } from './outcome-records.js';
+import type { Change } from '@synod/paxos/multi';
+import type { CallOptions, SubmitOptions } from './options.js';
+import type { ReplicaNode } from './replica-node.js';
+import type { ReplicaEvents, ReplicaStatus } from './status.js';
+
+/** `addServer` looks this often whether the server has its vote, and takes one without a link for `absentMs` as not started. */
+const joining = { pollMs: 20, absentMs: 1_500 };
 
 export interface ReplicaParts<Command, Result> {
-  readonly server: RunningServer;
-  readonly door: RequestGate<Log>;
-  readonly applier: Applier<Command, Result>;
-  /** What to do while too few of the others know this server, and what is known of why. */
-  readonly advice: () => string;
+  readonly server: Pick<Replica<Command, Result>, 'id' | 'ended' | 'stop'>;
+  readonly node: ReplicaNode<Command, Result>;
+}
+
+/** A server to add. */
+export interface NewServer {
+  readonly id: NodeId;
+  /** The `host:port` at which peers reach it. */
+  readonly address: string;
+  /** True: it gets no vote, or loses it. False: a learner gets one. By default a member keeps its role. */
+  readonly learner?: boolean | undefined;
 }
 
 /**
@@ -27,76 +41,146 @@ export interface ReplicaParts<Command, Result> {
  * ```
  */
 export class Replica<Command, Result> {
-  readonly #parts: ReplicaParts<Command, Result>;
+  readonly #server: ReplicaParts<Command, Result>['server'];
+  readonly #node: ReplicaNode<Command, Result>;
+  readonly #events = new EventEmitter();
 
-  constructor(parts: ReplicaParts<Command, Result>) {
-    this.#parts = parts;
+  constructor({ server, node }: ReplicaParts<Command, Result>) {
+    this.#server = server;
+    this.#node = node;
+    // Outside the protocol's turn, so that a listener which throws does not break it.
+    node.onChange = (events, status) => {
+      for (const event of events) queueMicrotask(() => this.#events.emit(event, status));
+    };
   }
 
   /** The id of this server. */
   get id(): NodeId {
-    return this.#parts.server.id;
+    return this.#server.id;
   }
 
   /** Resolves when the replica stops serving: to the error that ended it, or to undefined after `stop`. */
   get ended(): Promise<Error | undefined> {
-    return this.#parts.server.ended;
+    return this.#server.ended;
   }
 
   /**
    * Commits a command and applies it. When this resolves, the command is durable on a majority, and every server
-   * applies it at the same position. Concurrent commands share a round of Paxos.
+   * applies it at the same position. Any server takes commands, and those of one server keep their order. Concurrent
+   * commands share a block.
    *
-   * @param command - Any value that JSON can represent, up to 1 MiB as JSON.
+   * @param command - Any value that JSON, or the `codec`, can represent in up to 1 MiB.
    * @returns What `apply` returned for the command on this server.
-   * @throws {@link SynodError} with `definite: true` if the command was not committed and never will be, or `definite:
-   *   false` if it may have been or may still be. The code is `invalid_argument` if the command is not JSON or is too
-   *   large.
+   * @throws {@link SynodError} with `definite: true` if this call committed nothing and never will, or `definite:
+   *   false` if it may have or may still. Retry such a command only with the same `id`. The code is `invalid_argument`
+   *   if the command cannot be encoded or is too large.
    * @throws Whatever `apply` threw for the command, which is committed in that case.
    */
-  async submit(command: Command): Promise<Result> {
-    const value = toJson(command);
-    const { door, applier } = this.#parts;
-    const { height, sequence } = await door.ask({ type: 'append', value }, 'appended').catch(this.#advise);
-    applier.mustReach(height - 1);
-    return applier.resultOf(sequence);
+  submit(command: Command, options?: SubmitOptions): Promise<Result> {
+    return new Promise((resolve, reject) => this.#node.submit(command, optionsOf(options), { resolve, reject }));
   }
 
   /**
    * Waits until the local state includes every command that any server acknowledged before this call, so that a read
-   * that follows is linearizable. It costs one round of Paxos, which concurrent calls share.
+   * that follows is linearizable. The leader confirms with a majority that it still leads, without a disk write and
+   * without relying on clocks. Concurrent calls share that round.
    *
    * @throws {@link SynodError} if no majority answers in time, or if the replica has stopped.
    */
-  async sync(): Promise<void> {
-    const { door, applier } = this.#parts;
-    const { height } = await door.ask({ type: 'sync' }, 'synced').catch(this.#advise);
-    applier.mustReach(height);
+  sync(options?: CallOptions): Promise<void> {
+    return new Promise((resolve, reject) => this.#node.sync(optionsOf(options), { resolve, reject }));
   }
 
-  /** Gives requests in flight a few seconds to finish, then closes the connections and the store. */
+  /**
+   * Adds a server, which starts with `join`. It catches up without a vote and then gets one. If it is running, this
+   * waits for that, for as long as `timeoutMs` or `quorumTimeoutMs` allows; otherwise it resolves once the server is a
+   * member. A repeat changes nothing, and concurrent changes take effect one after another.
+   *
+   * @throws {@link SynodError} `invalid_argument` if the id or the address belongs to another server; `no_quorum`.
+   */
+  async addServer(server: NewServer, options?: CallOptions): Promise<void> {
+    const { id, address, learner } = checkNewServer(server);
+    const { signal, timeoutMs = this.#node.quorumTimeoutMs } = optionsOf(options);
+    const deadline = performance.now() + timeoutMs;
+    await this.#change({ type: 'add', id, address, learner }, options);
+    for (let seenAt = performance.now(); performance.now() < Math.min(deadline, seenAt + joining.absentMs);) {
+      const { members, hasMajority } = this.status();
+      const member = members.find((each) => each.id === id);
+      if (member?.role !== 'joining' || !hasMajority || signal?.aborted) return;
+      if (member.connected) seenAt = performance.now();
+      await sleep(joining.pollMs);
+    }
+  }
+
+  /**
+   * Removes a server, which may be this one or the leader. If it is running, it ends with `removed`.
+   *
+   * @throws {@link SynodError} `unknown_server`; `invalid_argument` for the last voter; `no_quorum` if the remaining
+   *   voters would have no majority in reach.
+   */
+  async removeServer(id: NodeId, options?: CallOptions): Promise<void> {
+    if (typeof id !== 'string') throw new SynodError('invalid_argument', `id: must be a string, got ${typeof id}`);
+    await this.#change({ type: 'remove', id }, options);
+  }
+
+  /** What this server knows now, without asking its peers. */
+  status(): ReplicaStatus {
+    return this.#node.status();
+  }
+
+  /** Calls `listener` with the new status whenever that part of it changes. */
+  on(event: keyof ReplicaEvents, listener: (status: ReplicaStatus) => void): this {
+    this.#events.on(event, listener);
+    return this;
+  }
+
+  /** Like `on`, for the next change only. */
+  once(event: keyof ReplicaEvents, listener: (status: ReplicaStatus) => void): this {
+    this.#events.once(event, listener);
+    return this;
+  }
+
+  /** Removes a listener. */
+  off(event: keyof ReplicaEvents, listener: (status: ReplicaStatus) => void): this {
+    this.#events.off(event, listener);
+    return this;
+  }
+
+  /** The same as `off`. With it, `once` of `node:events` works on a replica. */
+  removeListener(event: keyof ReplicaEvents, listener: (status: ReplicaStatus) => void): this {
+    return this.off(event, listener);
+  }
+
+  /** Gives calls in flight a few seconds to finish, hands the leadership over, and closes the connections and the store. */
   stop(): Promise<void> {
-    return this.#parts.server.stop();
+    return this.#server.stop();
   }
 
-  /** Throws what the log refused with; where only the operator can help, it says how. */
-  readonly #advise = (error: unknown): never => {
-    if (!(error instanceof SynodError) || error.code !== 'not_ready') throw error;
-    throw new SynodError('not_ready', `${error.message}: ${this.#parts.advice()}`, { cause: error });
-  };
+  /** Stops the replica at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  #change(change: Change, options: CallOptions | undefined): Promise<number> {
+    return new Promise((resolve, reject) => this.#node.change(change, optionsOf(options), { resolve, reject }));
+  }
 }
 
-function toJson(command: unknown): string {
-  let text: string | undefined;
-  let cause: unknown;
-  try {
-    text = JSON.stringify(command); // of undefined, of a function or a symbol there is none
-  } catch (error) {
-    cause = error;
+const noOptions = {};
+
+/** Anything but an object is ignored, because `commands.map(replica.submit, replica)` passes an index. */
+function optionsOf<T extends CallOptions>(options: T | undefined): Partial<T> {
+  return typeof options === 'object' && options !== null ? options : noOptions;
+}
+
+function checkNewServer(server: NewServer): NewServer {
+  const { id, address, learner } = { ...server };
+  if (learner !== undefined && typeof learner !== 'boolean') {
+    throw new SynodError('invalid_argument', `learner: must be true or false, got ${JSON.stringify(learner)}`);
   }
-  if (text !== undefined) return text;
-  const why = cause instanceof Error ? `: ${cause.message}` : '';
-  throw new SynodError('invalid_argument', `a command must be JSON-serializable, got ${typeof command}${why}`, {
-    cause,
-  });
+  try {
+    return { ...checkCluster({ cluster: 'any', servers: [{ id, address }] }, 'addServer').servers[0]!, learner };
+  } catch (cause) {
+    throw new SynodError('invalid_argument', (cause as Error).message.replace('servers[0].', ''), { cause });
+  }
 }

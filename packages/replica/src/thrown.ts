@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { Instruments } from '@synod/server/embed';
+import type { Ports } from './ports.js';
 
 /** At most one line in this time. */
 const quietMs = 1_000;
@@ -9,22 +9,22 @@ const quietMs = 1_000;
  * others do not has another state than they, and nobody else would notice.
  */
 export class Thrown {
-  readonly #events: () => Instruments['events'];
+  readonly #ports: Ports;
   /** Kinds of warnings that are logged once for each start. */
   readonly #warned = new Set<string>();
   #saidAt = -Infinity;
   #unsaid = 0;
 
-  constructor(events: () => Instruments['events']) {
-    this.#events = events;
+  constructor(ports: Ports) {
+    this.#ports = ports;
   }
 
   tell(height: number, error: unknown): void {
-    const now = performance.now();
+    const now = this.#ports.clock.now();
     if (now - this.#saidAt < quietMs) return void this.#unsaid++;
     const before = this.#unsaid === 0 ? '' : `, and ${this.#unsaid} times since the last log line`;
     const message = `apply threw for a command of block ${height}${before}: ${messageOf(error)}`;
-    this.#events().add('warn', 'apply-threw', message, { height: String(height) });
+    this.#ports.report('warn', 'apply-threw', message, { height: String(height) });
     [this.#saidAt, this.#unsaid] = [now, 0];
   }
 
@@ -42,7 +42,7 @@ export class Thrown {
   #warnOnce(kind: string, height: number, message: string): void {
     if (this.#warned.has(kind)) return;
     this.#warned.add(kind);
-    this.#events().add('warn', kind, message, { height: String(height) });
+    this.#ports.report('warn', kind, message, { height: String(height) });
   }
 }
 

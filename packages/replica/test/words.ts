@@ -14,7 +14,7 @@ export interface Words extends Replica<string, number> {
 
 /** Servers S1 to Sn of words, in this process, with their disks in a temporary directory. */
 export class WordCluster {
-  readonly servers: Options['servers'];
+  readonly servers: NonNullable<Options['servers']>;
   readonly #directory: string;
   readonly #replicas: Words[] = [];
 
@@ -27,7 +27,7 @@ export class WordCluster {
     );
   }
 
-  constructor(servers: Options['servers'], directory: string) {
+  constructor(servers: WordCluster['servers'], directory: string) {
     this.servers = servers;
     this.#directory = directory;
   }

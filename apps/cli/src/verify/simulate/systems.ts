@@ -2,10 +2,15 @@ import { quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import { ledgerSystem } from '@synod/ledger/simulation';
 import { registerSystem } from '@synod/register/simulation';
+import { replicaSystem } from '@synod/replica/simulation';
 import type { System } from '@synod/simulator';
 
 /** What can be simulated, by name. */
-export const systems: Readonly<Record<string, System>> = { register: registerSystem, ledger: ledgerSystem };
+export const systems: Readonly<Record<string, System>> = {
+  register: registerSystem,
+  ledger: ledgerSystem,
+  replica: replicaSystem,
+};
 
 /** Throws `SynodError` `invalid_argument` if there is none of that name. */
 export function systemNamed(name: string): System {

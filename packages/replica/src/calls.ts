@@ -1,0 +1,124 @@
+import { Alarm, SynodError, type Clock, type Time } from '@synod/kernel';
+import type { CallOptions } from './options.js';
+import type { Settle } from './ports.js';
+import type { Outcome } from './results.js';
+
+/** Deadlines are checked at most this often, because a check looks at every open call. */
+const sweepMs = 10;
+
+/** A `submit`, `sync` or change of membership that has not ended. */
+export interface Call {
+  readonly settle: Settle<never>;
+  readonly deadline: Time;
+  /** The caller's own time limit, if it gave one. */
+  readonly timeoutMs: number | undefined;
+  /** Whether it has left this server, and so may take effect whatever the caller is told. */
+  isSent: boolean;
+  /** Called if it ends before its result. */
+  onGiveUp: (() => void) | undefined;
+  stopListening: (() => void) | undefined;
+}
+
+/** The open calls of a replica. Ends each at its deadline or signal, with an error that says what may have happened. */
+export class Calls {
+  readonly #open = new Set<Call>();
+  readonly #clock: Clock;
+  readonly #quorumTimeoutMs: number;
+  readonly #whyNotReady: () => string | undefined;
+  readonly #alarm: Alarm;
+  #alarmAt: Time = Infinity;
+  #refusal: SynodError | undefined;
+
+  constructor(clock: Clock, quorumTimeoutMs: number, whyNotReady: () => string | undefined) {
+    this.#clock = clock;
+    this.#quorumTimeoutMs = quorumTimeoutMs;
+    this.#whyNotReady = whyNotReady;
+    this.#alarm = new Alarm(clock, () => this.#sweep());
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  isOpen(call: Call): boolean {
+    return this.#open.has(call);
+  }
+
+  /** Throws `SynodError` if an option is invalid, the signal has fired, or the replica is stopping. */
+  open<T>(settle: Settle<T>, { signal, timeoutMs }: CallOptions): Call {
+    if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
+      throw new SynodError('invalid_argument', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
+    }
+    if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
+      throw new SynodError('invalid_argument', 'signal: must be an AbortSignal');
+    }
+    if (this.#refusal) throw this.#refusal;
+    if (signal?.aborted) throw new SynodError('cancelled', 'cancelled; nothing was done', { cause: signal.reason });
+    const deadline = this.#clock.now() + (timeoutMs ?? this.#quorumTimeoutMs);
+    const call: Call = { settle, deadline, timeoutMs, isSent: false, onGiveUp: undefined, stopListening: undefined };
+    this.#open.add(call);
+    if (deadline < this.#alarmAt) this.#alarm.set((this.#alarmAt = deadline));
+    call.stopListening =
+      signal && addAbortListener(signal, () => this.#giveUp(call, 'cancelled', 'cancelled', signal.reason));
+    return call;
+  }
+
+  /** Ends a call, unless it has ended. */
+  settle(call: Call, { threw, value }: Outcome): void {
+    if (!this.#open.delete(call)) return;
+    call.stopListening?.();
+    if (threw) call.settle.reject(value);
+    else call.settle.resolve(value as never);
+  }
+
+  /** Refuses new calls. */
+  close(refusal: SynodError): void {
+    this.#refusal = refusal;
+  }
+
+  /** Ends all open calls. */
+  end(reason: string, cause: Error | undefined): void {
+    for (const call of this.#open) this.#giveUp(call, 'unavailable', reason, cause);
+    this.#alarm.set(undefined);
+  }
+
+  #sweep(): void {
+    const now = this.#clock.now();
+    this.#alarmAt = Infinity;
+    let next = Infinity;
+    for (const call of this.#open) {
+      if (call.deadline > now) next = Math.min(next, call.deadline);
+      else this.#expire(call);
+    }
+    if (next < this.#alarmAt) this.#alarm.set((this.#alarmAt = Math.max(next, now + sweepMs)));
+  }
+
+  #expire(call: Call): void {
+    if (call.timeoutMs !== undefined) return this.#giveUp(call, 'deadline', `no answer within ${call.timeoutMs} ms`);
+    const why = this.#whyNotReady();
+    if (why === undefined) return this.#giveUp(call, 'no_quorum', 'no majority answered in time');
+    this.settle(call, { threw: true, value: new SynodError('not_ready', why) });
+    call.onGiveUp?.();
+  }
+
+  #giveUp(call: Call, code: SynodError['code'], reason: string, cause?: unknown): void {
+    const consequence = call.isSent ? 'the outcome is unknown' : 'nothing was done';
+    const error = new SynodError(code, `${reason}; ${consequence}`, { definite: !call.isSent, cause });
+    this.settle(call, { threw: true, value: error });
+    call.onGiveUp?.();
+  }
+}
+
+/** The calls that wait on each signal. They share one listener, because Node warns of more than ten. */
+const waiting = new WeakMap<AbortSignal, Set<() => void>>();
+
+/** Returns the function that removes the listener. */
+function addAbortListener(signal: AbortSignal, listener: () => void): () => void {
+  const listeners = waiting.get(signal) ?? new Set();
+  if (!waiting.has(signal)) {
+    waiting.set(signal, listeners);
+    signal.addEventListener('abort', () => listeners.forEach((each) => each()), { once: true });
+  }
+  listeners.add(listener);
+  return () => void listeners.delete(listener);
+}

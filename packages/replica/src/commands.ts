@@ -1,0 +1,97 @@
+import { isUint8Array } from 'node:util/types';
+import { deserialize, serialize } from 'node:v8';
+import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
+import type { Batch } from '@synod/paxos/multi';
+import type { Codec } from './options.js';
+import { messageOf } from './thrown.js';
+
+const maxCommandBytes = 1 << 20;
+
+/**
+ * A codec that keeps all that `structuredClone` keeps: bytes, BigInt, Date, Map, Set, `undefined`, `Infinity` and `NaN`.
+ * Instances of classes arrive as plain objects. It also suits a snapshot.
+ *
+ * @example
+ * ```ts
+ * import { structuredCodec } from '@synod/replica';
+ *
+ * console.log(structuredCodec.decode(structuredCodec.encode({ ttl: Infinity }))); // { ttl: Infinity }
+ * ```
+ */
+export const structuredCodec = {
+  encode: (value: unknown): Uint8Array => serialize(value),
+  decode: <T>(bytes: Uint8Array): T => deserialize(bytes) as T,
+};
+
+/** A command on its way into a batch: JSON, or the bytes of a codec. */
+export interface Encoded {
+  readonly data: string | Uint8Array;
+  readonly id: string | undefined;
+}
+
+/** The commands of a batch. */
+export interface Decoded<Command> {
+  /** The ids, by the place of their command. */
+  readonly ids: readonly (string | undefined)[];
+  /** Decodes one command. Throws what the codec throws. */
+  readonly command: (place: number) => Command;
+}
+
+/** Throws `SynodError` `invalid_argument` if the command cannot be encoded or is too large. */
+export function encodeCommand<Command>(command: Command, codec: Codec<Command> | undefined): Encoded['data'] {
+  let data: unknown;
+  let cause: unknown;
+  try {
+    data = codec ? codec.encode(command) : JSON.stringify(command);
+  } catch (error) {
+    cause = error;
+  }
+  if (typeof data === 'string' && !codec) {
+    return data.length * 3 <= maxCommandBytes ? data : withinLimit(data, Buffer.byteLength(data));
+  }
+  // Copied, because a codec may reuse its buffer.
+  if (isUint8Array(data)) return withinLimit(Buffer.from(data), data.length);
+  const what = codec ? '`codec.encode` must return bytes for a command' : 'a command must be JSON-serializable';
+  const why = cause === undefined ? '' : `: ${messageOf(cause)}`;
+  throw new SynodError('invalid_argument', `${what}, got ${typeof (codec && !cause ? data : command)}${why}`, {
+    cause,
+  });
+}
+
+function withinLimit<T>(data: T, bytes: number): T {
+  if (bytes <= maxCommandBytes) return data;
+  throw new SynodError(
+    'invalid_argument',
+    `value is too large: ${bytes} bytes, limit ${maxCommandBytes} (messageBytes)`,
+  );
+}
+
+/**
+ * Packs commands that are all JSON or all bytes: the number of ids, each with its place; whether they are JSON; and
+ * then one JSON array, or the bytes of each command.
+ */
+export function packBatch(commands: readonly Encoded[]): Pick<Batch, 'count' | 'hasIds' | 'data'> {
+  const writer = new ByteWriter();
+  const ids = commands.reduce((sum, { id }) => (id === undefined ? sum : sum + 1), 0);
+  writer.number(ids);
+  if (ids > 0) for (const [place, { id }] of commands.entries()) if (id !== undefined) writer.number(place).text(id);
+  const isJson = typeof commands[0]!.data === 'string';
+  writer.boolean(isJson);
+  if (isJson) writer.text(`[${commands.map(({ data }) => data).join(',')}]`);
+  else for (const { data } of commands) writer.bytes(data as Uint8Array);
+  return { count: commands.length, hasIds: ids > 0, data: writer.finish() };
+}
+
+/** JSON is read whatever the codec is, so an existing log can get one. Throws `SynodError` `config` if one is missing. */
+export function unpackBatch<Command>({ count, data }: Batch, codec: Codec<Command> | undefined): Decoded<Command> {
+  const reader = new ByteReader(data);
+  const ids: (string | undefined)[] = [];
+  for (let left = reader.number(); left > 0; left--) ids[reader.number()] = reader.text();
+  if (reader.boolean()) {
+    const commands = JSON.parse(reader.text()) as Command[];
+    return { ids, command: (place) => commands[place]! };
+  }
+  if (!codec) throw new SynodError('config', 'codec: is missing, but the log holds commands that a codec has encoded');
+  const encoded = Array.from({ length: count }, () => reader.bytes());
+  return { ids, command: (place) => codec.decode(encoded[place]!) };
+}

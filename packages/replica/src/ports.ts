@@ -1,0 +1,18 @@
+import type { Clock, EventLevel } from '@synod/kernel';
+import type { Context, MultiProtocol } from '@synod/paxos/multi';
+
+/** What the parts of a replica need from around them. They use callbacks, so that the simulator can run them. */
+export interface Ports {
+  readonly clock: Clock;
+  /** The log and its snapshots, for reading. */
+  readonly context: Context;
+  /** Passes a command to the machine. After the replica has ended, `done` may never be called. */
+  readonly invoke: (command: MultiProtocol['command'], done?: (result: MultiProtocol['result']) => void) => void;
+  readonly report: (level: EventLevel, kind: string, message: string, fields?: Record<string, string>) => void;
+}
+
+/** Receives the end of a call. */
+export interface Settle<T> {
+  readonly resolve: (value: T) => void;
+  readonly reject: (error: unknown) => void;
+}

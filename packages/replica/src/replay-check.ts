@@ -1,0 +1,73 @@
+import { SynodError } from '@synod/kernel';
+import type { Context } from '@synod/paxos/multi';
+import type { Outcome } from './results.js';
+import { messageOf, type Thrown } from './thrown.js';
+
+/** How many characters of an error's message are stored. */
+const storedMessageLength = 200;
+
+/**
+ * The commands of one block for which `apply` threw, by their place in the block, with the message. Null: it threw on
+ * replay, and what it did the first time is unknown. Stored as the block's note; a block without throws has none.
+ */
+type Throws = [place: number, message: string | null][];
+
+/** Records which commands threw when they were first applied on this server, and holds a replay to that. */
+export class ReplayCheck {
+  readonly #log: Context['log'];
+  readonly #thrown: Thrown;
+  readonly #acceptsChanges: boolean;
+  #height = 0;
+  #note: string | undefined;
+  /** The first outcomes of the current block: `first` if it is no replay, `unknown` if none are on record. */
+  #recorded: Map<number, string | null> | 'first' | 'unknown' = 'first';
+  #throws: Throws = [];
+
+  constructor(log: Context['log'], thrown: Thrown, acceptsChanges: boolean) {
+    this.#log = log;
+    this.#thrown = thrown;
+    this.#acceptsChanges = acceptsChanges;
+  }
+
+  begin(height: number, isReplay: boolean): void {
+    this.#height = height;
+    this.#throws = [];
+    this.#note = isReplay ? this.#log.note(height) : undefined;
+    if (!isReplay) this.#recorded = 'first';
+    else if (this.#note === undefined && height > this.#log.applied) this.#recorded = 'unknown';
+    else this.#recorded = new Map(JSON.parse(this.#note ?? '[]') as Throws);
+  }
+
+  /** Throws `SynodError` `config` if the command throws although it first returned, or the reverse. */
+  check(place: number, { threw, value }: Outcome): void {
+    const [height, recorded] = [this.#height, this.#recorded];
+    if (threw) this.#thrown.tell(height, value);
+    const first = recorded === 'first' ? undefined : recorded === 'unknown' ? null : recorded.get(place);
+    // A throw may be the fault of this start. Recording it would lock out a corrected `apply`.
+    if (first === null && threw) this.#thrown.unverified(height, value);
+    if (first !== null && recorded !== 'first' && threw !== (first !== undefined)) {
+      const error = changedOutcome(height, place, first, { threw, value });
+      if (!this.#acceptsChanges) throw error;
+      this.#thrown.changed(height, error);
+    }
+    if (threw) this.#throws.push([place, first === undefined ? messageOf(value).slice(0, storedMessageLength) : first]);
+  }
+
+  /** Ends the block. Its record goes with the next write. */
+  end(): void {
+    const note = this.#throws.length > 0 ? JSON.stringify(this.#throws) : undefined;
+    if (note !== this.#note) this.#log.setNote(this.#height, note);
+    this.#log.setApplied(this.#height);
+  }
+}
+
+/** `first`: the message that the command first threw, if it did. */
+function changedOutcome(height: number, place: number, first: string | undefined, now: Outcome): SynodError {
+  const change = now.threw
+    ? `returned when it was first applied, but threw on replay: ${messageOf(now.value)}`
+    : `returned on replay, but threw when it was first applied: ${first}`;
+  const advice = 'Correct `apply` and start again, or set `acceptChangedOutcomes` if the change is intended';
+  return new SynodError('config', `apply: command ${place + 1} of the block at height ${height} ${change}. ${advice}`, {
+    cause: now.threw ? now.value : undefined,
+  });
+}

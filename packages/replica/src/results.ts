@@ -1,0 +1,76 @@
+import { isNativeError } from 'node:util/types';
+import { deserialize, serialize } from 'node:v8';
+import { Fifo, SynodError } from '@synod/kernel';
+
+/** How many ids are remembered. Every server must forget the same ones, so this is not an option. */
+const window = 100_000;
+
+/** What `apply` returned or threw. */
+export interface Outcome {
+  readonly threw: boolean;
+  readonly value: unknown;
+}
+
+/**
+ * A copy of an outcome, in a form that is cheap to keep and to put into a snapshot. A string starts with its kind:
+ * `s` a string, `v` a serialised result, `t` a thrown value, `e` the fields of a thrown error, `?` not known.
+ */
+type Stored = number | boolean | bigint | null | undefined | string;
+
+/** The first outcomes of the last commands with ids. It is part of the replicated state. */
+export class Results {
+  #ids = new Fifo<string>();
+  #stored = new Map<string, Stored>();
+
+  /** Returns false if the id is known. Its outcome is unknown until it is set. */
+  add(id: string): boolean {
+    if (this.#stored.has(id)) return false;
+    this.#stored.set(id, '?');
+    this.#ids.push(id);
+    return true;
+  }
+
+  set(id: string, outcome: Outcome): void {
+    this.#stored.set(id, store(outcome));
+  }
+
+  /** A fresh copy of the first outcome, or an error that says that it is not known. */
+  get(id: string | undefined): Outcome {
+    const stored = id !== undefined && this.#stored.has(id) ? this.#stored.get(id) : '?';
+    if (typeof stored !== 'string') return { threw: false, value: stored };
+    const [kind, rest] = [stored[0], stored.slice(1)];
+    if (kind === 's') return { threw: false, value: rest };
+    if (kind === '?') {
+      const message = 'the command was applied, but its result is not known on this server';
+      return { threw: true, value: new SynodError('unavailable', message, { definite: false }) };
+    }
+    const value: unknown = deserialize(Buffer.from(rest, 'latin1'));
+    return { threw: kind !== 'v', value: kind === 'e' ? Object.assign(new Error(), value) : value };
+  }
+
+  /** Forgets the oldest ids. Called between blocks. */
+  trim(): void {
+    while (this.#ids.length > window) this.#stored.delete(this.#ids.shift()!);
+  }
+
+  save(): Uint8Array {
+    return serialize(this.#stored);
+  }
+
+  load(saved: Uint8Array): void {
+    this.#stored = deserialize(saved) as Map<string, Stored>;
+    this.#ids = new Fifo();
+    for (const id of this.#stored.keys()) this.#ids.push(id);
+  }
+}
+
+function store({ threw, value }: Outcome): Stored {
+  if (!threw && typeof value === 'string') return `s${value}`;
+  if (!threw && (value === null || !['object', 'function', 'symbol'].includes(typeof value))) return value as Stored;
+  try {
+    if (!threw || !isNativeError(value)) return (threw ? 't' : 'v') + serialize(value).toString('latin1');
+    return `e${serialize({ ...value, name: value.name, message: value.message }).toString('latin1')}`;
+  } catch {
+    return '?'; // it holds something that cannot be copied, such as a function
+  }
+}

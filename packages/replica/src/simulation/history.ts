@@ -1,0 +1,131 @@
+import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
+import type { StateMachine } from '../applier.js';
+import type { Position } from '../options.js';
+import type { ReplicaNode } from '../replica-node.js';
+
+type Replica = ReplicaNode<string, number>;
+
+/**
+ * The application of a simulated run, a list of words, and what its clients saw. It checks the guarantees: one order
+ * and one position everywhere, each command at most once, definite failures without effect, and current reads.
+ */
+export class History {
+  /** What the servers have applied, as one list. */
+  readonly words: string[] = [];
+  readonly answers: Record<string, number> = {};
+  readonly #fail: (problem: string) => void;
+  readonly #positions: Position[] = [];
+  readonly #applied = new Set<string>();
+  readonly #refused = new Set<string>();
+  readonly #states = new Map<NodeId, { words: string[] }>();
+  /** The place of the last command without an id that each process got an answer for, and when it was submitted. */
+  readonly #last = new WeakMap<Replica, { readonly place: number; readonly order: number }>();
+  #submitted = 0;
+
+  /** `fail` ends the run. */
+  constructor(fail: (problem: string) => void) {
+    this.#fail = fail;
+  }
+
+  /** The words that a node holds. */
+  stateOf(node: NodeId): readonly string[] {
+    return this.#states.get(node)!.words;
+  }
+
+  count(answer: string): void {
+    this.answers[answer] = (this.answers[answer] ?? 0) + 1;
+  }
+
+  /** The state machine of a new process. Its restores, and half of its snapshots, take time. */
+  machine(node: NodeId, clock: Clock, random: Random): StateMachine<string> {
+    const state = { words: [] as string[] };
+    this.#states.set(node, state);
+    const later = (task: () => void): void => void clock.at(clock.now() + random() * 30, task);
+    return {
+      apply: (word, position) => this.#apply(state.words, word, position),
+      snapshot() {
+        const pieces = [Buffer.from(state.words.join(' '))].flatMap((all) => [all.subarray(0, 9), all.subarray(9)]);
+        if (random() < 0.5) return pieces;
+        // A thenable on the simulated clock, because a promise would settle only after the run.
+        const iterator = pieces.values();
+        const next = (): unknown => ({
+          then: (resolve: (step: unknown) => void) => later(() => resolve(iterator.next())),
+        });
+        return { [Symbol.asyncIterator]: () => ({ next }) as AsyncIterator<Uint8Array> };
+      },
+      restore: (chunks, done) => {
+        state.words = [];
+        later(() => {
+          state.words = Buffer.concat([...chunks])
+            .toString()
+            .split(' ');
+          invariant(
+            state.words.every((word, i) => word === this.words[i]),
+            `${node} restores a state that the log has had`,
+          );
+          this.count('restored');
+          done();
+        });
+      },
+    };
+  }
+
+  /** `done`: whether the command was answered with its result. */
+  submit(replica: Replica, word: string, id: string | undefined, done: (isAnswered: boolean) => void = () => {}): void {
+    const order = ++this.#submitted;
+    const resolve = (place: number): void => {
+      invariant(this.words[place - 1] === word, `${word} is answered with its own result`);
+      const last = this.#last.get(replica) ?? { place: 0, order: 0 };
+      invariant(id !== undefined || place > last.place === order > last.order, `${word} is applied in its turn`);
+      if (id === undefined) this.#last.set(replica, { place, order });
+      this.count('applied');
+      done(true);
+    };
+    const reject = (error: unknown): void => {
+      if (!(error instanceof SynodError) || error.code === 'config') throw error;
+      if (error.definite && id === undefined) this.#refused.add(word);
+      invariant(!(this.#refused.has(word) && this.#applied.has(word)), `${word} was refused, and is not applied`);
+      this.count(error.definite ? 'refused' : 'unknown');
+      done(false);
+    };
+    replica.submit(word, { id }, { resolve, reject });
+  }
+
+  /** A read must include all that any server had applied before it began. */
+  sync(node: NodeId, replica: Replica, done: () => void = () => {}): void {
+    const before = this.words.length;
+    const resolve = (): void => {
+      invariant(this.stateOf(node).length >= before, `a read at ${node} includes all that was applied before it`);
+      this.count('synced');
+      done();
+    };
+    replica.sync({}, { resolve, reject: () => {} });
+  }
+
+  #apply(words: string[], word: string, position: Position): number {
+    const at = words.push(word) - 1;
+    const problem = at < this.words.length ? this.#differs(at, word, position) : this.#record(word, position);
+    // What `apply` throws is an outcome, so the run is ended by other means.
+    if (problem) this.#fail(problem);
+    return words.length;
+  }
+
+  #differs(at: number, word: string, { index, height, time, origin, last }: Position): string | undefined {
+    const first = this.#positions[at]!;
+    if (word !== this.words[at]) return `${word} and ${this.words[at]} are applied at one place`;
+    const isSame = index === first.index && height === first.height && time === first.time;
+    return isSame && origin === first.origin && last === first.last ? undefined : `${word} has two positions`;
+  }
+
+  #record(word: string, position: Position): string | undefined {
+    const before = this.#positions.at(-1);
+    if (this.#applied.has(word)) return `${word} is applied twice`;
+    if (this.#refused.has(word)) return `${word} is applied although it was refused`;
+    if (before && (position.index <= before.index || position.time < before.time)) return `${word} goes back`;
+    if (before && before.last !== position.height > before.height) return `${word} follows a wrong \`last\``;
+    this.words.push(word);
+    this.#positions.push(position);
+    this.#applied.add(word);
+    return undefined;
+  }
+}

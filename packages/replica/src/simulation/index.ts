@@ -1,0 +1,7 @@
+/**
+ * Simulated replicas: clients, an operator, faults and checks, for tests and for the `synod simulate` command. Needs
+ * `@synod/simulator` beside this package.
+ *
+ * @packageDocumentation
+ */
+export { replicaSystem, type ReplicaOperation } from './replica-system.js';

@@ -1,0 +1,184 @@
+import { quorumSize, SynodError, type NodeId, type Random } from '@synod/kernel';
+import { memberOf, type Change, type Member } from '@synod/paxos/multi';
+import { drawIndex, forgetfulFaults, type Fault } from '@synod/simulator';
+import type { SimulatedCluster, Start } from './simulated-cluster.js';
+
+/** How long the operator waits for an answer, and then before it asks another server. */
+const [timeoutMs, retryMs] = [2_000, 300];
+
+/** The node on which the replacement of a server runs. */
+export const spareOf = (server: NodeId): NodeId => `${server}'`;
+
+/**
+ * Adds, removes and replaces the servers of a simulated cluster, and decides which disks may be lost. It keeps a
+ * majority of intact disks in every membership that may come about, because nothing is promised without one.
+ */
+export class Operator {
+  readonly #cluster: SimulatedCluster<string, number>;
+  readonly #random: Random;
+  readonly #count: (answer: string) => void;
+  /** Servers with a change whose outcome is open. */
+  readonly #changing = new Map<NodeId, Change>();
+  readonly #starts = new Map<NodeId, Start>();
+  readonly #started: Set<NodeId>;
+
+  constructor(cluster: SimulatedCluster<string, number>, count: (answer: string) => void) {
+    this.#cluster = cluster;
+    this.#random = cluster.simulation.random('operator');
+    this.#count = count;
+    this.#started = new Set(cluster.founders);
+  }
+
+  get isIdle(): boolean {
+    return this.#changing.size === 0;
+  }
+
+  /** The members that run on their own, whole disks. */
+  get intact(): Member[] {
+    return this.#cluster.head.config.members.filter((member) => this.#isIntact(member));
+  }
+
+  /** How a node starts on a disk that is not admitted. */
+  startOf(node: NodeId): Start {
+    const { founders, simulation, head } = this.#cluster;
+    const others = founders.filter((id) => id !== node);
+    if (simulation.now === 0) return 'founder';
+    const isSwapped = simulation.disk(node).swapped;
+    if (this.#starts.has(node) && !isSwapped) return this.#starts.get(node)!;
+    // Founders that have all lost their disks would found a second cluster.
+    const knowing = others.filter((id) => memberOf(head.config, id)?.since === 0 && this.#cluster.memberAt(id));
+    if (founders.includes(node) && others.length > 0 && knowing.length === others.length) return 'founder';
+    return isSwapped ? 'replacement' : 'join';
+  }
+
+  /** Starts a server that is no member on an empty disk, or changes the role of one that is. */
+  join(id: NodeId, learner: boolean, addFirst: boolean): boolean {
+    const { head } = this.#cluster;
+    const member = memberOf(head.config, id);
+    const change: Change = { type: 'add', id, address: member?.address ?? id, learner };
+    if (member) return this.#change(change, 'added');
+    if (this.#changing.has(id) || !this.#mayWipe(id)) return false;
+    const start = (): void => {
+      if (!this.#mayWipe(id) || this.#cluster.memberAt(id)) return;
+      if (this.#cluster.simulation.isUp(id)) this.#cluster.simulation.crash(id);
+      this.#cluster.simulation.loseDisk(id);
+      this.#start(id, learner ? 'learner' : 'join');
+    };
+    if (addFirst) return this.#change(change, 'added', start);
+    start();
+    return true;
+  }
+
+  remove(id: NodeId): boolean {
+    return memberOf(this.#cluster.head.config, id) !== undefined && this.#change({ type: 'remove', id }, 'removed');
+  }
+
+  /** The old process is left running, and is never told. */
+  replace(id: NodeId): boolean {
+    const address = spareOf(id);
+    const { simulation, head } = this.#cluster;
+    if (this.#started.has(address) || this.#runsOutdatedDisk || !memberOf(head.config, id)) return false;
+    this.#start(address, 'replacement');
+    const ask = (): void => {
+      const disk = this.#cluster.stored(address, 'identity')?.disk;
+      if (disk === undefined) simulation.after(50, ask);
+      else this.#change({ type: 'replace', id, address, disk }, 'replaced');
+    };
+    ask();
+    return true;
+  }
+
+  /** Whether the guarantees hold under this fault, now. */
+  allows(fault: Fault): boolean {
+    if (!forgetfulFaults.includes(fault.kind) || !('node' in fault)) return true;
+    const { simulation } = this.#cluster;
+    const { node } = fault;
+    const others = [...this.#started].filter((other) => other !== node);
+    if (others.some((other) => this.#isOutdated(other)) || !this.#isSettled || !this.#keepsMajority(node)) return false;
+    // Nothing is promised where a peer does not remember what a disk has lost.
+    const areWhole = others.every((other) => !simulation.disk(other).swapped && !simulation.disk(other).damaged);
+    if (fault.kind === 'lying-fsync') return areWhole && simulation.isRollbackDetected(node, fault.kept, others);
+    if (fault.kind !== 'swapped-disk' || !simulation.disk(node).cut) return true;
+    return areWhole && simulation.isKnownOutdated(node, others);
+  }
+
+  get #isSettled(): boolean {
+    const { height, config } = this.#cluster.head;
+    return config.height === 0 || height > config.height;
+  }
+
+  get #runsOutdatedDisk(): boolean {
+    return [...this.#started].some((node) => this.#isOutdated(node));
+  }
+
+  #isOutdated(node: NodeId): boolean {
+    const { simulation } = this.#cluster;
+    return simulation.disk(node).cut && (simulation.isUp(node) || simulation.isCrashed(node));
+  }
+
+  #mayWipe(node: NodeId): boolean {
+    const { simulation } = this.#cluster;
+    const { swapped, damaged } = simulation.disk(node);
+    return this.#isSettled && !this.#runsOutdatedDisk && !swapped && !damaged && !simulation.isCrashed(node);
+  }
+
+  #isIntact({ address }: Member): boolean {
+    const { swapped, cut } = this.#cluster.simulation.disk(address);
+    if (swapped || cut || !this.#cluster.memberAt(address)) return false;
+    return this.#cluster.stored(address, 'identity')!.since !== undefined;
+  }
+
+  /** Whether intact voters are a majority however the open changes end, even if the disk of `lost` is gone. */
+  #keepsMajority(lost?: NodeId): boolean {
+    let [intact, voters] = [0, 0];
+    for (const member of this.#cluster.head.config.members) {
+      const change = this.#changing.get(member.id);
+      if (member.role === 'learner' && !change) continue;
+      if (member.address === lost || change?.type === 'replace' || !this.#isIntact(member)) voters++;
+      else if (member.role === 'voter' && !change) [intact, voters] = [intact + 1, voters + 1];
+    }
+    return intact >= quorumSize(voters);
+  }
+
+  #start(node: NodeId, start: Start): void {
+    this.#starts.set(node, start);
+    this.#started.add(node);
+    this.#cluster.simulation.restart(node);
+  }
+
+  /** Asks one server after another until the outcome is known. */
+  #change(change: Change, answer: string, then?: () => void): boolean {
+    const { simulation } = this.#cluster;
+    if (this.#changing.has(change.id)) return false;
+    this.#changing.set(change.id, change);
+    if (!this.#keepsMajority()) return !this.#changing.delete(change.id);
+    const end = (): boolean => this.#changing.delete(change.id);
+    const ask = (): void => {
+      const { members } = this.#cluster.head.config;
+      const node = members[drawIndex(this.#random, members.length)]!.address;
+      const replica = this.#cluster.replica(node);
+      let isOpen = replica !== undefined;
+      const resolve = (): void => {
+        end();
+        this.#count(answer);
+        if (then) simulation.after(0, then);
+      };
+      const reject = (error: unknown): void => {
+        if (!(error instanceof SynodError)) throw error;
+        isOpen = false;
+        if (error.code === 'unknown_server' || error.code === 'invalid_argument') end();
+        if (error.code === 'no_quorum') this.#count('declined');
+      };
+      replica?.change(change, { timeoutMs }, { resolve, reject });
+      // Only one process at a time pursues the change, so that none does after it has ended here.
+      const watch = (): void => {
+        if (this.#changing.get(change.id) !== change) return;
+        if (isOpen && this.#cluster.replica(node) === replica) simulation.after(retryMs, watch);
+        else ask();
+      };
+      simulation.after(retryMs, watch);
+    };
+    ask();
+    return true;
+  }
+}

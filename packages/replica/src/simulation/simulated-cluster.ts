@@ -1,0 +1,124 @@
+import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
+import { sameBallot, type Ballot } from '@synod/paxos';
+import { firstHead, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
+import type { Head, Member, MultiOptions, MultiOutput, MultiProtocol, MultiRecord, Tuning } from '@synod/paxos/multi';
+import { Simulation, type SimulationOptions } from '@synod/simulator';
+import type { StateMachine } from '../applier.js';
+import { ReplicaNode } from '../replica-node.js';
+
+/** How a server without an admitted disk starts. */
+export type Start = 'founder' | 'join' | 'learner' | 'replacement';
+
+export interface SimulatedClusterOptions<Command> extends Pick<
+  SimulationOptions<MultiProtocol>,
+  'seed' | 'nodes' | 'spares' | 'network' | 'disk' | 'probe'
+> {
+  /** Default: all nodes. A node's address is its id in the simulation. */
+  readonly founders?: readonly NodeId[];
+  /** Called at each start of a node. */
+  readonly machine: (node: NodeId, clock: Clock, random: Random) => StateMachine<Command>;
+  /** Default: founders start as such, and the others join. */
+  readonly startOf?: (node: NodeId) => Start;
+  readonly tuning?: Partial<Tuning>;
+  readonly quorumTimeoutMs?: number;
+}
+
+/** Replicas in the simulator. It checks that they commit the same blocks, and that only former members end. */
+export class SimulatedCluster<Command, Result> {
+  readonly simulation: Simulation<MultiProtocol>;
+  readonly founders: readonly NodeId[];
+  /** The highest head that any server has committed. */
+  head: Head;
+  readonly #options: SimulatedClusterOptions<Command>;
+  readonly #replicas = new Map<NodeId, ReplicaNode<Command, Result>>();
+  readonly #chosen = new Map<number, Ballot>();
+
+  constructor(options: SimulatedClusterOptions<Command>) {
+    this.#options = options;
+    this.founders = options.founders ?? options.nodes;
+    this.head = firstHead(this.founders.map((id) => ({ id, address: id })));
+    this.simulation = new Simulation<MultiProtocol>({
+      ...options,
+      definition: (node, random, clock) => this.#define(node, random, clock),
+      observer: (node) => ({
+        released: (output, input) => {
+          this.#committed((output as MultiOutput).head);
+          this.#replicas.get(node)!.released(output, input);
+        },
+      }),
+      expected: (error, node) => {
+        const code = error instanceof SynodError ? error.code : 'internal';
+        if (code === 'disk_cut') return this.simulation.disk(node).cut;
+        return ['removed', 'replaced', 'disk_lost'].includes(code) && this.memberAt(node) === undefined;
+      },
+    });
+  }
+
+  /** Starts the founders, and runs until each has a leader. */
+  start(): void {
+    this.simulation.start(this.founders);
+    const isLed = (node: NodeId): boolean => this.replica(node)!.status().leader !== undefined;
+    this.simulation.runUntil(() => this.founders.every(isLed), { within: 30_000, goal: 'a first leader' });
+  }
+
+  /** Undefined while the node is down. */
+  replica(node: NodeId): ReplicaNode<Command, Result> | undefined {
+    return this.simulation.isUp(node) ? this.#replicas.get(node) : undefined;
+  }
+
+  /** A record of the disk that a node has now. */
+  stored<T extends 'identity' | 'snapshots' | 'log'>(node: NodeId, type: T): MultiRecord<T> | undefined {
+    const bytes = this.simulation.durable(node).get(multiKeys[type]);
+    return bytes && (multiRecordCodec.decode(multiKeys[type], bytes) as unknown as MultiRecord<T>);
+  }
+
+  /** The member whose disk a node has now, if there is one. */
+  memberAt(node: NodeId): Member | undefined {
+    const member = this.head.config.members.find(({ address }) => address === node);
+    const identity = this.simulation.disk(node).damaged ? undefined : this.stored(node, 'identity');
+    if (!member || !identity) return undefined;
+    const isFounder = member.disk === '' && member.since === 0 && identity.since === 0;
+    return isFounder || member.disk === identity.disk ? member : undefined;
+  }
+
+  #define(node: NodeId, random: Random, clock: Clock): ReplicaNode<Command, Result>['definition'] {
+    const { simulation } = this;
+    const { spares, machine, tuning, quorumTimeoutMs = 5_000 } = this.#options;
+    const self = spares?.get(node) ?? node;
+    const skewMs = 1e12 + random() * 10_000;
+    const replica = new ReplicaNode<Command, Result>({
+      log: { self, random, tuning, wallClock: () => skewMs + clock.now(), ...this.#placeOf(node) },
+      machine: machine(node, clock, random),
+      quorumTimeoutMs,
+      clock,
+      invoke: (command, done) => simulation.invoke(node, command, done),
+      report: () => {},
+      onFatal: (error) => simulation.violation(`${node} ended: ${error.message}`, error),
+      onMembership: ({ members }) => {
+        for (const { id, address } of members) simulation.direct(node, id, id === self ? node : address);
+      },
+    });
+    simulation.direct(node, self, node);
+    this.#replicas.set(node, replica);
+    clock.soon(() => replica.replay(() => clock.soon(() => replica.goLive())));
+    return replica.definition;
+  }
+
+  /** A disk that was admitted restarts with the options that it first had. */
+  #placeOf(node: NodeId): Pick<MultiOptions, 'founders' | 'join' | 'replacement'> {
+    const identity = this.simulation.disk(node).damaged ? undefined : this.stored(node, 'identity');
+    const fresh = this.#options.startOf?.(node) ?? (this.founders.includes(node) ? 'founder' : 'join');
+    const start = identity?.since === undefined ? fresh : identity.founders === '' ? 'join' : 'founder';
+    if (start === 'founder') return { founders: this.founders.map((id) => ({ id, address: id })) };
+    if (start === 'replacement') return { founders: [], replacement: true };
+    return { founders: [], join: { address: node, learner: start === 'learner' } };
+  }
+
+  #committed(head: Head): void {
+    const { height, ballot } = head;
+    const chosen = this.#chosen.get(height);
+    if (!chosen) this.#chosen.set(height, ballot);
+    else invariant(sameBallot(chosen, ballot), () => `one block is committed at height ${height}`);
+    if (height > this.head.height) this.head = head;
+  }
+}

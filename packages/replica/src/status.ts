@@ -1,0 +1,43 @@
+import type { NodeId } from '@synod/kernel';
+
+/** A server of the cluster, as one replica sees it. */
+export interface MemberStatus {
+  readonly id: NodeId;
+  readonly address: string;
+  /** `joining`: gets its vote when it has caught up. `learner`: stays without one. */
+  readonly role: 'voter' | 'joining' | 'learner';
+  /** Whether this replica has a link to it. True for the replica itself. */
+  readonly connected: boolean;
+  /** How many blocks it is behind the leader. Only the leader knows. */
+  readonly lag: number | undefined;
+}
+
+/** What a replica knows without asking its peers. */
+export interface ReplicaStatus {
+  readonly id: NodeId;
+  /** The current leader. It may be outdated, so it cannot serve as a lock. */
+  readonly leader: NodeId | undefined;
+  /** Whether this replica reaches a leader with a majority. It stays true during a quick change of leader. */
+  readonly hasMajority: boolean;
+  readonly members: readonly MemberStatus[];
+  /** The last block that is committed here. */
+  readonly height: number;
+  /** The `position.index` that the state has reached. */
+  readonly index: number;
+  /** How many committed blocks this replica knows of and has not applied. */
+  readonly lag: number;
+  /** The oldest block that is still stored. */
+  readonly firstHeight: number;
+  /** The last snapshot. */
+  readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;
+}
+
+/** The events of a replica. Each carries the new status; `status` follows every other one. */
+export interface ReplicaEvents {
+  leader: [status: ReplicaStatus];
+  members: [status: ReplicaStatus];
+  majority: [status: ReplicaStatus];
+  lag: [status: ReplicaStatus];
+  snapshot: [status: ReplicaStatus];
+  status: [status: ReplicaStatus];
+}

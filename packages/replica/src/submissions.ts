@@ -1,0 +1,163 @@
+import type { Batch, Change } from '@synod/paxos/multi';
+import type { Call, Calls } from './calls.js';
+import { packBatch, type Encoded } from './commands.js';
+import type { Ports } from './ports.js';
+import type { Outcome } from './results.js';
+
+/** A batch is full at this size, and no further one is sent while `window` bytes are in flight. */
+const limits = { batchBytes: 512 << 10, commandOverhead: 16, window: 4 << 20 };
+
+/** A submitted command. */
+export interface Submission extends Encoded {
+  readonly call: Call;
+}
+
+/** What the submissions need to know about the applier. */
+export interface Progress {
+  /** Calls `done` once the state includes this height. */
+  when(height: number, done: () => void): void;
+  /** The outcome of a command that a snapshot includes. */
+  skipped(id: string | undefined): Outcome;
+  /** An error, if the state claims to hold more than a log of this height. */
+  beyond(height: number): Error | undefined;
+}
+
+/**
+ * Passes calls to the machine, those of one turn together. They wait here while there is no leader, so that a call
+ * which ends meanwhile has certainly had no effect.
+ */
+export class Submissions {
+  readonly #ports: Ports;
+  readonly #calls: Calls;
+  readonly #progress: Progress;
+  readonly #hasLeader: () => boolean;
+  #queue: Submission[] = [];
+  /** How many calls in the queue have ended. */
+  #givenUp = 0;
+  readonly #sent = new Map<number, readonly Submission[]>();
+  #bytesInFlight = 0;
+  #lastTicket = 0;
+  readonly #syncs = new Map<Call, () => void>();
+  #isSyncing = false;
+  #isScheduled = false;
+
+  constructor(ports: Ports, calls: Calls, progress: Progress, hasLeader: () => boolean) {
+    this.#ports = ports;
+    this.#calls = calls;
+    this.#progress = progress;
+    this.#hasLeader = hasLeader;
+  }
+
+  submit(submission: Submission): void {
+    submission.call.onGiveUp = this.#dropGivenUp;
+    this.#queue.push(submission);
+    this.wake();
+  }
+
+  /** Calls `then` once the state is current. */
+  sync(call: Call, then: () => void): void {
+    call.onGiveUp = () => this.#syncs.delete(call);
+    this.#syncs.set(call, then);
+    this.wake();
+  }
+
+  /** Syncs first, so that the change is judged by the current membership. */
+  change(call: Call, change: Change): void {
+    this.sync(call, () => {
+      const ticket = ++this.#lastTicket;
+      call.isSent = true;
+      call.onGiveUp = () => this.#ports.invoke({ type: 'abandon', ticket });
+      this.#ports.invoke({ type: 'change', ticket, change }, (result) => {
+        const threw = result.type === 'error';
+        // A later turn, so that the status shows the change when the call ends.
+        this.#ports.clock.soon(() => this.#calls.settle(call, { threw, value: threw ? result.error : result.height }));
+      });
+    });
+  }
+
+  /** Removes the calls of a committed batch, if this process sent it. */
+  take({ origin, session, sequence }: Batch, height: number): readonly Submission[] | undefined {
+    const { self, identity } = this.#ports.context;
+    if (origin !== self || session !== identity.session || height <= (identity.since ?? Infinity)) return undefined;
+    const submissions = this.#sent.get(sequence);
+    this.#sent.delete(sequence);
+    return submissions;
+  }
+
+  /** Sends what is waiting, at the end of this turn. */
+  wake(): void {
+    if (this.#isScheduled || (this.#queue.length === 0 && this.#syncs.size === 0)) return;
+    this.#isScheduled = true;
+    this.#ports.clock.soon(() => {
+      this.#isScheduled = false;
+      if (!this.#hasLeader()) return;
+      while (this.#queue.length > 0 && this.#bytesInFlight < limits.window) this.#sendBatch();
+      if (this.#syncs.size > 0 && !this.#isSyncing) this.#sendSync();
+    });
+  }
+
+  readonly #dropGivenUp = (): void => {
+    if (++this.#givenUp * 2 < this.#queue.length) return;
+    this.#queue = this.#queue.filter(({ call }) => this.#calls.isOpen(call));
+    this.#givenUp = 0;
+  };
+
+  #sendBatch(): void {
+    const submissions: Submission[] = [];
+    let [taken, bytes] = [0, 0];
+    for (; taken < this.#queue.length && bytes < limits.batchBytes; taken++) {
+      const submission = this.#queue[taken]!;
+      if (this.#givenUp > 0 && !this.#calls.isOpen(submission.call)) continue;
+      submissions.push(submission);
+      bytes += submission.data.length + limits.commandOverhead;
+    }
+    this.#queue = this.#queue.slice(taken);
+    if (this.#queue.length === 0) this.#givenUp = 0;
+    if (submissions.length === 0) return;
+    const ticket = ++this.#lastTicket;
+    let open = submissions.length;
+    const onGiveUp = (): void => {
+      if (--open > 0) return;
+      this.#sent.delete(ticket);
+      this.#ports.invoke({ type: 'abandon', ticket });
+    };
+    for (const { call } of submissions) {
+      call.isSent = true;
+      call.onGiveUp = onGiveUp;
+    }
+    this.#sent.set(ticket, submissions);
+    this.#bytesInFlight += bytes;
+    this.#ports.invoke({ type: 'append', ticket, ...packBatch(submissions) }, (result) => {
+      this.#bytesInFlight -= bytes;
+      this.wake();
+      if (result.type === 'error') return;
+      this.#progress.when(result.height, () => {
+        // The applier has not met the batch, so it came in a snapshot.
+        if (!this.#sent.delete(ticket)) return;
+        const error = this.#progress.beyond(result.height - 1);
+        for (const { call, id } of submissions) {
+          this.#calls.settle(call, error ? { threw: true, value: error } : this.#progress.skipped(id));
+        }
+      });
+    });
+  }
+
+  #sendSync(): void {
+    const covered = [...this.#syncs.keys()];
+    this.#isSyncing = true;
+    this.#ports.invoke({ type: 'sync' }, (result) => {
+      if (result.type === 'error') return; // the replica is ending
+      this.#isSyncing = false;
+      const waiting = covered.map((call) => [call, this.#syncs.get(call)] as const);
+      for (const call of covered) this.#syncs.delete(call);
+      this.wake();
+      const error = this.#progress.beyond(result.height);
+      this.#progress.when(result.height, () => {
+        for (const [call, then] of waiting) {
+          if (error) this.#calls.settle(call, { threw: true, value: error });
+          else if (this.#calls.isOpen(call)) then!();
+        }
+      });
+    });
+  }
+}
