@@ -1,10 +1,13 @@
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { ByteReader, ByteWriter } from '@synod/kernel';
+import type { BatchOperation } from 'classic-level';
 import type { Change } from './changes.js';
 import type { Database } from './database.js';
 import type { JournalPosition } from './journal/entry.js';
 import { CHECKPOINT_KEY, tableKey } from './layout.js';
 import { seal, unseal } from './seal.js';
+
+const BYTES_PER_TURN = 2 << 20;
 
 export function sealCheckpoint({ number, checksum }: JournalPosition): Uint8Array {
   return seal(CHECKPOINT_KEY, new ByteWriter().number(number).number(checksum).finish());
@@ -44,4 +47,27 @@ export async function prepareCheckpoint(
   }
   batch.put(CHECKPOINT_KEY, sealCheckpoint(covers));
   return () => batch.write({ sync: true });
+}
+
+/**
+ * Writes the same batch as `prepareCheckpoint`, for changes that are large rather than many. The native memory of a chained batch
+ * is freed only by a garbage collection, which does not know its size; that of an array is freed at once.
+ */
+export async function writeCheckpoint(
+  database: Database,
+  changes: ReadonlyMap<string, Change>,
+  covers: JournalPosition,
+): Promise<void> {
+  const operations: BatchOperation<Database, string, Uint8Array>[] = [];
+  let bytes = 0;
+  for (const [name, change] of changes) {
+    const key = tableKey(name);
+    operations.push(change === null ? { type: 'del', key } : { type: 'put', key, value: seal(key, change) });
+    bytes += change?.length ?? 0;
+    if (bytes < BYTES_PER_TURN) continue;
+    bytes = 0;
+    await endOfTurn();
+  }
+  operations.push({ type: 'put', key: CHECKPOINT_KEY, value: sealCheckpoint(covers) });
+  await database.batch(operations, { sync: true });
 }

@@ -15,7 +15,9 @@ interface Puts {
 }
 
 type Job =
-  Puts | { readonly kind: 'turn'; readonly done: (error: Error | undefined, position: JournalPosition) => void };
+  | Puts
+  | { readonly kind: 'pause'; readonly until: Promise<unknown> }
+  | { readonly kind: 'turn'; readonly done: (error: Error | undefined, position: JournalPosition) => void };
 
 /**
  * Makes things durable one after the other: never more than one write of the journal is in flight. Puts that wait become
@@ -54,6 +56,11 @@ export class CommitQueue {
     });
   }
 
+  /** Makes what is asked from now on wait until `until` has settled. */
+  pause(until: Promise<unknown>): void {
+    this.#add({ kind: 'pause', until: until.catch(() => {}) });
+  }
+
   /** Waits until nothing is in flight, failed or not. */
   settled(): Promise<void> {
     return new Promise((resolve) => this.append([], 0, () => resolve()));
@@ -75,6 +82,10 @@ export class CommitQueue {
 
   async #workOff(): Promise<void> {
     for (let job = this.#jobs.shift(); job; job = this.#jobs.shift()) {
+      if (job.kind === 'pause') {
+        await job.until;
+        continue;
+      }
       if (job.kind === 'turn') {
         job.done(this.#failure, this.#failure ? this.#journal.last : this.#journal.turn());
         continue;

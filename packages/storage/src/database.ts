@@ -12,15 +12,22 @@ export type Database = ClassicLevel<string, Uint8Array>;
 
 const DATABASE_ENCODING = { keyEncoding: 'utf8', valueEncoding: 'view' } as const;
 
+/** The fewest that LevelDB accepts. It maps every open table into memory, where all that was read counts as resident. */
+const FEW_OPEN_FILES = 74;
+
 /**
  * Opens the LevelDB database of a directory; makes both if they are absent and `create` says so.
  * Throws `SynodError`: `config` if it is absent, locked by a running process or no directory, `corrupt` if LevelDB
  * finds it damaged, `storage_failed` otherwise.
  */
-export async function openDatabase(directory: string, create: boolean): Promise<Database> {
+export async function openDatabase(directory: string, create: boolean, sequential = false): Promise<Database> {
   if (!(await checkFiles(directory)) && !create) throw absent(directory);
   const unlock = await lock(directory);
-  const database: Database = new ClassicLevel(directory, { ...DATABASE_ENCODING, createIfMissing: create });
+  const database: Database = new ClassicLevel(directory, {
+    ...DATABASE_ENCODING,
+    createIfMissing: create,
+    ...(sequential && { maxOpenFiles: FEW_OPEN_FILES }),
+  });
   try {
     await database.open();
     return database.once('closed', unlock);

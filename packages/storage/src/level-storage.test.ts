@@ -23,6 +23,14 @@ storageSuite({
   seed: 3,
 });
 
+storageSuite({
+  name: 'LevelStorage, sequential',
+  test,
+  place: () => new TemporaryStore({ checkpointBytes: 8192, sequential: true }),
+  survives: 'crash',
+  seed: 4,
+});
+
 describe('checkpoints', () => {
   let store: TemporaryStore;
   beforeEach(() => {

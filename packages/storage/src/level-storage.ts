@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { invariant, SynodError, type KeyRange, type DiskEpoch, type Storage, type StorageWrite } from '@synod/kernel';
 import { apply, changesIn, overlay, type Changes } from './changes.js';
-import { prepareCheckpoint } from './checkpoint.js';
+import { prepareCheckpoint, writeCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
 import { closingOnError, openDatabase, type Database } from './database.js';
 import { requireNames, sealIdentity, type StoreIdentity } from './identity.js';
@@ -9,6 +10,7 @@ import type { Journal, OpenFile } from './journal/journal.js';
 import { SyncedFile } from './journal/synced-file.js';
 import { IDENTITY_KEY } from './layout.js';
 import { PagedEntries } from './pages.js';
+import { Reclaimer } from './reclaimer.js';
 import { recover, type RecoveredStore } from './recovery.js';
 import { readTable, scanTable } from './table.js';
 
@@ -19,6 +21,14 @@ const FEWEST_PER_TURN = 500;
  * would never be done with them, and memory would grow for as long as that lasts.
  */
 const SHARE_PER_TURN = 1 / 4;
+
+/** In a sequential store a checkpoint follows a removal within this time, so that an idle store frees its disk too. */
+const RECLAIM_MS = 1_000;
+/**
+ * While a checkpoint runs and the next one is due, a sequential store takes so many bytes per millisecond. That slows large writes
+ * and lets small ones pass. It takes none once `mostCheckpoints` are due.
+ */
+const BEHIND = { bytesPerMs: 10_000, mostCheckpoints: 4 };
 
 export interface CheckpointLimits {
   /** A checkpoint starts when the journal behind the last one holds about this many bytes. Default 8 MiB. */
@@ -49,7 +59,14 @@ export interface LevelStorageOptions extends CheckpointLimits {
   readonly create?: boolean;
   /** Which disk IO may run on the event loop. Default `auto`. */
   readonly diskIo?: DiskIo;
+  /**
+   * Tunes the store for large values that are written, read and removed in the order of their keys, as in a log. Removed values
+   * leave the disk promptly, few files stay mapped in memory, and writes wait when checkpoints fall behind. Default false.
+   */
+  readonly sequential?: boolean;
 }
+
+type Tuning = CheckpointLimits & Pick<LevelStorageOptions, 'sequential'>;
 
 /**
  * Durable storage in a LevelDB directory. A group of writes is one synced write of one journal entry; what arrives
@@ -65,15 +82,20 @@ export class LevelStorage implements Storage {
   readonly #checkpointBytes: number;
   readonly #checkpointOperations: number;
   readonly #commits: CommitQueue;
+  /** Set if the store is sequential. */
+  readonly #reclaimer: Reclaimer | undefined;
 
   #identity: StoreIdentity;
   /** What changed since the last checkpoint was begun, durable or not. */
   #changes: Changes = new Map();
+  /** The size of those writes, counted in a sequential store. */
+  #changedBytes = 0;
   /** What the checkpoint under way moves into the table. Nothing touches it any more. */
   #frozen: Changes | undefined;
   /** With `diskIo: 'async'`: all that the table holds. */
   #tableCopy: Map<string, Uint8Array> | undefined;
   #checkpointing: Promise<void> | undefined;
+  #reclaimTimer: NodeJS.Timeout | undefined;
   #closed: Promise<void> | undefined;
 
   /**
@@ -87,7 +109,7 @@ export class LevelStorage implements Storage {
       throw new SynodError('config', `diskIo: must be one of ${diskIoModes.join(', ')}, got ${JSON.stringify(diskIo)}`);
     }
     const offLoop: OpenFile = (path, file) => new SyncedFile(path, { ...file, quickMs: 0 });
-    const database = await openDatabase(directory, create);
+    const database = await openDatabase(directory, create, options.sequential);
     const storage = await LevelStorage.on(database, identity, options, diskIo === 'auto' ? undefined : offLoop);
     if (diskIo === 'async') await storage.#copyTable();
     return storage;
@@ -101,7 +123,7 @@ export class LevelStorage implements Storage {
   static async on(
     database: Database,
     identity: StoreIdentity,
-    options: CheckpointLimits & Pick<LevelStorageOptions, 'olderFormats'> = {},
+    options: Tuning & Pick<LevelStorageOptions, 'olderFormats'> = {},
     openFile?: OpenFile,
   ): Promise<LevelStorage> {
     return closingOnError(database, async () => {
@@ -114,7 +136,7 @@ export class LevelStorage implements Storage {
    *
    * @internal
    */
-  constructor(database: Database, store: RecoveredStore, limits: CheckpointLimits = {}) {
+  constructor(database: Database, store: RecoveredStore, limits: Tuning = {}) {
     const { identity, fresh, journal } = store;
     this.#identity = identity;
     this.fresh = fresh;
@@ -123,6 +145,7 @@ export class LevelStorage implements Storage {
     this.#database = database;
     this.#journal = journal;
     this.#commits = new CommitQueue(journal, database.location);
+    if (limits.sequential) this.#reclaimer = new Reclaimer(database, (error) => this.#commits.fail(error));
     this.#checkpointBytes = limits.checkpointBytes ?? 8 << 20;
     this.#checkpointOperations = limits.checkpointOperations ?? 20_000;
     invariant(this.#checkpointBytes > 0 && this.#checkpointOperations > 0, 'checkpoint limits are positive');
@@ -140,7 +163,9 @@ export class LevelStorage implements Storage {
   write(batch: readonly StorageWrite[], done: (error?: Error) => void): void {
     if (this.#closed) return queueMicrotask(() => done(this.#closedError()));
     apply(this.#changes, batch);
-    this.#commits.append(batch, sizeOf(batch), done);
+    const bytes = sizeOf(batch);
+    if (this.#reclaimer) this.#pace(batch, bytes);
+    this.#commits.append(batch, bytes, done);
     // Should it fail, this write and all later ones report it.
     if (this.#checkpointing === undefined && this.#checkpointIsDue()) this.#beginCheckpoint().catch(() => {});
   }
@@ -180,6 +205,21 @@ export class LevelStorage implements Storage {
     return this.#closed;
   }
 
+  /** Bounds what a sequential store holds in memory, and how long removed values stay on its disk. */
+  #pace(batch: readonly StorageWrite[], bytes: number): void {
+    const due = this.#checkpointing ? this.#changedBytes / this.#checkpointBytes : 0;
+    this.#changedBytes += bytes;
+    if (due >= BEHIND.mostCheckpoints) this.#commits.pause(this.#checkpointing!);
+    else if (due >= 1 && bytes >= BEHIND.bytesPerMs) {
+      this.#commits.pause(Promise.race([this.#checkpointing, sleep(bytes / BEHIND.bytesPerMs)]));
+    }
+    if (this.#reclaimTimer || batch.every(({ value }) => value !== undefined)) return;
+    this.#reclaimTimer = setTimeout(() => {
+      this.#reclaimTimer = undefined;
+      this.checkpoint().catch(() => {}); // the next write reports it
+    }, RECLAIM_MS).unref();
+  }
+
   /** Closes the store if that fails. */
   async #copyTable(): Promise<void> {
     const copy = new Map<string, Uint8Array>();
@@ -204,7 +244,9 @@ export class LevelStorage implements Storage {
 
   async #finish(): Promise<void> {
     // A failed store closes all the same: who wrote to it knows.
+    clearTimeout(this.#reclaimTimer);
     await this.#checkpointing?.catch(() => {});
+    await this.#reclaimer?.settled();
     await this.#commits.settled();
     this.#journal.close();
     await this.#database.close();
@@ -223,12 +265,15 @@ export class LevelStorage implements Storage {
     const frozen = this.#changes;
     this.#frozen = frozen;
     this.#changes = new Map();
+    this.#changedBytes = 0;
+    clearTimeout(this.#reclaimTimer);
+    this.#reclaimTimer = undefined;
     try {
       const covers = await this.#commits.turn();
-      const write = await prepareCheckpoint(this.#database, frozen, covers, () =>
-        Math.max(FEWEST_PER_TURN, this.#changes.size * SHARE_PER_TURN),
-      );
-      await write();
+      const perTurn = (): number => Math.max(FEWEST_PER_TURN, this.#changes.size * SHARE_PER_TURN);
+      if (this.#reclaimer) await writeCheckpoint(this.#database, frozen, covers);
+      else await (await prepareCheckpoint(this.#database, frozen, covers, perTurn))();
+      this.#reclaimer?.written(frozen);
       if (this.#tableCopy) updateCopy(this.#tableCopy, frozen);
     } catch (error) {
       for (const [key, change] of this.#changes) frozen.set(key, change);

@@ -1,0 +1,60 @@
+import type { Change } from './changes.js';
+import type { Database } from './database.js';
+import { tableKey } from './layout.js';
+
+/** Removed keys are compacted once their ranges take this much of the disk. */
+const LEAST_BYTES = 16 << 20;
+
+/** The compactions of all stores take turns: LevelDB has one thread for them, and each would block a thread of Node's pool. */
+let queue: Promise<void> = Promise.resolve();
+
+/**
+ * Frees the disk space of removed keys, in a store that removes the lowest keys of a family first. A family is all keys that begin
+ * alike up to the first slash. LevelDB by itself frees that space only when later writes happen to reach the same files.
+ */
+export class Reclaimer {
+  readonly #database: Database;
+  readonly #fail: (error: unknown) => void;
+  /** The highest removed key of each family. Ranges start with the family, so that they include what a crash left behind. */
+  readonly #ends = new Map<string, string>();
+  #running: Promise<void> | undefined;
+  #hasNews = false;
+
+  /** `fail`: called if LevelDB cannot compact. */
+  constructor(database: Database, fail: (error: unknown) => void) {
+    this.#database = database;
+    this.#fail = fail;
+  }
+
+  /** Takes the changes that a checkpoint has just written. */
+  written(changes: ReadonlyMap<string, Change>): void {
+    for (const [key, change] of changes) {
+      if (change !== null) continue;
+      const family = key.slice(0, key.indexOf('/') + 1) || key;
+      if (key > (this.#ends.get(family) ?? '')) this.#ends.set(family, key);
+      this.#hasNews = true;
+    }
+    if (this.#hasNews) this.#running ??= this.#run();
+  }
+
+  /** Resolves when no compaction is running or due. */
+  async settled(): Promise<void> {
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    do await (queue = queue.then(() => this.#compact()).catch(this.#fail));
+    while (this.#hasNews);
+    this.#running = undefined;
+  }
+
+  async #compact(): Promise<void> {
+    this.#hasNews = false;
+    for (const [family, last] of [...this.#ends]) {
+      const [start, end] = [tableKey(family), tableKey(`${last}\0`)];
+      if ((await this.#database.approximateSize(start, end)) < LEAST_BYTES) continue;
+      await this.#database.compactRange(start, end);
+      if (this.#ends.get(family) === last) this.#ends.delete(family);
+    }
+  }
+}
