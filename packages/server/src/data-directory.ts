@@ -23,6 +23,8 @@ export interface StoreConfiguration {
   difference(before: string, location: string): string | undefined;
   /** What an operator does about a store that is damaged or cut short: a sentence, to end the line that says so. */
   readonly whenDamaged: string;
+  /** The store holds a log and snapshots: see `LevelStorageOptions.sequential`. */
+  readonly sequential?: boolean;
   /** Migrates a store of an older format before the machine starts. */
   readonly upgrade?: StoreUpgrade;
 }
@@ -31,11 +33,13 @@ export interface StoreConfiguration {
 export interface StoreUpgrade {
   /** The older format. */
   readonly from: string;
+  /** Judges the stored configuration until the upgrade has finished, in place of `StoreConfiguration.difference`. */
+  readonly difference?: StoreConfiguration['difference'];
   /**
    * Rewrites the records, and resolves when all its writes are durable. After a kill it runs again on whatever it had written,
-   * even if that was everything. `configuration` is what the store was made with; it has passed `difference`, and stays.
+   * even if that was everything. The stored configuration stays as it is.
    */
-  run(storage: Storage, configuration: string): Promise<void>;
+  run(storage: Storage): Promise<void>;
 }
 
 /** The data directory can not be this server's. Code `config`, `corrupt` or `storage_failed`. */
@@ -56,11 +60,22 @@ export async function openStore(
     if (!existsSync(directory)) await ensureWritable('the data directory', directory);
     const identity = { ...owner, format: made.format };
     const olderFormats = made.upgrade ? [made.upgrade.from, halfUpgraded(made.upgrade, made.format)] : [];
-    const storage = await LevelStorage.open({ directory: location, identity, olderFormats, diskIo });
+    const storage = await LevelStorage.open({
+      directory: location,
+      identity,
+      olderFormats,
+      diskIo,
+      sequential: made.sequential,
+    });
     try {
-      await requireConfiguration(storage, location, made);
-      if (made.upgrade && storage.identity.format !== made.format)
-        await upgradeStore(storage, made.upgrade, made.format);
+      const upgrade = storage.identity.format === made.format ? undefined : made.upgrade;
+      await requireConfiguration(
+        storage,
+        location,
+        made.configuration,
+        upgrade?.difference ?? made.difference.bind(made),
+      );
+      if (upgrade) await upgradeStore(storage, upgrade, made.format);
       return storage;
     } catch (error) {
       await storage.close();
@@ -94,13 +109,18 @@ export function toldDamage<E>(error: E, directory: string, { whenDamaged }: Stor
   return new DataDirectoryError('corrupt', `${what}${error.message}. ${whenDamaged}`, { cause: error });
 }
 
-async function requireConfiguration(storage: LevelStorage, location: string, made: StoreConfiguration): Promise<void> {
+async function requireConfiguration(
+  storage: LevelStorage,
+  location: string,
+  configuration: string,
+  differenceFrom: StoreConfiguration['difference'],
+): Promise<void> {
   const before = storage.get(configurationKey);
   if (before === undefined) {
     if (storage.lastNumber > 0) throw new SynodError('corrupt', `the store in ${location} has lost its configuration`);
-    return write(storage, configurationKey, new TextEncoder().encode(made.configuration));
+    return write(storage, configurationKey, new TextEncoder().encode(configuration));
   }
-  const difference = made.difference(new TextDecoder().decode(before), location);
+  const difference = differenceFrom(new TextDecoder().decode(before), location);
   if (difference !== undefined)
     throw new SynodError('config', `the store in ${location} was created with ${difference}`);
 }
@@ -114,7 +134,7 @@ async function upgradeStore(storage: LevelStorage, upgrade: StoreUpgrade, format
   // The migration's writes get an epoch of their own. Otherwise they would make up for the writes that an old backup lacks.
   const detector = new RollbackDetector(storage.opening, storage.get(rollbackDetectorKey));
   await write(storage, rollbackDetectorKey, detector.record());
-  await upgrade.run(storage, new TextDecoder().decode(storage.get(configurationKey)));
+  await upgrade.run(storage);
   await storage.setFormat(format);
 }
 

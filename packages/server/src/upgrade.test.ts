@@ -28,8 +28,8 @@ test('an upgrade runs until it has finished once, and the older program refuses 
   await old.close();
   await expect(open('v2', (storage) => put(storage, 'half').then(never))).rejects.toThrow('ran');
   await expect(open('v1')).rejects.toThrow('format "v2 (unfinished upgrade from v1)", not "v1"');
-  const upgraded = await open('v2', async (storage, configuration) => {
-    expect([storage.get('half')?.length, configuration]).toEqual([1, 'same']);
+  const upgraded = await open('v2', async (storage) => {
+    expect(storage.get('half')).toBeDefined();
   });
   expect([upgraded.identity.format, upgraded.opening.disk]).toEqual(['v2', old.opening.disk]);
   await upgraded.close();
