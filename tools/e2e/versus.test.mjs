@@ -7,12 +7,14 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { ratioChart } from '../versus/chart.mjs';
 import { measure, whyMissing } from '../versus/contenders.mjs';
-import { page, pageWith, readReport } from '../versus/publish.mjs';
-import { rows } from '../versus/rows.mjs';
+import { firstSuccess } from '../versus/failover.mjs';
+import { page, pageWith, readReport, tables } from '../versus/publish.mjs';
+import { replicaRows, rows } from '../versus/rows.mjs';
 import { markdownTable, median, summarise } from '../versus/summary.mjs';
 import { inTurns, onClusters } from '../versus/turns.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
+const allRows = [...rows, ...replicaRows];
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
 
 describe('what is said of pairs of runs', () => {
@@ -98,7 +100,7 @@ test('a run that was cut short goes on behind the rows that it has, and only by 
 });
 
 test('rows have names of their own', () => {
-  expect(new Set(rows.map(({ name }) => name)).size).toBe(rows.length);
+  expect(new Set(allRows.map(({ name }) => name)).size).toBe(allRows.length);
 });
 
 test('missing programs are named with the packages to install, and installed ones are not', () => {
@@ -107,7 +109,7 @@ test('missing programs are named with the packages to install, and installed one
   const path = process.env.PATH;
   try {
     process.env.PATH = directory;
-    for (const { theirs } of rows) expect(whyMissing(theirs) ?? '').not.toMatch(/undefined|install \)/);
+    for (const { theirs } of allRows) expect(whyMissing(theirs) ?? '').not.toMatch(/undefined|install \)/);
     expect(whyMissing({ system: 'etcd', via: 'h2load' })).toBe(
       'etcd, setpriv, taskset, h2load: not installed (apt-get install etcd-server util-linux nghttp2-client)',
     );
@@ -121,8 +123,15 @@ test('missing programs are named with the packages to install, and installed one
   }
 });
 
-test('the performance page shows the report in docs/samples', async () => {
-  expect(readFileSync(page, 'utf8')).toBe(await pageWith(readReport()));
+test.each(tables)('the performance page shows the report docs/samples/%s.json', async (table) => {
+  expect(readFileSync(page, 'utf8')).toBe(await pageWith(readReport(table), table));
+});
+
+test('after a failover, a write that hangs or fails does not hold up the next one', async () => {
+  const writes = [() => new Promise(() => {}), () => Promise.reject(new Error('no leader'))];
+  let succeeded;
+  const succeed = async () => (succeeded ??= performance.now());
+  expect(await firstSuccess(() => (writes.shift() ?? succeed)())).toBeGreaterThanOrEqual(succeeded);
 });
 
 describe('whoever is installed is measured, and leaves nothing', () => {
@@ -150,6 +159,8 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['Synod by h2load', { system: 'synod-unary', work: 'put', servers: 3, inFlight: 8 }],
     ['etcd', { system: 'etcd', work: 'read', servers: 1, inFlight: 8 }],
     ['etcd by h2load', { system: 'etcd', work: 'put', via: 'h2load', servers: 1, inFlight: 8 }],
+    ['the replica, one follower busy', { system: 'replica', busy: 'follower', servers: 3, inFlight: 1 }],
+    ['hashicorp/raft', { system: 'raft', servers: 1, inFlight: 8 }],
     ['Redis', { system: 'redis', servers: 2, inFlight: 32 }],
     ['the floor, puts', { system: 'floor', work: 'put', servers: 3, inFlight: 16 }],
     ['the floor, reads', { system: 'floor', work: 'read', servers: 3, inFlight: 16 }],
@@ -161,6 +172,15 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     const missing = whyMissing(contender);
     if (missing) test.skip(`${name}: ${missing}`, () => {});
     else test(name, () => isMeasured(contender));
+  }
+
+  for (const system of ['replica', 'etcd']) {
+    const contender = { system, work: 'failover', servers: 3 };
+    const missing = whyMissing(contender);
+    (missing ? test.skip : test)(`${system}: ${missing ?? 'writes resume after the leader is killed'}`, async () => {
+      expect((await measure(contender, { parent })).resumeMs).toBeGreaterThan(0);
+      expect(readdirSync(parent)).toEqual([]);
+    });
   }
 
   async function isMeasured(contender) {

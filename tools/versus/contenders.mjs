@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { withChecker } from './checker.mjs';
+import { hasGoLibrary, withRaft, withReplica } from './embedded.mjs';
 import { withEtcd } from './etcd.mjs';
 import { withLedgerFloor } from './floor/ledger.mjs';
 import { withFloor } from './floor/registers.mjs';
@@ -14,6 +15,8 @@ import { withSynod, withSynodUnary } from './synod.mjs';
 const contenders = {
   synod: { start: withSynod, needs: ['taskset'] },
   'synod-unary': { start: withSynodUnary, needs: ['h2load', 'setpriv', 'taskset'] },
+  replica: { start: withReplica, needs: ['setpriv'] },
+  raft: { start: withRaft, needs: ['go', 'github.com/hashicorp/raft', 'github.com/hashicorp/raft-boltdb', 'setpriv'] },
   etcd: { start: withEtcd, needs: ['etcd', 'setpriv', 'taskset'] },
   redis: { start: withRedis, needs: ['redis-server', 'setpriv'] },
   postgres: { start: withPostgres, needs: ['initdb', 'pg_basebackup', 'postgres', 'setpriv'] },
@@ -24,9 +27,12 @@ const contenders = {
   constant: { start: ({ perSecond }, _, use) => use(async () => ({ perSecond, p50: NaN, p99: NaN })), needs: [] },
 };
 
-/** In which package of Debian a program is. */
+/** In which package of Debian a program or a Go library is. */
 const packages = {
   etcd: 'etcd-server',
+  go: 'golang-go',
+  'github.com/hashicorp/raft': 'golang-github-hashicorp-raft-dev',
+  'github.com/hashicorp/raft-boltdb': 'golang-github-hashicorp-raft-boltdb-dev',
   h2load: 'nghttp2-client',
   'redis-server': 'redis-server',
   initdb: 'postgresql',
@@ -39,7 +45,9 @@ const packages = {
 /** Why it can not take part, and what to do about it; undefined: it can. */
 export function whyMissing({ system, via }) {
   const needs = [...contenders[system].needs, ...(via === 'h2load' ? ['h2load'] : [])];
-  const missing = needs.filter((name) => findProgram(name, postgresFolders()) === undefined);
+  const missing = needs.filter(
+    (name) => !(name.includes('/') ? hasGoLibrary(name) : findProgram(name, postgresFolders())),
+  );
   if (missing.length === 0) return undefined;
   const wanted = [...new Set(missing.map((name) => packages[name]))].join(' ');
   return `${missing.join(', ')}: not installed (apt-get install ${wanted})`;

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { closedLoop, keyCount, randomKey, randomValue } from './closed-loop.mjs';
+import { withFailover } from './failover.mjs';
 import { grpcBody, h2load } from './h2load.mjs';
 import { freePorts, keepToCores, Service, until } from './processes.mjs';
 
@@ -16,6 +17,7 @@ const { etcdserverpb } = grpc.loadPackageDefinition(loadSync(proto, { longs: Num
 const batch = 128;
 
 export async function withEtcd({ work, via, servers, inFlight }, directory, use) {
+  if (work === 'failover') return withFailover(directory, use, (data) => startForFailover(servers, data));
   const cluster = await startEtcd(servers, directory);
   try {
     await fill(cluster.kv);
@@ -31,7 +33,13 @@ export async function withEtcd({ work, via, servers, inFlight }, directory, use)
   }
 }
 
-async function startEtcd(count, directory) {
+async function startForFailover(count, directory) {
+  const { kv, leaderService, stop } = await startEtcd(count, directory, 'follower');
+  return { leader: leaderService, write: () => put(kv), stop };
+}
+
+/** `callsTo`: the role of the member that `kv` calls. */
+async function startEtcd(count, directory, callsTo = 'leader') {
   const ports = await freePorts(2 * count);
   const members = Array.from({ length: count }, (_, i) => ({
     name: `e${i + 1}`,
@@ -60,8 +68,10 @@ async function startEtcd(count, directory) {
     const lookForLeader = async () => (leader = await leaderOf(members)) !== undefined;
     await services[0].until(until(lookForLeader, 'etcd has a leader'));
     await keepToCores(services);
-    kv = new etcdserverpb.KV(leader, grpc.credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
-    return { kv, leader, stop };
+    const leading = members.findIndex(({ client }) => client === leader);
+    const { client } = members[callsTo === 'leader' ? leading : (leading + 1) % count];
+    kv = new etcdserverpb.KV(client, grpc.credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
+    return { kv, leader, leaderService: services[leading], stop };
   } catch (error) {
     await stop();
     throw error;

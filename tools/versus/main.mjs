@@ -8,14 +8,16 @@ import { whyMissing } from './contenders.mjs';
 import { ratioChart } from './chart.mjs';
 import { curveTable, drawCurves } from './curves.mjs';
 import { publish } from './publish.mjs';
-import { rows, warmUpsOf } from './rows.mjs';
+import { replicaRows, rows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
 import { benchModule } from './synod.mjs';
 import { inTurns, onClusters } from './turns.mjs';
 
-const help = `node tools/versus/main.mjs [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
+const namesOf = (rows) => rows.map(({ name }) => name).join(' ');
+const help = `node tools/versus/main.mjs [--replica] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
                            [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--curves] [--publish]
-rows: ${rows.map(({ name }) => name).join(' ')}`;
+rows: ${namesOf(rows)}
+rows of --replica: ${namesOf(replicaRows)}`;
 
 const { values } = readFlags();
 if (values.help) {
@@ -47,7 +49,7 @@ if (values.curves && report.curves.length === 0) report.curves = await drawCurve
 keep(report);
 if (report.results.length > 0) console.log(markdownTable(report.results).join('\n'));
 if (report.curves.length > 0) console.log(curveTable(report.curves).join('\n'));
-if (values.publish) await publish(report);
+if (values.publish) await publish(report, values.replica ? 'versus-replica' : 'versus');
 
 function newReport() {
   const date = new Date().toISOString();
@@ -78,7 +80,8 @@ function command() {
   const flags = [...named, 'pairs', 'seconds', 'warm-up', ...(clusters > 1 ? ['clusters'] : [])].map(
     (name) => `--${name} ${values[name]}`,
   );
-  return ['npm run versus --', ...flags, ...(values.curves ? ['--curves'] : [])].join(' ');
+  const given = (name) => (values[name] ? [`--${name}`] : []);
+  return ['npm run versus --', ...given('replica'), ...flags, ...given('curves')].join(' ');
 }
 
 /** After each row: it takes long, and what was measured is not to be lost. */
@@ -108,7 +111,7 @@ function readFlags() {
   const text = (value) => ({ type: 'string', ...(value === undefined ? {} : { default: value }) });
   const counts = { pairs: text('5'), seconds: text('5'), 'warm-up': text('15'), clusters: text('1') };
   const switches = Object.fromEntries(
-    ['curves', 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
+    ['replica', 'curves', 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
   );
   const outputs = { data: text(), json: text(), svg: text(), ...switches };
   try {
@@ -120,7 +123,7 @@ function readFlags() {
 
 /** `servers`: so many for all that is replicated, instead of what each row says. */
 function rowsNamed(names, servers) {
-  const wanted = names === undefined ? rows : names.split(',').flatMap(rowNamed);
+  const wanted = names?.split(',').flatMap(rowNamed) ?? (values.replica ? replicaRows : rows);
   if (servers === undefined) return wanted;
   const n = Number(servers);
   if (!Number.isInteger(n) || n < 1) refuse('--servers: a whole number is needed');
@@ -133,14 +136,14 @@ function beside(checkout, wanted) {
   if (checkout === undefined) return wanted;
   if (!existsSync(join(checkout, benchModule)))
     refuse(`--against: ${checkout} has no ${benchModule}: npm run build there`);
-  return wanted.map(({ name, work, ours, measure }) => {
-    return { name, work, against: checkout, ours, theirs: { ...ours, checkout: resolve(checkout) }, measure };
+  return wanted.map(({ name, work, ours, measure, warmUps }) => {
+    return { name, work, against: checkout, ours, theirs: { ...ours, checkout: resolve(checkout) }, measure, warmUps };
   });
 }
 
 function rowNamed(name) {
   if (name === '') return [];
-  return rows.find((row) => row.name === name) ?? refuse(`--rows: there is no ${name}`);
+  return [...rows, ...replicaRows].find((row) => row.name === name) ?? refuse(`--rows: there is no ${name}`);
 }
 
 /** @returns {string | undefined} The commit that is measured; undefined outside a git checkout. */
@@ -166,9 +169,16 @@ function machine() {
     node: process.version,
     versions: [
       { name: 'etcd', version: versionOf('etcd', ['--version']) },
-      { name: 'Redis', version: versionOf('redis-server', ['--version']) },
-      { name: 'PostgreSQL', version: versionOf('psql', ['--version']) },
-      { name: 'h2load', version: versionOf('h2load', ['--version']) },
+      ...(values.replica
+        ? [
+            { name: 'hashicorp/raft', version: versionOf('dpkg-query', ['-W', 'golang-github-hashicorp-raft-dev']) },
+            { name: 'Go', version: versionOf('go', ['version']) },
+          ]
+        : [
+            { name: 'Redis', version: versionOf('redis-server', ['--version']) },
+            { name: 'PostgreSQL', version: versionOf('psql', ['--version']) },
+            { name: 'h2load', version: versionOf('h2load', ['--version']) },
+          ]),
     ].filter(({ version }) => version !== undefined),
   };
 }

@@ -1,29 +1,33 @@
 // `npm run versus -- --publish` keeps the report in docs/samples and writes its table into the performance page.
-// `node tools/versus/publish.mjs` writes the table again from the kept report.
-import { readFileSync, writeFileSync } from 'node:fs';
+// `node tools/versus/publish.mjs` writes the tables again from the kept reports.
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { format, resolveConfig } from 'prettier';
 import { markdownTable } from './summary.mjs';
 
 const root = new URL('../../', import.meta.url);
 const path = (file) => fileURLToPath(new URL(file, root));
-const kept = path('docs/samples/versus.json');
+const kept = (table) => path(`docs/samples/${table}.json`);
 
-/** The page that holds the table, between two comments. */
+/** Each table has its own report and its own part of the page. */
+export const tables = ['versus', 'versus-replica'];
+
+/** The page that holds the tables, each between two comments. */
 export const page = path('docs/reference/performance.md');
 
-export function readReport() {
-  return JSON.parse(readFileSync(kept, 'utf8'));
+/** Returns undefined if the table was never published. */
+export function readReport(table = 'versus') {
+  return existsSync(kept(table)) ? JSON.parse(readFileSync(kept(table), 'utf8')) : undefined;
 }
 
 /** The text of the page with the table of this report. */
-export async function pageWith(report) {
+export async function pageWith(report, table = 'versus') {
   const text = readFileSync(page, 'utf8');
-  const [begin, end] = ['<!-- versus: written by npm run versus -->', '<!-- /versus -->'];
+  const [begin, end] = [`<!-- ${table}: written by npm run versus -->`, `<!-- /${table} -->`];
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from < 0 || to < from) throw new Error(`${page} has no part between ${begin} and ${end}`);
-  const parts = [text.slice(0, from + begin.length), provenance(report), markdownTable(report.results).join('\n')];
-  return formatted([...parts, text.slice(to)].join('\n\n'), page, 'markdown');
+  const parts = report ? [provenance(report), markdownTable(report.results).join('\n')] : ['No run is published yet.'];
+  return formatted([text.slice(0, from + begin.length), ...parts, text.slice(to)].join('\n\n'), page, 'markdown');
 }
 
 async function formatted(text, file, parser) {
@@ -31,9 +35,9 @@ async function formatted(text, file, parser) {
 }
 
 /** Keeps the report and writes its table. */
-export async function publish(report) {
-  writeFileSync(kept, await formatted(JSON.stringify(withoutNotes(report)), kept, 'json'));
-  writeFileSync(page, await pageWith(report));
+export async function publish(report, table) {
+  if (report) writeFileSync(kept(table), await formatted(JSON.stringify(withoutNotes(report)), kept(table), 'json'));
+  writeFileSync(page, await pageWith(report, table));
 }
 
 function provenance({ date, commit, command, machine }) {
@@ -47,7 +51,7 @@ function provenance({ date, commit, command, machine }) {
 
 /** Figures of all runs; what they had to remark stands in the summaries once. */
 function withoutNotes(report) {
-  const figures = ({ perSecond, p50, p99 }) => ({ perSecond, p50, p99 });
+  const figures = ({ perSecond, p50, p99, resumeMs }) => ({ perSecond, p50, p99, resumeMs });
   const results = report.results.map(({ row, pairs = [], ...result }) => ({
     row: { ...row, ours: undefined, theirs: undefined },
     ...result,
@@ -56,4 +60,6 @@ function withoutNotes(report) {
   return { ...report, results };
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await publish(readReport());
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  for (const table of tables) await publish(readReport(table), table);
+}

@@ -69,7 +69,8 @@ const besideFloor = (work, inFlight, ours = work, through = '') => ({
  * So many times the warm-up. V8 compiles what runs often, and that comes late where there is one operation at a time, where
  * each is a unary call, and where five servers share the cores.
  */
-export function warmUpsOf({ ours }) {
+export function warmUpsOf({ ours, warmUps }) {
+  if (warmUps !== undefined) return warmUps;
   return ours.inFlight === 1 || ours.system === 'synod-unary' || ours.servers === 5 ? 2 : 1;
 }
 
@@ -173,5 +174,37 @@ export const rows = [
       { system: 'ledger-floor', servers: 5, inFlight: 256 },
     ]),
     inDetail: true,
+  },
+];
+
+const embedded = (system, more) => ({ system, servers: 3, ...more });
+
+/** The table of `--replica`. */
+export const replicaRows = [
+  ...[1, 256].map((inFlight) =>
+    row(`replica-${inFlight}`, `commands submitted on the leader, ${inFlight} in flight`, 'hashicorp/raft on BoltDB', [
+      embedded('replica', { inFlight }),
+      embedded('raft', { inFlight }),
+    ]),
+  ),
+  ...['follower', 'leader'].map((busy) => ({
+    ...row(
+      `replica-busy-${busy}`,
+      `p50 on a follower, 1 in flight, after ${busy === 'leader' ? 'the leader' : 'the other follower'} became busy`,
+      'Synod with no busy server',
+      [embedded('replica', { inFlight: 1, busy }), embedded('replica', { inFlight: 1, busy: 'none' })],
+      'p50',
+    ),
+    warmUps: 0.4, // both sides run the same code
+  })),
+  {
+    ...row(
+      'replica-failover',
+      'time until writes resume after kill -9 of the leader',
+      'etcd with its defaults',
+      [embedded('replica', { work: 'failover' }), embedded('etcd', { work: 'failover' })],
+      'resumeMs',
+    ),
+    warmUps: 0, // every run starts a new cluster
   },
 ];

@@ -45,9 +45,10 @@ export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 },
 
 /**
  * Seconds. etcd has nothing to compile, and each revision makes it slower. Its client has, unless that is h2load, and with one
- * call at a time takes as long as Synod.
+ * call at a time takes as long as Synod. hashicorp/raft has no client and is compiled already.
  */
 function mostWarmUpOf({ system, via, inFlight }) {
+  if (system === 'raft') return stretchSeconds;
   if (system !== 'etcd' || inFlight === 1) return Infinity;
   return via === 'h2load' ? 3 : 8;
 }
