@@ -2,6 +2,7 @@ import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
 import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
 import { replicaService, RequestGate, systemRandom, type Application, type Instruments } from '@synod/server/embed';
 import type { CheckedOptions } from './check-options.js';
+import { fromReplica1 } from './migration.js';
 import type { ReplicaOptions } from './options.js';
 import { ReplicaNode, restoreFrom } from './replica-node.js';
 import type { Replica } from './replica.js';
@@ -27,10 +28,11 @@ export function logApplication<Command, Result>(
 ): { readonly application: Application<MultiProtocol>; readonly node: ReplicaNode<Command, Result> } {
   const { id: self, join, replacement, learner = false, version } = options;
   const { members, events } = instruments;
+  const founders = join ? [] : cluster.servers;
   const node: ReplicaNode<Command, Result> = new ReplicaNode({
     log: {
       self,
-      founders: join ? [] : cluster.servers,
+      founders,
       join: join && !replacement ? { address: cluster.servers[0]!.address, learner } : undefined,
       replacement,
       random: systemRandom,
@@ -69,6 +71,11 @@ export function logApplication<Command, Result>(
       // The machine compares the founders, because it knows whether the membership has changed since.
       configuration: format,
       difference: () => undefined,
+      sequential: true,
+      upgrade: fromReplica1(self, founders, (height) => {
+        const message = `upgraded the store to the format ${format}, with ${height} blocks`;
+        events.add('info', 'store-upgraded', message, { format, height: String(height) });
+      }),
       whenDamaged:
         'Restore the data directory as it was when the server last ran, or remove the server and let it join again ' +
         'with an empty one.',
