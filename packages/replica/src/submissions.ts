@@ -69,8 +69,7 @@ export class Submissions {
       call.onGiveUp = () => this.#ports.invoke({ type: 'abandon', ticket });
       this.#ports.invoke({ type: 'change', ticket, change }, (result) => {
         const threw = result.type === 'error';
-        // A later turn, so that the status shows the change when the call ends.
-        this.#ports.clock.soon(() => this.#calls.settle(call, { threw, value: threw ? result.error : result.height }));
+        this.#calls.settle(call, { threw, value: threw ? result.error : result.height });
       });
     });
   }

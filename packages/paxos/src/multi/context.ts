@@ -53,11 +53,11 @@ export class Context {
     this.snapshots = new Snapshots(this);
   }
 
-  /** Sends one message to one server or to several. */
+  /** Sends one message to one server or to several. A relayed message gets this server as its sender. */
   send(to: NodeId | Iterable<NodeId>, body: Body): void {
     const { disk, since } = this.identity;
     const { height, ballot } = this.log.head;
-    this.effects.toAll(typeof to === 'string' ? [to] : to, { sender: { disk, since, height, ballot }, ...body });
+    this.effects.toAll(typeof to === 'string' ? [to] : to, { ...body, sender: { disk, since, height, ballot } });
   }
 
   /** Completes an operation. */
