@@ -113,7 +113,8 @@ export class Operator {
 
   #isOutdated(node: NodeId): boolean {
     const { simulation } = this.#cluster;
-    return simulation.disk(node).cut && (simulation.isUp(node) || simulation.isCrashed(node));
+    const { cut, swapped } = simulation.disk(node);
+    return cut && (swapped || simulation.isUp(node) || simulation.isCrashed(node));
   }
 
   #mayWipe(node: NodeId): boolean {

@@ -1,0 +1,34 @@
+import { deepStrictEqual } from 'node:assert';
+import { expect, test } from '@jest/globals';
+import { multiMessageCodec, multiMessageTypes, type Message } from '@synod/paxos/multi';
+import { execute, simulate } from '@synod/simulator';
+import { replicaSystem } from './simulation/index.js';
+
+/** `npm run soak` tries more: SEEDS seeds, from FROM. */
+const seeds = Number(process.env['SEEDS'] ?? (process.env['npm_lifecycle_event'] === 'soak' ? 3000 : 45));
+const from = Number(process.env['FROM'] ?? 1);
+
+test(
+  `replicas keep their guarantees through all faults, snapshots and changes of membership (${seeds} seeds)`,
+  () => void simulate(replicaSystem, { from, to: from + seeds - 1, complete: seeds >= 200 }),
+  60_000 + seeds * 2000,
+);
+
+test('every message that the servers send survives its encoding', () => {
+  const seen = new Set<string>();
+  const plain = (message: Message): unknown => JSON.parse(JSON.stringify(message, bytesAsList));
+  const bytesAsList = function (this: Record<string, unknown>, key: string, value: unknown) {
+    return ArrayBuffer.isView(this[key]) ? [...(this[key] as Uint8Array)] : value;
+  };
+  const afterEvent = ({ inFlight }: { inFlight: readonly { message: unknown }[] }) => {
+    const message = inFlight.at(-1)?.message as Message | undefined;
+    if (!message || seen.has(`${message.type} ${message.sender.height % 4}`)) return;
+    seen.add(message.type).add(`${message.type} ${message.sender.height % 4}`);
+    deepStrictEqual(plain(multiMessageCodec.decode(multiMessageCodec.encode(message))), plain(message));
+  };
+  const missing = () => multiMessageTypes.filter((type) => !seen.has(type) && type !== 'declined');
+  for (let seed = 1; seed <= 30 && missing().length > 0; seed++)
+    execute(replicaSystem, replicaSystem.plan(seed), { afterEvent });
+  expect(missing()).toEqual([]);
+  expect(() => multiMessageCodec.decode(Uint8Array.of(1, 2))).toThrow('not a message of the replicated log');
+}, 60_000);
