@@ -5,7 +5,6 @@ const multi = (file) => `../paxos/src/multi/${file}.ts`;
 const leader = (test) => ({ file: 'src/leader.test.ts', test });
 const membership = (test) => ({ file: 'src/membership.test.ts', test });
 const snapshots = (test) => ({ file: 'src/snapshots.test.ts', test });
-const simulation = { file: 'src/simulation.test.ts', test: 'replicas keep their guarantees' };
 
 export const mutants = [
   {
@@ -102,7 +101,7 @@ export const mutants = [
     file: multi('leader'),
     find: 'batch.sequence <= sequence || previous > sequence',
     replace: 'batch.sequence <= sequence',
-    killedBy: simulation,
+    killedBy: leader('is not overtaken'),
   },
   {
     name: 'a read without confirmation',

@@ -158,10 +158,11 @@ describe('sync', () => {
     expect(hasSynced).toBe(false);
   });
 
-  test('at a new leader waits for the block that the old one has answered', () => {
+  test.each([1, 2])('at a new leader waits for the block that the old one has answered (slow disk %i)', (slow) => {
     const s = new Scenario(3);
     const [leader, a, b] = s.roles;
     s.submit(leader);
+    s.simulation.disk(s.roles[slow]!).slowDown(4);
     s.simulation.crash(leader);
     let synced = 0;
     for (const node of [a, b]) s.history.sync(node, s.cluster.replica(node)!, () => synced++);
@@ -178,6 +179,17 @@ describe('a forwarded command', () => {
     s.submit(follower);
     s.submit(follower);
     expect(s.history.words).toEqual(['w1', 'w2']);
+  });
+
+  test('that is lost is not overtaken by the next one', () => {
+    const s = new Scenario(3);
+    const [, follower] = s.roles;
+    s.simulation.setWeather({ loss: 1 });
+    s.history.submit(s.cluster.replica(follower)!, 'first', undefined);
+    s.run(0.5);
+    s.simulation.clearWeather();
+    s.submit(follower);
+    expect(s.history.words).toEqual(['first', 'w1']);
   });
 
   test('ends as unknown without a majority, and as refused if it never left', () => {

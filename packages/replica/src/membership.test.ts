@@ -31,12 +31,11 @@ test('a learner takes commands, but neither votes nor leads until it is promoted
 });
 
 test('the vote of a learner does not count', () => {
-  const s = new Scenario(4, {
-    founders: ['S1', 'S2', 'S3'],
-    startOf: (node) => (node === 'S4' ? 'learner' : 'founder'),
-  });
-  s.simulation.start(['S4']);
+  const founders = ['S1', 'S2', 'S3'];
+  const s = new Scenario(5, { founders, startOf: (node) => (founders.includes(node) ? 'founder' : 'learner') });
+  s.simulation.start(['S4', 'S5']);
   s.submit('S4');
+  s.submit('S5');
   const [leader, a, b] = s.roles;
   s.simulation.pause(a);
   s.submit(leader);

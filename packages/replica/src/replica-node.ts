@@ -243,17 +243,22 @@ export class ReplicaNode<Command, Result> {
   }
 }
 
-/** Adapts an application's `restore` to the applier. The event loop gets a turn before each chunk. */
+/**
+ * Adapts an application's `restore` to the applier. It begins in a later turn, so that a read after a `sync` that
+ * has just resolved sees a whole state. The event loop also gets a turn before each chunk.
+ */
 export function restoreFrom(restore: ReplicaOptions<never, never>['restore']): StateMachine<never>['restore'] {
   if (!restore) return undefined;
   return (chunks, done) => {
     async function* data(): AsyncGenerator<Uint8Array> {
       for (const chunk of chunks) yield await nextTurn(chunk);
     }
-    (async () => restore(data()))().then(
-      () => done(),
-      (error: unknown) => done({ error }),
-    );
+    nextTurn()
+      .then(() => restore(data()))
+      .then(
+        () => done(),
+        (error: unknown) => done({ error }),
+      );
   };
 }
 
