@@ -37,9 +37,13 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started 
   });
 
   test.each<[string[], string]>([
-    [['bank'], "'bank' is invalid for argument 'system'. Allowed choices are register, ledger."],
+    [['bank'], "'bank' is invalid for argument 'system'. Allowed choices are register, ledger, replica."],
     [['register', '--servers', '2'], "'2' is invalid. Expected a number from 3 to 9."],
-    [['register', '--faults', 'fire'], '"fire" is not one of kill, pause, silence, partition, disk, or all.'],
+    [
+      ['register', '--faults', 'fire'],
+      '"fire" is not one of kill, pause, silence, partition, disk, stop, membership, or all.',
+    ],
+    [['ledger', '--faults', 'kill,membership'], '--faults membership applies only to torture replica'],
     [
       ['register', '--dump', 'd.json'],
       '--dump does not apply to torture register, which writes a history; use --history OUT',
@@ -98,6 +102,30 @@ describe('with real servers', () => {
       expect(bench.servers()).toEqual([]);
       const again = await bench.run('check', '--ledger', 'd.json');
       expect(again).toMatchObject({ code: exitCodes.done, stdout: expect.stringMatching(/^d\.json: sound\n/) });
+    },
+    timeoutMs,
+  );
+
+  test(
+    'replicas: the history is linearizable and each write is applied once while servers crash, stop and join',
+    async () => {
+      // Disk faults restart a server nine times, so only a soak run has them.
+      const faults = ['--faults', isSoak ? 'all' : 'kill,stop,membership'];
+      const { code, stdout, stderr } = await bench.run(
+        'torture',
+        'replica',
+        ...flags,
+        ...faults,
+        '--history',
+        'h.jsonl',
+      );
+      const report = reportOfSuccess(code, stdout, stderr);
+      expect(report).toMatchObject({ system: 'replica', verdict: 'good', judgement: { verdict: 'linearizable' } });
+      expect(made(report, 'kill')).toBeGreaterThan(0);
+      expect(report.replica?.orderlyStops).toBeGreaterThan(0);
+      expect(report.replica?.membershipChanges).toBeGreaterThan(0);
+      expect(bench.files()).toEqual(['h.jsonl']);
+      expect(bench.servers()).toEqual([]);
     },
     timeoutMs,
   );

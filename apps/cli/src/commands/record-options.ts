@@ -58,11 +58,16 @@ export function withRecordOptions(command: Command): Command {
 }
 
 export function faultsIn(text: string): readonly FaultClass[] {
-  if (text === 'all') return faultClassNames;
+  return namesIn(text, faultClassNames);
+}
+
+/** Parses `all`, which returns `names` itself, or some of `names` separated by commas. */
+export function namesIn<Name extends string>(text: string, names: readonly Name[]): readonly Name[] {
+  if (text === 'all') return names;
   const kinds = text.split(',').map((kind) => kind.trim());
-  const strange = kinds.find((kind) => !(faultClassNames as readonly string[]).includes(kind));
+  const strange = kinds.find((kind) => !(names as readonly string[]).includes(kind));
   if (strange !== undefined) {
-    throw new InvalidArgumentError(`${quote(strange)} is not one of ${faultClassNames.join(', ')}, or all.`);
+    throw new InvalidArgumentError(`${quote(strange)} is not one of ${names.join(', ')}, or all.`);
   }
-  return kinds as FaultClass[];
+  return kinds as Name[];
 }

@@ -7,15 +7,16 @@ import { untilSignal } from '../signals.js';
 import { tortureLedger } from '../verify/torture/ledger-torture.js';
 import { tortureRegisters } from '../verify/torture/register-torture.js';
 import { renderReport } from '../verify/torture/render-report.js';
-import type { TortureVerdict } from '../verify/torture/report.js';
+import { tortureReplica } from '../verify/torture/replica/replica-torture.js';
+import { replicaFaultClasses, type ReplicaFaultClass, type TortureVerdict } from '../verify/torture/report.js';
 import { writeErr, writeFound } from './write-out.js';
 import { wholeNumber, wholeNumberFrom } from './arguments.js';
-import { faultsIn } from './record-options.js';
+import { namesIn } from './record-options.js';
 
 interface TortureChoices {
   readonly servers: number;
   readonly seconds: number;
-  readonly faults: readonly FaultClass[];
+  readonly faults: readonly (FaultClass | ReplicaFaultClass)[];
   readonly rate: number | undefined;
   readonly history: string | undefined;
   readonly dump: string | undefined;
@@ -27,9 +28,12 @@ interface TortureChoices {
 const systems = {
   register: { torture: tortureRegisters, output: 'history', other: 'dump', perSecond: 200 },
   ledger: { torture: tortureLedger, output: 'dump', other: 'history', perSecond: 60 },
+  replica: { torture: tortureReplica, output: 'history', other: 'dump', perSecond: 200 },
 } as const;
 
-/** `synod torture register|ledger`: real servers under clients and all faults at once, and a verdict. */
+const allFaults = [...faultClassNames, ...replicaFaultClasses];
+
+/** `synod torture register|ledger|replica`: real servers under clients and all faults at once, and a verdict. */
 export function addTorture(program: Command, end: (code: ExitCode) => void): void {
   program
     .command('torture')
@@ -38,16 +42,19 @@ export function addTorture(program: Command, end: (code: ExitCode) => void): voi
     .addOption(new Option('--servers <n>', 'number of servers to start').argParser(wholeNumberFrom(3, 9)).default(3))
     .addOption(new Option('--seconds <n>', 'duration of the run').argParser(wholeNumberFrom(1, 86_400)).default(60))
     .addOption(
-      new Option('--faults <kinds>', `faults to inject: ${faultClassNames.join(', ')}, or all`)
-        .argParser(faultsIn)
-        .default(faultClassNames, 'all'),
+      new Option(
+        '--faults <kinds>',
+        `faults to inject: ${faultClassNames.join(', ')}; replica: also ${replicaFaultClasses.join(', ')}; or all`,
+      )
+        .argParser((text) => namesIn(text, allFaults))
+        .default(allFaults, 'all'),
     )
     .addOption(
       new Option('--rate <n>', 'maximum operations per second (default: 200; ledger: 60)').argParser(
         wholeNumberFrom(1, 100_000),
       ),
     )
-    .option('--history <out>', 'register: file to write the history to (JSON lines)')
+    .option('--history <out>', 'register, replica: file to write the history to (JSON lines)')
     .option('--dump <out>', 'ledger: file to write the dump to (JSON)')
     .option('--seed <n>', 'seed for operations and faults (default: random, printed at the start)', wholeNumber)
     .option('--json', 'print one JSON object on stdout', false)
@@ -62,20 +69,31 @@ async function torture(system: keyof typeof systems, choices: TortureChoices): P
       `--${other} does not apply to torture ${system}, which writes a ${output}; use --${output} OUT`,
     );
   }
-  const { servers, seconds, faults: classes, rate = perSecond, seed = randomInt(2 ** 32), json } = choices;
+  const { servers, seconds, faults, rate = perSecond, seed = randomInt(2 ** 32), json } = choices;
+  const classes = faults.filter((name) => !isReplicaOnly(name));
+  const replicaClasses = faults.filter(isReplicaOnly);
+  if (system !== 'replica' && faults !== allFaults && replicaClasses.length > 0) {
+    throw new SynodError('invalid_argument', `--faults ${replicaClasses.join(',')} applies only to torture replica`);
+  }
   const began = performance.now();
   const tell = (line: string): void => {
     const at = ((performance.now() - began) / 1000).toFixed(1).padStart(7);
     writeErr(`${at}  ${line}\n`);
   };
-  tell(`${system}, ${servers} servers, ${seconds} s, faults ${classes.join(',')}, seed ${seed}`);
+  tell(
+    `${system}, ${servers} servers, ${seconds} s, faults ${(system === 'replica' ? faults : classes).join(',')}, seed ${seed}`,
+  );
   const report = await run({
-    ...{ servers, seconds, classes, perSecond: rate, seed, tell },
+    ...{ servers, seconds, classes, replicaClasses, perSecond: rate, seed, tell },
     output: choices[output],
     interrupted: untilSignal(),
   });
   await writeFound(report, { json, render: renderReport });
   return exitCodeOfVerdict[report.verdict];
+}
+
+function isReplicaOnly(name: string): name is ReplicaFaultClass {
+  return (replicaFaultClasses as readonly string[]).includes(name);
 }
 
 const exitCodeOfVerdict: Readonly<Record<TortureVerdict, ExitCode>> = {

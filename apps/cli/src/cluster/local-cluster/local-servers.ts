@@ -25,8 +25,7 @@ export interface Ending {
 
 /** Server processes on this machine, of whatever kind: started, killed, paused and ended by this process. */
 export class LocalServers {
-  /** In the order they were given. */
-  readonly servers: readonly NodeId[];
+  readonly #addresses: Map<NodeId, string>;
   readonly #options: LocalServersOptions;
   readonly #processes = new Map<NodeId, ServerProcess>();
   readonly #paused = new Set<NodeId>();
@@ -37,7 +36,24 @@ export class LocalServers {
 
   constructor(options: LocalServersOptions) {
     this.#options = options;
-    this.servers = options.servers.map(({ id }) => id);
+    this.#addresses = new Map(options.servers.map(({ id, address }) => [id, address]));
+  }
+
+  /** In the order they were given. */
+  get servers(): readonly NodeId[] {
+    return [...this.#addresses.keys()];
+  }
+
+  /** Adds a server without starting it. */
+  add(server: NodeId, address: string): void {
+    this.#addresses.set(server, address);
+  }
+
+  /** Removes a server whose process has ended. */
+  remove(server: NodeId): void {
+    this.#addresses.delete(server);
+    this.#connections.get(server)?.close();
+    this.#connections.delete(server);
   }
 
   /** Whether its process is there, paused or not. */
@@ -174,8 +190,7 @@ export class LocalServers {
   /** A connection that saw its server die would be a while in finding it again. */
   #renewConnection(server: NodeId): void {
     this.#connections.get(server)?.close();
-    const { address } = this.#options.servers.find(({ id }) => id === server)!;
-    this.#connections.set(server, new ServerConnection(address));
+    this.#connections.set(server, new ServerConnection(this.#addresses.get(server)!));
   }
 }
 

@@ -23,6 +23,8 @@ export interface FaultyServersOptions {
 /** How often a server is told that does not answer, and after how many ms again. */
 const mostTries = 20;
 const againMs = 100;
+/** `unknown_server`: a peer was removed just now. */
+const passing = ['unavailable', 'deadline', 'unknown_server'];
 const everything = { phase: undefined, afterMs: 0 };
 
 /** How long a server runs after its backup if its writes cannot be observed, and how long peers may take to refuse a disk. */
@@ -111,6 +113,23 @@ export class FaultyServers implements Breakable {
     this.#swapping.delete(node);
   }
 
+  /** Starts a server that was added to the machines. */
+  start(server: NodeId): Promise<void> {
+    return this.#inTurn(server, () => this.#ensureRuns(server));
+  }
+
+  /** Ends a server with `stop`, and starts it again. Does nothing if it is down or paused. */
+  restart(server: NodeId, stop: () => Promise<void>): Promise<void> {
+    return this.#inTurn(server, async () => {
+      if (!this.#local.isRunning(server) || this.#paused.has(server)) return;
+      this.#ending.set(server, (how) => how === 'signal SIGKILL' && this.snares.caught(server));
+      await stop().finally(() => this.#ending.delete(server));
+      this.snares.gone(server);
+      await sleep(drawFrom(this.#random, downMs));
+      await this.#ensureRuns(server);
+    });
+  }
+
   /** Resolves when no server is about to be started any more. */
   async settled(): Promise<void> {
     await settleAll(this.#local.servers.map((server) => this.#inTurn(server, async () => {})));
@@ -135,6 +154,7 @@ export class FaultyServers implements Breakable {
   #ended(server: NodeId, how: string): void {
     const ending = this.#ending.get(server);
     if (ending) return ending(how);
+    if (this.#local.wasRemoved?.(server)) return this.snares.gone(server);
     if (how !== 'signal SIGKILL' || !this.snares.caught(server)) {
       return this.#fail(new SynodError('internal', `server ${server} exited: ${how}`));
     }
@@ -270,13 +290,12 @@ export class FaultyServers implements Breakable {
   async #applyLinks(server: NodeId): Promise<void> {
     if (!this.#local.isRunning(server) || this.#paused.has(server)) return;
     const fault = this.#links;
-    const peers = this.#peersOf(server);
-    const dropTo = fault ? peers.filter((peer) => loses(fault, server, peer)) : [];
-    const dropFrom = fault ? peers.filter((peer) => loses(fault, peer, server)) : [];
     const isCut = fault !== undefined && 'how' in fault && fault.how === 'cut';
-    const faults = isCut ? { dropTo: [], dropFrom: [] } : { dropTo, dropFrom };
     await this.#tell(server, async (admin) => {
-      await admin.setFaults(faults);
+      const peers = (await this.#local.peersKnownTo?.(server)) ?? this.#peersOf(server);
+      const dropTo = fault ? peers.filter((peer) => loses(fault, server, peer)) : [];
+      const dropFrom = fault ? peers.filter((peer) => loses(fault, peer, server)) : [];
+      await admin.setFaults(isCut ? { dropTo: [], dropFrom: [] } : { dropTo, dropFrom });
       await admin.setLinks(isCut ? peers.filter((peer) => !dropTo.includes(peer)) : undefined);
     });
   }
@@ -295,7 +314,7 @@ export class FaultyServers implements Breakable {
         await what(this.#local.admin(server));
         return true;
       } catch (error) {
-        const isPassing = error instanceof SynodError && ['unavailable', 'deadline'].includes(error.code);
+        const isPassing = error instanceof SynodError && passing.includes(error.code);
         if (!isPassing || tries === mostTries) throw error;
         await sleep(againMs); // by then it is known whether it has ended
       }

@@ -26,6 +26,10 @@ export interface LocalMachines {
   untilTakingPart(server: NodeId): Promise<void>;
   /** Resolves when the server has written to its disk since this call. Clients must be at work. */
   untilWritten?(server: NodeId): Promise<void>;
+  /** Where members change: the peers that the server knows now. */
+  peersKnownTo?(server: NodeId): Promise<NodeId[]>;
+  /** Whether the server's last process ended because it was removed from the cluster on purpose. */
+  wasRemoved?(server: NodeId): boolean;
   /** Resolves when the server has a link to every other one. */
   untilLinked?(server: NodeId): Promise<void>;
 }

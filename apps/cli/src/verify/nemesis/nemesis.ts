@@ -35,6 +35,8 @@ export interface NemesisOptions {
   readonly replicaSets: readonly (readonly NodeId[])[];
   /** Any number of servers may be faulty at once, all of them too. Default false. */
   readonly mayTakeMajority?: boolean;
+  /** Returns a server that the next faults should include, such as the leader; undefined leaves it to chance. */
+  readonly target?: () => NodeId | undefined;
   /** The same seed: the same faults in the same order, at the same distances. */
   readonly seed: number;
   /** No fault begins after it, and those that are there are healed. */
@@ -84,8 +86,11 @@ export class Nemesis {
   #drawFaults(): Fault[] {
     const count = 1 + drawIndex(this.#random, this.#servers.length);
     const faults: Fault[] = [];
+    const target = this.#options.target?.();
     for (let i = 0; i < draws && faults.length < count; i++) {
       const fault = drawFault(this.#random, this.#options.classes, this.#servers);
+      const isAiming = target !== undefined && faults.length === 0 && i < draws / 2;
+      if (isAiming && !touchedBy(fault).includes(target)) continue;
       if (this.#mayMake(fault, [...this.#inForce, ...faults])) faults.push(fault);
     }
     return faults;

@@ -1,7 +1,7 @@
 import { renderJudgement } from '../check/render-judgement.js';
 import { table } from '../../shell/menu/table.js';
 import { count, seconds, showFaults } from '../record/render-summary.js';
-import { secondsForAllFailpoints, type TortureReport } from './report.js';
+import { secondsForAllFailpoints, type ReplicaCounts, type TortureReport } from './report.js';
 
 /** What a torture found, as lines of text. */
 export function renderReport(report: TortureReport): string[] {
@@ -14,9 +14,18 @@ export function renderReport(report: TortureReport): string[] {
     `  outcomes: ${outcomes.join(', ')}`,
     `  completed: ${count(perSecond)} per second, longest gap: ${seconds(longestGapMs)}`,
     `  faults: ${showFaults(faults)}`,
+    ...(report.replica ? [renderCounts(report.replica)] : []),
     ...(hits.length > 0 ? table(['killed at failpoint', 'times'], hits, [1]) : []),
     ...renderVerdict(report),
   ];
+}
+
+function renderCounts(counts: ReplicaCounts): string {
+  return (
+    `  leader changes: ${count(counts.leaderChanges)}, snapshots installed: ${count(counts.snapshotsInstalled)}, ` +
+    `membership changes: ${count(counts.membershipChanges)}, orderly stops: ${count(counts.orderlyStops)}, ` +
+    `repeated ids: ${count(counts.repeats)}`
+  );
 }
 
 function renderVerdict({ never, lost, judgement, problems, verdict, kept }: TortureReport): string[] {

@@ -4,10 +4,15 @@ import { faultClasses, type FaultClass } from '../nemesis/fault.js';
 import type { FaultEvent } from '../nemesis/nemesis.js';
 import type { RecordingSummary } from '../record/summary.js';
 
+/** What `--faults` accepts for the replica only: orderly stops, and servers that join and leave. */
+export const replicaFaultClasses = ['stop', 'membership'] as const;
+export type ReplicaFaultClass = (typeof replicaFaultClasses)[number];
+
 export interface TortureOptions {
   readonly servers: number;
   readonly seconds: number;
   readonly classes: readonly FaultClass[];
+  readonly replicaClasses: readonly ReplicaFaultClass[];
   /** Operations a second of all clients together, at most. */
   readonly perSecond: number;
   readonly seed: number;
@@ -27,7 +32,7 @@ export type TortureVerdict = 'good' | 'violated' | 'incomplete' | 'unknown';
 
 /** What a torture found; with `--json`, as it is printed (docs/reference/formats.md). */
 export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | 'longestGapMs' | 'faults'> {
-  readonly system: 'register' | 'ledger';
+  readonly system: 'register' | 'ledger' | 'replica';
   readonly seed: number;
   readonly servers: number;
   /** By outcome. */
@@ -40,13 +45,25 @@ export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | '
   readonly never: readonly string[];
   /** Servers whose disk is lost for good, and how many acknowledged transfers with them. */
   readonly lost?: { readonly servers: readonly NodeId[]; readonly transfers: number };
-  /** Of registers. */
+  readonly replica?: ReplicaCounts;
+  /** Of registers and of the replica. */
   readonly judgement?: Judgement;
   /** What else is wrong. */
   readonly problems: readonly string[];
   readonly verdict: TortureVerdict;
   /** Where the data of the servers was left, and the command that judges what clients saw again. */
   readonly kept?: { readonly directory: string; readonly again: string };
+}
+
+/** What happened to a cluster of replicas. */
+export interface ReplicaCounts {
+  readonly leaderChanges: number;
+  /** Snapshots that a running server received from a peer. */
+  readonly snapshotsInstalled: number;
+  readonly membershipChanges: number;
+  readonly orderlyStops: number;
+  /** Answers to a command whose id had been submitted before. */
+  readonly repeats: number;
 }
 
 /** From so many seconds on a server must be killed at every failpoint. */
