@@ -34,6 +34,9 @@ export async function replaceServer({ server, address, ask, timeoutMs }: Replace
   refuseOther(next, server, address);
   const others = next.servers.filter((other) => other.id !== server && other.address !== address);
   const asked = ask ?? others.map((other) => other.address);
+  if (asked.length === 0) {
+    throw new SynodError('invalid_argument', `${address}: ${server} knows no other server; name one with --connect`);
+  }
   if (next.waits) await refuseAlive(next, address, asked);
   const by = await untilReplaced(asked, { server, disk: next.disk, address }, left);
   const takesPart = await untilTakesPart(address, left);
@@ -54,7 +57,8 @@ function refuseOther(next: NodeDescription, server: string, address: string): vo
   if (id !== server) throw wrong(`is ${id} of cluster ${cluster}, not ${server}: start the new server as ${server}`);
   if (disk === '') throw wrong(`servers of this kind cannot be replaced`);
   if (waits || since > 0) return;
-  throw wrong(`${id} was not started as a replacement; start it on an empty data directory, with --replacement`);
+  const option = next.services.includes('synod.replica.v1.ReplicaService') ? '`replacement: true`' : '--replacement';
+  throw wrong(`${id} was not started as a replacement; start it on an empty data directory, with ${option}`);
 }
 
 /** Whoever still runs would be ended, and what it answers until then lost. One that nobody can reach is taken for gone. */

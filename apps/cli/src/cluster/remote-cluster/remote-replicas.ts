@@ -59,7 +59,9 @@ export class RemoteReplicas {
     const connection = this.#connections.get(address) ?? new ReplicaConnection(address, { cluster: this.#found.id });
     this.#connections.set(address, connection);
     try {
-      return [{ connection, status: await connection.status({ timeoutMs }) }];
+      const status = await connection.status({ timeoutMs });
+      // A server that waits to join, or to replace a member of the same id, knows no members.
+      return status.members.length > 0 ? [{ connection, status }] : [];
     } catch (error) {
       if (error instanceof SynodError) return [];
       throw error;
@@ -77,7 +79,7 @@ export class RemoteReplicas {
 
 /** Returns the leader's status, or else the most recent one: a server that was cut off knows an old membership. */
 function bestInformed(responders: readonly Responder[]): ReplicaStatus | undefined {
-  const statuses = responders.map(({ status }) => status).filter(({ members }) => members.length > 0);
+  const statuses = responders.map(({ status }) => status);
   const [newest] = statuses.sort((a, b) => b.height - a.height || Number(b.hasMajority) - Number(a.hasMajority));
   return statuses.find(({ id, leader }) => id === newest?.leader && id === leader) ?? newest;
 }
@@ -85,10 +87,17 @@ function bestInformed(responders: readonly Responder[]): ReplicaStatus | undefin
 function rowOf(member: ReplicaMember, responders: readonly Responder[], view: ReplicaStatus | undefined): ReplicaRow {
   const { id, address, role } = member;
   const own = statusOf(id, address, responders);
-  const linked = view !== undefined && (member.connected || id === view.id);
+  const linked = isLinked(member, view, own !== undefined);
   const lag = view && (member.lag ?? (own && Math.max(0, view.height - own.height)));
   const state = own ? (linked ? 'up' : 'disconnected') : linked ? 'unreachable' : 'down';
   return { id, address, role, state, height: own?.height, index: own?.index, lag, snapshot: own?.snapshot };
+}
+
+/** Whether a member has a link to the leader. Without a leader, every member that responds counts as linked. */
+function isLinked({ connected, lag }: ReplicaMember, view: ReplicaStatus | undefined, responds: boolean): boolean {
+  if (view?.leader === undefined) return responds;
+  // The link may lead to a waiting replacement, whose lag the leader does not track.
+  return connected && (responds || lag !== undefined);
 }
 
 /** A replacement has the id of the server that it replaces, so the member's address decides between them. */
