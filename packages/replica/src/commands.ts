@@ -51,11 +51,13 @@ export function encodeCommand<Command>(command: Command, codec: Codec<Command> |
   }
   // Copied, because a codec may reuse its buffer.
   if (isUint8Array(data)) return withinLimit(Buffer.from(data), data.length);
-  const what = codec ? '`codec.encode` must return bytes for a command' : 'a command must be JSON-serializable';
   const why = cause === undefined ? '' : `: ${messageOf(cause)}`;
-  throw new SynodError('invalid_argument', `${what}, got ${typeof (codec && !cause ? data : command)}${why}`, {
-    cause,
-  });
+  const problem = !codec
+    ? `a command must be JSON-serializable, got ${typeof command}`
+    : cause === undefined
+      ? `\`codec.encode\` must return bytes for a command, got ${typeof data}`
+      : 'the codec cannot encode the command';
+  throw new SynodError('invalid_argument', problem + why, { cause });
 }
 
 function withinLimit<T>(data: T, bytes: number): T {

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { buffer } from 'node:stream/consumers';
 import { inspect } from 'node:util';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
@@ -87,6 +88,7 @@ describe('submit', () => {
     const rich = await cluster.start('S1', { ...options, codec: structuredCodec });
     const command = [Uint8Array.of(1), 2n, new Date(3), new Map([[4, new Set([Infinity])]])];
     await rich.submit(command as never);
+    await expect(rich.submit((() => 1) as never)).rejects.toThrow('the codec cannot encode the command: ');
     await rich.stop();
     expect(inspect(seen.slice(1), { depth: 9 })).toBe(inspect(['plain', command], { depth: 9 }));
     await expect(cluster.start('S1', options)).rejects.toThrow('codec: is missing');
@@ -136,6 +138,15 @@ describe('a snapshot', () => {
     await expect(cluster.start('S1', { restore })).rejects.toThrow(
       'restore failed for the snapshot of block 6: bad bytes',
     );
+  });
+
+  test('whose `restore` does not wait for its own read fails the start', async () => {
+    const first = await alone(counter((total) => total()).options);
+    for (let i = 0; i < 3; i++) await first.submit('a');
+    await until(first, (status) => status.snapshot !== undefined);
+    await first.stop();
+    const restore = (data: AsyncIterable<Uint8Array>) => void buffer(data);
+    await expect(cluster.start('S1', { restore })).rejects.toThrow('it returned while it was still reading');
   });
 });
 

@@ -250,11 +250,21 @@ export class ReplicaNode<Command, Result> {
 export function restoreFrom(restore: ReplicaOptions<never, never>['restore']): StateMachine<never>['restore'] {
   if (!restore) return undefined;
   return (chunks, done) => {
+    let isReading = false;
     async function* data(): AsyncGenerator<Uint8Array> {
-      for (const chunk of chunks) yield await nextTurn(chunk);
+      for (const chunk of chunks) {
+        isReading = true;
+        await nextTurn();
+        isReading = false;
+        yield chunk;
+      }
     }
     nextTurn()
-      .then(() => restore(data()))
+      .then(async () => {
+        await restore(data());
+        // Commands would be applied to the old state, and then be overwritten.
+        if (isReading) throw new Error('it returned while it was still reading: return or await its promise');
+      })
       .then(
         () => done(),
         (error: unknown) => done({ error }),
