@@ -1,11 +1,12 @@
 // Follows docs/start/embedding.md as a reader would: saves its files, runs its console session, and compares the output.
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { afterEach, expect, test } from '@jest/globals';
 import { onFreePorts } from './example-on-free-ports.mjs';
 
@@ -18,7 +19,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("the tutorial's service prints what the page shows, before and after a server is killed", async () => {
+test("the tutorial's service prints what the page shows as it grows to three servers and one is killed", async () => {
   folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
   const page = await onFreePorts(readFileSync(join(root, 'docs/start/embedding.md'), 'utf8'));
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'tickets' }));
@@ -29,8 +30,19 @@ test("the tutorial's service prints what the page shows, before and after a serv
   expect(session).toMatch(/^\$ kill -9 .*\n\$ curl /m);
   let transcript = '';
   for (const [line, command] of session.matchAll(/^\$ (.*)\n/gm)) transcript += line + (await run(command));
-  expect(transcript).toBe(session);
+  expect(withoutTiming(transcript)).toBe(withoutTiming(session));
+  expect(readFileSync(join(folder, 'data/S1/server.log'), 'utf8')).toContain('"kind":"snapshot-restored"');
 });
+
+/** Keeps the names, addresses and votes in the output of `synod cluster list`. The rest depends on timing. */
+function withoutTiming(session) {
+  return session
+    .replace(/^(cluster \w+): .*$/gm, '$1')
+    .replace(
+      /^ {2}(\S+) +(\S+) +(\S+) .*$/gm,
+      (_, id, address, role) => `${id} ${address} ${role.replace('leader', 'voter')}`,
+    );
+}
 
 function blocks(page, language) {
   return [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)]
@@ -49,10 +61,10 @@ function linkSynod() {
 
 /** Carries out one command of the session and returns its output. */
 async function run(command) {
-  const start = /^node (\S+) (\w+) & (\w+)=\$!$/.exec(command);
+  const start = /^node (.+) & (\w+)=\$!$/.exec(command);
   if (start) {
-    const [, file, id, variable] = start;
-    const child = spawn(process.execPath, [file, id], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
+    const [, args, variable] = start;
+    const child = spawn(process.execPath, args.split(' '), { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
     servers.set(`$${variable}`, { child, closed: once(child, 'close') });
     for await (const line of createInterface({ input: child.stdout })) return `${line}\n`;
     throw new Error(`the server exited without output: ${command}`);
@@ -61,6 +73,10 @@ async function run(command) {
   if (curl) {
     const response = await fetch(`http://${curl[2]}`, { method: curl[1] ?? 'GET', headers: { connection: 'close' } });
     return response.text();
+  }
+  if (command.startsWith('npx synod ')) {
+    const args = [join(root, 'apps/cli/bin/synod.js'), ...command.split(' ').slice(2)];
+    return (await promisify(execFile)(process.execPath, args, { cwd: folder })).stdout;
   }
   if (!command.startsWith('kill -9 ')) throw new Error(`this test cannot run: ${command}`);
   await Promise.all(command.split(' ').slice(2).map(kill));
