@@ -1,5 +1,5 @@
 // Long runs over the real storage. Here small ones, as a proof that the program works; `npm run soak` makes
-// them long: 10 million transfers, and a million registers overwritten twice.
+// them long: 10 million transfers, a million registers overwritten twice, and a replica's 10 million commands and 1 GiB.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +10,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 const isLong = process.env.LONG_RUNS === '1';
 const longestMs = isLong ? 10_800_000 : 110_000;
 const program = fileURLToPath(new URL('../long-runs/main.mjs', import.meta.url));
+const replica = fileURLToPath(new URL('../long-runs/replica.mjs', import.meta.url));
 
 let directory;
 beforeEach(() => (directory = mkdtempSync(join(tmpdir(), 'synod-long-run-'))));
@@ -20,7 +21,10 @@ const thrifty = ['--heap-growing-percent=50'];
 
 /** What one process of a run tells, line by line. */
 function play(verb, system, options, flags = []) {
-  const args = ['--expose-gc', ...flags, program, verb, system, JSON.stringify({ directory, ...options })];
+  return linesOf(['--expose-gc', ...flags, program, verb, system, JSON.stringify({ directory, ...options })]);
+}
+
+function linesOf(args) {
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', maxBuffer: 2 ** 26 });
   if (isLong) process.stdout.write(stdout);
   expect([stderr, status]).toEqual(['', 0]);
@@ -60,6 +64,30 @@ test(
     if (!isLong) return;
     for (const { rssMiB } of [...written, started]) expect(rssMiB).toBeLessThan(400);
     expect(started.startMs).toBeLessThan(5000);
+  },
+  longestMs,
+);
+
+test(
+  'a replica deletes its old blocks, and restarts from a snapshot',
+  () => {
+    const restarts = linesOf([replica, 'history', isLong ? '10000000' : '300000']);
+    expect(restarts.at(-1).firstHeight).toBeGreaterThan(1);
+    for (const { diskMiB } of restarts) expect(diskMiB).toBeLessThan(100);
+  },
+  longestMs,
+);
+
+test(
+  'a replica sends its state to a new server while it commits, and frees the disk when the state shrinks',
+  () => {
+    const size = isLong ? 1024 : 32;
+    const { MiB, commits, peakRssMiB } = linesOf([replica, 'transfer', String(size)]).find(
+      ({ what }) => what === 'sent',
+    );
+    expect(MiB).toBe(size);
+    expect(commits).toBeGreaterThan(1);
+    expect(Math.max(...peakRssMiB)).toBeLessThan(700);
   },
   longestMs,
 );

@@ -16,8 +16,9 @@ export function tell(what, figures = {}) {
   return live;
 }
 
-export function storeMiB(directory) {
-  return mebibytes(readdirSync(directory).reduce((sum, file) => sum + sizeOf(`${directory}/${file}`), 0));
+export function storeMiB(directory, suffix = '') {
+  const files = readdirSync(directory).filter((file) => file.endsWith(suffix));
+  return mebibytes(files.reduce((sum, file) => sum + sizeOf(`${directory}/${file}`), 0));
 }
 
 /** LevelDB removes files at any time. */

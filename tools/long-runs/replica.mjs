@@ -1,0 +1,129 @@
+// `node tools/long-runs/replica.mjs history COMMANDS` shows that a replica's disk and restart time follow its state.
+// `node tools/long-runs/replica.mjs transfer MIB` sends a state of that size to a new server while commits go on.
+// Both start three servers, each a process, and print their figures as JSON lines.
+import assert from 'node:assert/strict';
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { freeAddresses } from '@synod/cluster';
+import { storeMiB } from './figures.mjs';
+
+const [scenario, size] = [process.argv[2], Number(process.argv[3])];
+assert(
+  (scenario === 'history' || scenario === 'transfer') && Number.isInteger(size) && size > 0,
+  'usage: replica.mjs history COMMANDS | transfer MIB',
+);
+const directory = mkdtempSync(join(tmpdir(), 'synod-long-run-'));
+const addresses = await freeAddresses(4);
+const servers = addresses.slice(0, 3).map((address, i) => ({ id: `S${i + 1}`, address }));
+/** @type {(() => Promise<unknown>)[]} */
+const kills = [];
+
+/** @param {string} what @param {object} figures */
+const print = (what, figures) => console.log(JSON.stringify({ what, ...figures }));
+/** @param {number} start */
+const secondsSince = (start) => Math.round((performance.now() - start) / 100) / 10;
+
+/** @param {string} what @param {() => Promise<boolean> | boolean} holds */
+async function until(what, holds) {
+  for (const end = Date.now() + 600_000; !(await holds()); await sleep(50)) {
+    assert(Date.now() < end, `timed out waiting until ${what}`);
+  }
+}
+
+/** @param {string} id @param {object} options */
+async function start(id, options) {
+  const dataDirectory = join(directory, id);
+  const all = JSON.stringify({ cluster: 'long-run', id, dataDirectory, ...options });
+  const child = fork(new URL('replica-server.mjs', import.meta.url), [all]);
+  const closed = once(child, 'exit');
+  const failed = closed.then(() => Promise.reject(new Error(`${id} has ended`)));
+  const answer = async () => (await Promise.race([once(child, 'message'), failed]))[0].result;
+  const kill = () => (child.kill('SIGKILL'), closed);
+  kills.push(kill);
+  return {
+    /** @type {number} */
+    startMs: await answer(),
+    /** One call at a time. @param {string} method @param {unknown} [argument] */
+    call: (method, argument) => (child.send({ method, argument }), answer()),
+    diskMiB: () => storeMiB(join(dataDirectory, 'store')),
+    /** Without the journal, whose files keep the largest size that they had. */
+    tablesMiB: () => storeMiB(join(dataDirectory, 'store'), '.ldb'),
+    kill,
+  };
+}
+
+/** Kills and restarts S3 four times. The snapshot policy is the default one. */
+async function history() {
+  const [S1, , first] = await Promise.all(servers.map(({ id }) => start(id, { servers })));
+  assert(S1 && first);
+  let S3 = first;
+  let commands = 0;
+  for (const share of [0.1, 0.4, 0.7, 1]) {
+    const more = Math.ceil(share * size) - commands;
+    await S1.call('flood', more);
+    commands += more;
+    assert.equal(await S3.call('total'), commands);
+    await S3.kill();
+    const diskMiB = S3.diskMiB();
+    S3 = await start('S3', { servers });
+    assert.equal(await S3.call('total'), commands);
+    const { height, firstHeight } = await S3.call('status');
+    const peakRssMiB = await S1.call('peakRssMiB');
+    print('restarted', { commands, diskMiB, restartMs: S3.startMs, height, firstHeight, peakRssMiB });
+  }
+}
+
+async function transfer() {
+  const snapshotEvery = 50_000;
+  const founders = await Promise.all(servers.map(({ id }) => start(id, { servers, snapshotEvery })));
+  const [S1] = founders;
+  assert(S1);
+  /** @param {typeof founders} all @param {(status: import('@synod/replica').ReplicaStatus) => boolean} holds */
+  const allHave = async (all, holds) => (await Promise.all(all.map(({ call }) => call('status')))).every(holds);
+  /** @param {typeof founders} all */
+  const usage = async (all) => ({
+    diskMiB: all.map(({ diskMiB }) => diskMiB()),
+    peakRssMiB: await Promise.all(all.map(({ call }) => call('peakRssMiB'))),
+  });
+
+  // Blocks near a snapshot are kept. With enough before it, the first is deleted and a new server needs the snapshot.
+  for (let blocks = 0; blocks < 50; blocks++) await S1.call('resize', size);
+  print('idle', await usage(founders));
+  let began = performance.now();
+  await S1.call('flood', snapshotEvery);
+  await S1.call('beginTrickle');
+  await until('all have a snapshot', () => allHave(founders, ({ firstHeight }) => firstHeight > 1));
+  print('written', { seconds: secondsSince(began), ...(await S1.call('endTrickle')), ...(await usage(founders)) });
+
+  await S1.call('beginTrickle');
+  began = performance.now();
+  const S4 = await start('S4', { address: addresses[3], join: [addresses[0]], snapshotEvery });
+  const all = [...founders, S4];
+  await until('S4 votes and has restored the state', () =>
+    allHave([S4], ({ members, lag }) => lag < 10 && members.some(({ id, role }) => id === 'S4' && role === 'voter')),
+  );
+  const [seconds, waits] = [secondsSince(began), await S1.call('endTrickle')];
+  assert.equal(await S4.call('total'), await S1.call('total'));
+  const { snapshot } = await S4.call('status');
+  print('sent', { MiB: Math.floor(snapshot.bytes / 2 ** 20), seconds, ...waits, ...(await usage(all)) });
+
+  await S1.call('resize', 0);
+  await S1.call('flood', snapshotEvery);
+  began = performance.now();
+  await until('the large snapshot has left the disks', async () => {
+    const isReplaced = await allHave(all, ({ snapshot }) => (snapshot?.bytes ?? Infinity) < 2 ** 20);
+    return isReplaced && all.every(({ tablesMiB }) => tablesMiB() < 24);
+  });
+  print('emptied', { seconds: secondsSince(began), ...(await usage(all)) });
+}
+
+try {
+  await { history, transfer }[scenario]();
+} finally {
+  await Promise.all(kills.map((kill) => kill()));
+  rmSync(directory, { recursive: true });
+}
