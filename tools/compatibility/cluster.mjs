@@ -33,12 +33,13 @@ export async function until(what, holds) {
  * @param {object} options
  * @param {string} options.checkout
  * @param {string} options.directory
- * @param {string} options.system `ledger`, `registers` or `replica`
+ * @param {string} options.system a key of `systems`
  * @param {(servers: Member[]) => Record<string, object>} options.files the configuration files, by name
  * @param {string} [options.replacedAt] where S3 listens since it was replaced; its peers have that on their disks
  * @param {boolean} [options.replace] S3 is empty, and is given its place at `replacedAt` now
+ * @param {boolean} [options.joins] S3 was removed, and starts with `join`
  */
-export async function startCluster({ checkout, directory, system, files, replacedAt, replace = false }) {
+export async function startCluster({ checkout, directory, system, files, replacedAt, replace = false, joins = false }) {
   const [{ freeAddresses }, { connect }] = await Promise.all([load(checkout, 'cluster'), load(checkout, 'client')]);
   const free = await freeAddresses(2 * ids.length);
   const members = ids.map((id, i) => ({ id, address: free[2 * i], admin: free[2 * i + 1] }));
@@ -50,6 +51,7 @@ export async function startCluster({ checkout, directory, system, files, replace
     members,
     dataDirectory: join(directory, 'data', id),
     ...(id === 'S3' && replacedAt && { listen: replacedAt, replacement: replace }),
+    ...(id === 'S3' && joins && { ...members[2], join: [members[0]?.address] }),
   }));
 
   if (replacedAt) await until(`${replacedAt} is free`, () => isFree(replacedAt)); // another test run may hold it

@@ -1,4 +1,5 @@
 // A process that runs servers of one system from a built checkout, so that they can be killed. See cluster.mjs.
+import { buffer } from 'node:stream/consumers';
 import { load } from './cluster.mjs';
 
 const { checkout, system, config, servers } = JSON.parse(process.argv[2] ?? '');
@@ -32,6 +33,37 @@ const starters = {
       /** @param {unknown} command */
       submit: (command) => replica.submit(command).catch((/** @type {Error} */ { message }) => message),
       applied: () => replica.sync().then(() => applied),
+    };
+  },
+  async snapshots(options) {
+    const { startReplica, structuredCodec } = await load(checkout, 'replica');
+    /** @type {object[]} */
+    let applied = [];
+    const replica = await startReplica({
+      cluster: 'fixture',
+      servers: 'join' in options ? undefined : options.members,
+      ...options,
+      codec: structuredCodec,
+      /** @type {(command: { refuse?: string }, position: object) => number} */
+      apply(command, position) {
+        applied.push({ ...position, command });
+        if (command.refuse) throw new Error(command.refuse);
+        return applied.length;
+      },
+      snapshotEvery: 20,
+      snapshot: () => structuredCodec.encode(applied),
+      /** @param {AsyncIterable<Uint8Array>} chunks */
+      restore: async (chunks) => void (applied = structuredCodec.decode(await buffer(chunks))),
+    });
+    return {
+      stop: () => replica.stop(),
+      /** @param {{ id?: string }} command */
+      submit: (command) =>
+        replica.submit(command, { id: command.id }).catch((/** @type {Error} */ { message }) => message),
+      applied: () => replica.sync().then(() => applied),
+      status: () => replica.status(),
+      /** @param {string} id */
+      removeServer: (id) => replica.removeServer(id),
     };
   },
 };

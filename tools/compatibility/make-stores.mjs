@@ -1,4 +1,4 @@
-// node tools/compatibility/make-stores.mjs CHECKOUT NAME
+// node tools/compatibility/make-stores.mjs CHECKOUT NAME [SYSTEM-HISTORY...]
 // Writes stores/NAME: data directories of whole clusters that the built CHECKOUT wrote, and what it read from them.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,13 +7,16 @@ import { fileURLToPath } from 'node:url';
 import { pack, startCluster } from './cluster.mjs';
 import { phases, plain, systems } from './systems.mjs';
 
-const [checkout, name] = process.argv.slice(2);
-if (!checkout || !name) throw new Error('usage: make-stores.mjs CHECKOUT NAME');
+const [checkout, name, ...wanted] = process.argv.slice(2);
+if (!checkout || !name) throw new Error('usage: make-stores.mjs CHECKOUT NAME [SYSTEM-HISTORY...]');
 const target = fileURLToPath(new URL(`stores/${name}`, import.meta.url));
 mkdirSync(target); // fails if it exists: fixtures are never rewritten
 
 for (const [i, [system, { files, write, observe }]] of Object.entries(systems).entries()) {
-  for (const history of ['stopped', 'killed', 'replaced']) {
+  // `rejoined`: S3 is removed and joins again with an empty disk. Then all are killed.
+  for (const history of ['stopped', 'killed', 'replaced', ...(system === 'snapshots' ? ['rejoined'] : [])]) {
+    if (wanted.length > 0 && !wanted.includes(`${system}-${history}`)) continue;
+    const joins = history === 'rejoined' || undefined;
     const directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
     const options = { checkout: resolve(checkout), directory, system, files };
     // The address of a replacement is stored, so it is fixed: below the ports that `freeAddresses` chooses.
@@ -22,14 +25,15 @@ for (const [i, [system, { files, write, observe }]] of Object.entries(systems).e
     try {
       cluster = await startCluster(options);
       await write(cluster, phases[0]);
+      if (joins) await cluster.call('S1', 'removeServer', 'S3');
       await cluster.stop(); // writes a checkpoint
-      if (replacedAt) rmSync(join(directory, 'data/S3'), { recursive: true });
-      cluster = await startCluster({ ...options, replacedAt, replace: history === 'replaced' });
+      if (replacedAt || joins) rmSync(join(directory, 'data/S3'), { recursive: true });
+      cluster = await startCluster({ ...options, replacedAt, replace: history === 'replaced', joins });
       await write(cluster, phases[1]);
       const contents = plain(await observe(cluster));
-      await (history === 'killed' ? cluster.kill() : cluster.stop());
+      await (history === 'killed' || joins ? cluster.kill() : cluster.stop());
       const file = join(target, `${system}-${history}`);
-      writeFileSync(`${file}.json`, `${JSON.stringify({ system, replacedAt, contents }, null, 2)}\n`);
+      writeFileSync(`${file}.json`, `${JSON.stringify({ system, replacedAt, joins, contents }, null, 2)}\n`);
       writeFileSync(`${file}.data.gz`, pack(join(directory, 'data')));
     } finally {
       await cluster?.kill();

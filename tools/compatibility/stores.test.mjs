@@ -42,6 +42,7 @@ const continueWith = {
     expect(await call('S3', 'submit', 'new')).toBe(applied.length + 1);
     expect(await call('S1', 'applied')).toMatchObject([...applied, { command: 'new' }]);
   },
+  snapshots: (cluster, contents) => continueWith.replica(cluster, contents),
 };
 
 let directory, cluster;
@@ -52,11 +53,11 @@ afterEach(async () => {
 });
 
 test.each(fixtures)('%s opens, holds everything, and takes new writes', async (name) => {
-  const { system, replacedAt, contents } = JSON.parse(readFileSync(join(stores, `${name}.json`), 'utf8'));
+  const { system, replacedAt, joins, contents } = JSON.parse(readFileSync(join(stores, `${name}.json`), 'utf8'));
   const { files, observe } = systems[system];
   directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
   unpack(readFileSync(join(stores, `${name}.data.gz`)), join(directory, 'data'));
-  cluster = await startCluster({ checkout, directory, system, files, replacedAt });
+  cluster = await startCluster({ checkout, directory, system, files, replacedAt, joins });
   // Answers may gain fields; lists must match in length.
   const found = plain(await observe(cluster));
   expect(found).toMatchObject(contents);

@@ -10,6 +10,8 @@ import { ids, until } from './cluster.mjs';
  * @property {(cluster: import('./cluster.mjs').Cluster) => Promise<object>} observe
  */
 
+/** @typedef {import('@synod/replica').ReplicaStatus} ReplicaStatus */
+
 /** A checkpoint lies between the two. */
 export const phases = /** @type {const} */ (['first', 'second']);
 
@@ -108,6 +110,32 @@ export const systems = {
       await call('S2', 'submit', phase);
     },
     observe: async ({ call }) => ({ applied: await agreed((id) => call(id, 'applied')) }),
+  },
+  /** A replica with snapshots, command ids and a codec. */
+  snapshots: {
+    files: (servers) => ({ 'cluster.yaml': { cluster: 'fixture', servers } }),
+    async write({ call }, phase) {
+      const status = async (/** @type {string} */ id) => /** @type {ReplicaStatus} */ (await call(id, 'status'));
+      await until('S3 votes', async () =>
+        (await status('S3')).members.some(({ id, role }) => id === 'S3' && role === 'voter'),
+      );
+      await call('S3', 'submit', { id: `${phase}-before the snapshot` });
+      for (let i = 0; i < 20; i++) await call(ids[i % ids.length] ?? '', 'submit', i);
+      await call('S1', 'submit', { refuse: `${phase} refusal` });
+      await call('S2', 'submit', { id: `${phase}-after the snapshot` });
+      for (const id of ids) await until(`${id} has deleted blocks`, async () => (await status(id)).firstHeight > 1);
+    },
+    observe: async ({ call }) => ({
+      applied: await agreed((id) => call(id, 'applied')),
+      repeats: await each(
+        phases.flatMap((phase) => [`${phase}-before the snapshot`, `${phase}-after the snapshot`]),
+        (id) => call('S1', 'submit', { id }),
+      ),
+      members: await agreed(async (id) => {
+        const { members } = /** @type {ReplicaStatus} */ (await call(id, 'status'));
+        return members.map((member) => `${member.id} ${member.role}`);
+      }),
+    }),
   },
 };
 
