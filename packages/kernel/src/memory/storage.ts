@@ -3,15 +3,27 @@ import type { DiskEpoch } from '../disk/disk-state.js';
 
 /** Storage in memory: for embedding without a disk, and for tests. As durable as the process. */
 export class MemoryStorage implements Storage {
-  readonly opening: DiskEpoch = {
-    disk: crypto.randomUUID(),
-    incarnation: crypto.getRandomValues(new BigUint64Array(1))[0]!,
-    recovered: 0,
-  };
-  readonly #values = new Map<string, Uint8Array>();
-  #lastNumber = 0;
+  readonly opening: DiskEpoch;
+  readonly #values: Map<string, Uint8Array>;
+  #lastNumber: number;
+  /** The number of the last write, including those in flight. */
+  #lastStarted: number;
   #pending = 0;
   #drained: (() => void) | undefined;
+
+  /**
+   * @param previous - Opens the same disk again, as after a restart, with the writes that were in flight. Later writes
+   *   to `previous` do not reach it.
+   */
+  constructor(previous?: MemoryStorage) {
+    this.#values = new Map(previous ? previous.#values : []);
+    this.#lastNumber = this.#lastStarted = previous ? previous.#lastStarted : 0;
+    this.opening = {
+      disk: previous?.opening.disk ?? crypto.randomUUID(),
+      incarnation: crypto.getRandomValues(new BigUint64Array(1))[0]!,
+      recovered: this.#lastNumber,
+    };
+  }
 
   get lastNumber(): number {
     return this.#lastNumber;
@@ -22,6 +34,7 @@ export class MemoryStorage implements Storage {
       if (value === undefined) this.#values.delete(key);
       else this.#values.set(key, new Uint8Array(value)); // or it would keep all that its group shares
     }
+    if (batch.length > 0) this.#lastStarted++;
     this.#pending++;
     queueMicrotask(() => {
       this.#pending--;
