@@ -24,10 +24,24 @@ export function runUnderFaults(
   faults: readonly Timed<Fault>[],
   { forMs, allows = () => true }: { readonly forMs: number; readonly allows?: AllowFault },
 ): void {
+  const end = scheduleFaults(simulation, faults, allows);
+  simulation.run({ for: forMs });
+  end();
+}
+
+/**
+ * As {@link runUnderFaults}, for a caller that advances the simulation itself.
+ *
+ * @returns The function that ends all faults.
+ */
+export function scheduleFaults(
+  simulation: SimulationControls,
+  faults: readonly Timed<Fault>[],
+  allows: AllowFault = () => true,
+): () => void {
   const injector = new Injector(simulation, allows);
   for (const fault of faults) injector.schedule(fault);
-  simulation.run({ for: forMs });
-  injector.end();
+  return () => injector.end();
 }
 
 class Injector {
