@@ -48,8 +48,8 @@ const mayToSimulate = {
   ledger: ['simulator'],
   replica: ['simulator'],
 };
-/** What a published `testing` folder may import besides, as an optional peer dependency. */
-const mayInTesting = { server: ['transport'] };
+/** What a published `testing` folder may import besides. The rest of the package must not load it. */
+const mayInTesting = { server: ['transport'], replica: ['simulator'] };
 /** Libraries and internal modules, and the only packages that know them. The rule is named after the first. */
 const secrets = [
   { owners: ['transport', 'rpc'], path: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/' },

@@ -37,12 +37,13 @@ test('the replica installs no application', () => {
   expect([...installed].filter((name) => unwanted.test(name))).toEqual([]);
 });
 
-test('the replica loads no application, CLI parser or YAML parser', () => {
+test('the replica loads no application, simulator, test support, CLI parser or YAML parser', () => {
   const loaded = loadedBy('@synod/replica');
   // One ES module and one CommonJS module show that the list has both kinds.
   expect(loaded).toContain('packages/paxos/dist/index.js');
   expect(loaded).toContain('node_modules/@grpc/grpc-js/build/src/index.js');
-  const unwanted = /(^|\/)(ledger|register|tokens?|transport|commander|yaml|csv-parse|tinypool)\//;
+  const unwanted =
+    /(^|\/)(ledger|register|tokens?|transport|simulat(or|ion)|testing|commander|yaml|csv-parse|tinypool)\//;
   expect(loaded.filter((file) => unwanted.test(file))).toEqual([]);
 });
 

@@ -1,5 +1,5 @@
-// Follows docs/start/embedding.md as a reader would: saves its files, runs its console session, and compares the output.
-import { execFile, spawn } from 'node:child_process';
+// Follows the pages in docs/start as a reader would: saves their files, runs them, and compares the output.
+import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -34,6 +34,23 @@ test("the tutorial's service prints what the page shows as it grows to three ser
   expect(readFileSync(join(folder, 'data/S1/server.log'), 'utf8')).toContain('"kind":"snapshot-restored"');
 });
 
+test('the tests of the page on testing pass, and report a state machine that reads the clock', () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
+  const page = readFileSync(join(root, 'docs/start/testing-your-application.md'), 'utf8');
+  linkSynod();
+  for (const code of blocks(page, 'js')) writeFileSync(join(folder, /^\/\/ (\S+)/.exec(code)[1]), code);
+  const node = (file) => spawnSync(process.execPath, [file], { cwd: folder, encoding: 'utf8', timeout: 60_000 });
+  for (const file of ['cluster.test.mjs', 'simulation.test.mjs']) {
+    expect(node(file)).toMatchObject({ status: 0, stdout: expect.stringContaining('pass 1') });
+  }
+
+  const locks = join(folder, 'locks.mjs');
+  writeFileSync(locks, readFileSync(locks, 'utf8').replace('time + 60_000', 'Date.now() + 60_000'));
+  const { status, stdout } = node('simulation.test.mjs');
+  expect(status).toBe(1);
+  expect(stdout).toContain(blocks(page, 'text')[0].split('\n')[0]);
+});
+
 /** Keeps the names, addresses and votes in the output of `synod cluster list`. The rest depends on timing. */
 function withoutTiming(session) {
   return session
@@ -55,7 +72,9 @@ function linkSynod() {
   const synod = join(folder, 'node_modules/synod');
   mkdirSync(synod, { recursive: true });
   symlinkSync(join(root, 'node_modules'), join(synod, 'node_modules'));
-  writeFileSync(join(synod, 'package.json'), JSON.stringify({ exports: { './replica': './replica.mjs' } }));
+  const exports = { './replica': './replica.mjs', './replica/testing': './testing.mjs' };
+  writeFileSync(join(synod, 'package.json'), JSON.stringify({ exports }));
+  writeFileSync(join(synod, 'testing.mjs'), "export * from '@synod/replica/testing';");
   writeFileSync(join(synod, 'replica.mjs'), "export * from '@synod/replica';");
 }
 

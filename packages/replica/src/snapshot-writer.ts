@@ -132,7 +132,7 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
 }
 
 /** An `async` function that returns bytes is accepted too. */
-function iteratorOf(source: unknown): Iterator<unknown> | AsyncIterator<unknown> {
+export function iteratorOf(source: unknown): Iterator<unknown> | AsyncIterator<unknown> {
   if (isPromise(source)) {
     return (async function* () {
       const arrived = await source;

@@ -1,0 +1,111 @@
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { MemoryStorage, NodeLoop, SynodError, systemClock, type MemoryNetwork } from '@synod/kernel';
+import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
+import { ReplicaNode, restoreFrom, type ReplicaNodeOptions } from '../replica-node.js';
+import { Replica } from '../replica.js';
+import type { ReplicaOptions } from '../options.js';
+
+/** How long `stop` waits for open calls, and then for another server to take the lead. */
+const stopStepMs = 500;
+
+export interface MemoryServerOptions<Command> extends Pick<ReplicaNodeOptions<Command>, 'quorumTimeoutMs' | 'report'> {
+  readonly log: MultiOptions;
+  readonly machine: Pick<
+    ReplicaOptions<Command, unknown>,
+    'apply' | 'snapshot' | 'restore' | 'snapshotEvery' | 'codec'
+  >;
+  readonly network: MemoryNetwork<MultiProtocol['message']>;
+  readonly storage: MemoryStorage;
+}
+
+/** One run of a server in memory, from its start to its stop or crash. */
+export class MemoryServer<Command, Result> {
+  readonly replica: Replica<Command, Result>;
+  /** Its disk. Once the server has ended, this is what the next start finds. */
+  storage: MemoryStorage;
+  isRunning = true;
+  /** What ended it, unless it was stopped. */
+  cause: Error | undefined;
+  readonly #options: MemoryServerOptions<Command>;
+  readonly #node: ReplicaNode<Command, Result>;
+  #loop: NodeLoop<MultiProtocol> | undefined;
+  #onEnded!: (cause: Error | undefined) => void;
+  #stopped: Promise<void> | undefined;
+
+  constructor(options: MemoryServerOptions<Command>) {
+    this.#options = options;
+    this.storage = options.storage;
+    this.#node = new ReplicaNode({
+      ...options,
+      machine: { ...options.machine, restore: restoreFrom(options.machine.restore) },
+      clock: systemClock,
+      invoke: (command, done) => this.#loop!.invoke(command, (result) => this.isRunning && done(result)),
+      onFatal: (error) => this.end(error),
+    });
+    const ended = new Promise<Error | undefined>((resolve) => (this.#onEnded = resolve));
+    const stop = () => (this.#stopped ??= this.#stop());
+    this.replica = new Replica({ server: { id: options.log.self, ended, stop }, node: this.#node });
+  }
+
+  /** Resolves once the disk has been replayed. Rejects with what ended the server before that. */
+  async start(): Promise<void> {
+    const { log, network, storage } = this.#options;
+    const transport = network.transport(log.self);
+    try {
+      this.#loop = await NodeLoop.open({
+        self: log.self,
+        definition: this.#node.definition,
+        storage,
+        clock: systemClock,
+        // The loop of a crashed server finishes its turn, which nobody may notice.
+        transport: {
+          start: (events) => this.isRunning && transport.start(events),
+          send: (messages, number) => this.isRunning && transport.send(messages, number),
+          announce: (number) => this.isRunning && transport.announce(number),
+        },
+        observer: { released: (output, input) => this.isRunning && this.#node.released(output, input) },
+        onFatal: (error) => this.end(error),
+      });
+    } catch (error) {
+      this.end(error as Error);
+    }
+    if (!this.isRunning) this.#endNode();
+    else await Promise.race([this.replica.ended, new Promise<void>((resolve) => this.#node.replay(resolve))]);
+    if (!this.isRunning) throw this.cause ?? new SynodError('unavailable', `${log.self} was stopped while it started`);
+    setImmediate(() => this.#node.goLive());
+  }
+
+  /** Ends the server at once. */
+  end(cause?: Error): void {
+    if (!this.isRunning) return;
+    this.isRunning = false;
+    this.cause = cause;
+    this.storage = new MemoryStorage(this.storage);
+    this.#options.network.leave(this.replica.id);
+    this.#endNode();
+    this.#onEnded(cause);
+  }
+
+  #endNode(): void {
+    if (!this.#loop) return;
+    void this.#loop.stop();
+    this.#node.end(this.cause);
+  }
+
+  async #stop(): Promise<void> {
+    if (!this.isRunning) return;
+    this.#node.close(new SynodError('unavailable', `${this.replica.id} is stopping; nothing was done`));
+    await this.#briefly(() => this.#node.inFlight === 0);
+    let hasRetired = false;
+    this.#node.retire(() => (hasRetired = true));
+    await this.#briefly(() => hasRetired);
+    await this.#loop?.stop();
+    await nextTurn(); // its last messages are delivered
+    this.end();
+  }
+
+  async #briefly(isDone: () => boolean): Promise<void> {
+    const deadline = performance.now() + stopStepMs;
+    while (this.isRunning && !isDone() && performance.now() < deadline) await sleep(1);
+  }
+}

@@ -1,0 +1,15 @@
+/** The rejection of `simulateStateMachine`. Its message says what differed, where, and what to look for. */
+export class StateMachineError extends Error {
+  override readonly name = 'StateMachineError';
+  /** `apply`: instances disagree although they applied the same commands. `snapshot`: a snapshot does not restore. */
+  readonly kind: 'apply' | 'snapshot';
+  /** Pass it as `seeds: [seed]` to repeat the run. */
+  readonly seed: number;
+
+  constructor(kind: 'apply' | 'snapshot', seed: number, lines: readonly string[], options?: ErrorOptions) {
+    const problem = kind === 'apply' ? '`apply` is not deterministic' : 'a snapshot does not restore';
+    super([`${problem} (seed ${seed})`, ...lines].join('\n'), options);
+    this.kind = kind;
+    this.seed = seed;
+  }
+}
