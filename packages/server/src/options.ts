@@ -2,7 +2,7 @@ import type { Cluster, ClusterServer } from '@synod/cluster';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { diskIoModes, type DiskIo } from '@synod/storage';
-import { loggerMethods, type Logger, type LogLevel } from './observation/log.js';
+import { loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
 
 /** How a server runs, whatever it serves. */
 export interface RunOptions {
@@ -51,7 +51,12 @@ export function checkOptions(options: ServerOptions): ClusterServer {
     throw wrong('id', `there is no server ${JSON.stringify(id)} in cluster ${cluster.id}: write ${names.join(', ')}`);
   }
   if (!dataDirectory) throw wrong('data directory', 'is empty: write its path');
-  const { diskIo = 'auto' } = options;
+  if (typeof dataDirectory !== 'string') throw wrong('data directory', `must be a path, got ${typeof dataDirectory}`);
+  const { diskIo = 'auto', logLevel = 'info' } = options;
+  // The logging library's own two further levels have always worked.
+  if (![...logLevels, 'trace', 'fatal'].includes(logLevel)) {
+    throw wrong('logLevel', `must be one of ${logLevels.join(', ')}, got ${JSON.stringify(logLevel)}`);
+  }
   if (!diskIoModes.includes(diskIo)) {
     throw wrong('diskIo', `must be one of ${diskIoModes.join(', ')}, got ${JSON.stringify(diskIo)}`);
   }
