@@ -113,9 +113,15 @@ export class FaultyServers implements Breakable {
     this.#swapping.delete(node);
   }
 
-  /** Starts a server that was added to the machines. */
-  start(server: NodeId): Promise<void> {
-    return this.#inTurn(server, () => this.#ensureRuns(server));
+  /** Starts a server that was added to the machines, or the replacement of one that lost its disk. */
+  start(server: NodeId, flags: readonly string[] = []): Promise<void> {
+    return this.#inTurn(server, async () => {
+      if (this.lost.delete(server)) {
+        this.#out.delete(server);
+        await rm(this.#local.directoryOf(server), { recursive: true, force: true });
+      }
+      await this.#ensureRuns(server, flags);
+    });
   }
 
   /** Ends a server with `stop`, and starts it again. Does nothing if it is down or paused. */
@@ -182,9 +188,9 @@ export class FaultyServers implements Breakable {
   }
 
   /** It has no links before it has those that it may have now. */
-  async #ensureRuns(server: NodeId): Promise<void> {
+  async #ensureRuns(server: NodeId, flags: readonly string[] = []): Promise<void> {
     if (this.#local.isRunning(server) || this.#out.has(server)) return;
-    this.#launch(server, ['--links', 'none']);
+    this.#launch(server, ['--links', 'none', ...flags]);
     await this.#local.untilAnswering(server);
     await this.#applyLinks(server);
   }

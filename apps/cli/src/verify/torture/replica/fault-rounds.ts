@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
 import { drawFrom, drawIndex, seededRandom } from '@synod/simulator';
+import { replaceServer } from '../../../cluster/replace-server.js';
 import { settleAll } from '../../../settle-all.js';
 import { drawOne, shuffled } from '../../nemesis/draw-fault.js';
 import { FailpointHunt } from '../../nemesis/failpoint-hunt.js';
@@ -16,6 +17,7 @@ import { callHost } from './host-protocol.js';
 import { stepTimeoutMs, type Host, type LocalReplicas } from './local-replicas.js';
 
 const roundSeconds = 6;
+const replaceTimeoutMs = 10_000;
 /** Rounds from one disk fault to the next, at least. */
 const roundsPerDisk = 10;
 /** The cluster grows or shrinks to one of these sizes, then to the next. */
@@ -134,7 +136,7 @@ export class FaultRounds {
     return new FailpointHunt({ snares: this.faulty.snares, servers, names, seed: this.#nextSeed(), signal }).run();
   }
 
-  /** Starts a server on wrong disks, then destroys its own. It is removed, and a new server takes its place. */
+  /** Starts a server on wrong disks, then destroys its own. It is replaced, or removed for a new server. */
   async #loseDisk(signal: AbortSignal): Promise<void> {
     const node = this.#victim();
     const swap = { kind: 'swapped-disk', node } as const;
@@ -142,9 +144,20 @@ export class FaultRounds {
     await this.#do('made', swap);
     await this.#do('healed', swap);
     await this.#do('made', { kind: drawOne(this.#random, losses), node });
+    if (!this.#options.replicaClasses.includes('membership') || this.#random() < 0.5) return this.#replace(node);
     await this.#requestRemoval(node);
     await this.#forget(node);
     if (!signal.aborted) await this.#join(await this.#addHost());
+  }
+
+  /** Gives the server a new disk, as `synod cluster replace` does. */
+  async #replace(server: NodeId): Promise<void> {
+    this.#options.tell(`replace ${server}`);
+    this.membershipChanges++;
+    await this.faulty.start(server, ['--replacement']);
+    const ask = this.#local.servers.filter((other) => other !== server).map((other) => this.#addressOf(other));
+    const order = { server, address: this.#addressOf(server), ask, timeoutMs: replaceTimeoutMs };
+    await this.#local.retry(`${server} was not replaced`, () => replaceServer(order));
   }
 
   async #addHost(): Promise<NodeId> {

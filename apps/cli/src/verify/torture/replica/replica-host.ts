@@ -19,6 +19,7 @@ const { values: flags } = parseArgs({
     options: { type: 'string' },
     data: { type: 'string' },
     links: { type: 'string' },
+    replacement: { type: 'boolean' },
     failpoint: { type: 'string', multiple: true },
   },
 });
@@ -30,6 +31,7 @@ let restores = 0;
 
 const replica = await startReplica<Write, Receipt>({
   ...{ ...options, ...faults, cluster: 'torture', dataDirectory: flags.data!, snapshotEvery, quorumTimeoutMs },
+  replacement: flags.replacement,
   apply(write, position) {
     const receipt = store.apply(write, position);
     writeSync(log, applyLogLine({ server: options.id, value: write.value, ...receipt }));
