@@ -63,6 +63,22 @@ test('a member whose known peers are all gone asks its join address again', asyn
   await event(counter, 'link-up', 'S1');
 });
 
+test('two servers that have both moved find each other through a third', async () => {
+  const stale = servers('S1', 'S2', 'S3').map((server) =>
+    server.id === 'S1' ? server : { ...server, address: counters.addressOf('S4') },
+  );
+  const [, S2] = await Promise.all(
+    stale.map(({ id }) => {
+      const own = stale.map((server) => (server.id === id ? servers(id)[0]! : server));
+      return counters.start(id, { cluster: { id: 'test', servers: own } }, (counter) => {
+        counter.dynamic = { join: [] };
+        counter.instruments.members.setPeers(stale);
+      });
+    }),
+  );
+  await event(S2!.counter, 'link-up', 'S3');
+});
+
 test('a join address that is not host:port is a configuration error', async () => {
   await expect(join('S3', ['S1'])).rejects.toMatchObject({
     code: 'config',

@@ -9,10 +9,13 @@ const askTimeoutMs = 3_000;
 
 interface DiscoveryOptions extends Pick<Instruments, 'server' | 'members' | 'events'> {
   readonly cluster: string;
-  readonly links: Pick<PeerLinks<unknown>, 'connected'>;
+  readonly links: Pick<PeerLinks<unknown>, 'connected' | 'missing' | 'addressOf'>;
 }
 
-/** Asks the join addresses for the members of the cluster, whenever this server is no member yet or has no link. */
+/**
+ * Finds the members of a cluster whose servers come and go. It asks the join addresses whenever this server is no member yet or has
+ * no link. While a member is missing it asks the others, because two servers that have both moved cannot dial each other.
+ */
 export class Discovery {
   readonly #options: DiscoveryOptions;
   readonly #closed = new AbortController();
@@ -20,6 +23,7 @@ export class Discovery {
   constructor(addresses: readonly string[], options: DiscoveryOptions) {
     this.#options = options;
     for (const address of new Set(addresses)) void this.#follow(address);
+    void this.#findMissing();
   }
 
   close(): void {
@@ -32,6 +36,19 @@ export class Discovery {
 
   get #isNeeded(): boolean {
     return !this.#closed.signal.aborted && (!this.#hasJoined || this.#options.links.connected.length === 0);
+  }
+
+  async #findMissing(): Promise<void> {
+    const { cluster, links, members } = this.#options;
+    for (let turn = 0; !this.#closed.signal.aborted; turn++) {
+      await sleep(retryMs.longest, undefined, { ref: false });
+      const { connected, missing } = links;
+      const address = links.addressOf(connected[turn % connected.length] ?? '');
+      if (address === undefined || missing.length === 0) continue;
+      const description = await this.#describe(address);
+      if (description?.cluster !== cluster) continue;
+      members.suggest(description.servers.filter(({ id }) => missing.some(({ peer }) => peer === id)));
+    }
   }
 
   async #follow(address: string): Promise<void> {
@@ -62,24 +79,29 @@ export class Discovery {
   /** Returns why the address was of no use, if so. */
   async #ask(address: string): Promise<string | undefined> {
     const { cluster, server: self, members } = this.#options;
-    let description: NodeDescription;
-    const connection = new NodeConnection(address, { useProxy: false });
-    try {
-      description = await connection.describe({ timeoutMs: askTimeoutMs, signal: this.#closed.signal });
-    } catch {
-      return 'no Synod server answers there; still trying';
-    } finally {
-      connection.close();
-    }
+    const description = await this.#describe(address);
+    if (!description) return 'no Synod server answers there; still trying';
     const { server, servers, disk } = description;
     if (description.cluster !== cluster)
       return `${server} belongs to cluster '${description.cluster}', not to '${cluster}'`;
     // All servers may be given one list of addresses, which then holds their own.
     if (server === self)
       return disk === (members.disk?.identity ?? '') ? undefined : `that server is also named ${self}`;
-    const found = servers.filter((member) => addressPattern.test(member.address));
+    const found = [...servers];
     if (found.some(({ id }) => id === server)) found.push({ id: server, address });
     if (this.#isNeeded) members.discover(address, found);
     return undefined;
+  }
+
+  async #describe(address: string): Promise<NodeDescription | undefined> {
+    const connection = new NodeConnection(address, { useProxy: false });
+    try {
+      const description = await connection.describe({ timeoutMs: askTimeoutMs, signal: this.#closed.signal });
+      return { ...description, servers: description.servers.filter((member) => addressPattern.test(member.address)) };
+    } catch {
+      return undefined;
+    } finally {
+      connection.close();
+    }
   }
 }

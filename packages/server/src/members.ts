@@ -19,6 +19,8 @@ export class Members {
   readonly #removed = new Set<NodeId>();
   /** The members that each join address named. */
   readonly #discovered = new Map<string, readonly ServerAddress[]>();
+  /** Where a peer last said that a member is, which this server could not reach. */
+  #suggested: ReadonlyMap<NodeId, string> = new Map();
   readonly #replaced = new Map<NodeId, LinkMember>();
   #links: MemberLinks | undefined;
   #disk: DiskIdentity | undefined;
@@ -84,6 +86,12 @@ export class Members {
     this.#updateLinks();
   }
 
+  /** Gives members that cannot be reached one more address to be dialled at. */
+  suggest(servers: readonly ServerAddress[]): void {
+    this.#suggested = new Map(servers.map(({ id, address }) => [id, address]));
+    this.#updateLinks();
+  }
+
   /** Drops what was discovered after the membership came to list this server. */
   endDiscovery(): void {
     if (this.#discovered.size === 0 || !this.#membership?.has(this.#self)) return;
@@ -114,7 +122,7 @@ export class Members {
   /** Where a configured, listed or discovered server may be, the most likely address first. */
   #addressesOf(id: NodeId): [string, ...string[]] {
     const discovered = [...this.#discovered.values()].flat().filter((server) => server.id === id);
-    const learned = [...discovered.map(({ address }) => address), this.#membership?.get(id)];
+    const learned = [...discovered.map(({ address }) => address), this.#membership?.get(id), this.#suggested.get(id)];
     const first = this.#replaced.get(id)?.address ?? (this.#removed.has(id) ? undefined : this.#configured.get(id));
     const last = this.#replaced.has(id) ? undefined : this.#configured.get(id);
     return [...new Set([first, ...learned, last].filter((address) => address !== undefined))] as [string, ...string[]];

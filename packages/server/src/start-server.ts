@@ -68,7 +68,8 @@ async function open<P extends ServedProtocol>(
   const log = opened.keep(openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto' }));
   links.hold(true);
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
-  const discovery = opened.keep(new Discovery(application.dynamic?.join ?? [], { ...assembly, cluster: cluster.id }));
+  const discovery =
+    application.dynamic && opened.keep(new Discovery(application.dynamic.join, { ...assembly, cluster: cluster.id }));
   const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery });
   events.writeTo(log, options.logger);
   // A peer may remember what the disk has lost. Whoever can be asked is asked before this server votes or serves.

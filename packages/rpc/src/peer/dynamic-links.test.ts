@@ -4,6 +4,7 @@ import { Station } from '@synod/kernel/testing';
 import { GrpcHost } from '../host/grpc-host.js';
 import type { LinkEvent } from './link-event.js';
 import { PeerLinks, type PeerLinksOptions } from './peer-links.js';
+import { HandMadePeer } from './testing/hand-made-peer.js';
 import { textCodec } from './testing/peer-network.js';
 
 const nowhere = '127.0.0.1:1';
@@ -129,6 +130,18 @@ describe('a second process under the name of a running peer', () => {
     const second = await start('S2', { S1: S1.address }, { since: sinceOfSecond, disk });
     expect(await second.replaced).toContain(`S2 is already running at ${S2.address}`);
     expect(S1.station.linkEvents).toEqual(['S2 up']);
+  });
+
+  test('is not refused on account of a process that answers but has not greeted', async () => {
+    const former = await HandMadePeer.listen();
+    const S1 = await start('S1', { S2: former.address });
+    (await former.next()).welcome(0n);
+    await S1.links.tried();
+    const S2 = await start('S2', { S1: S1.address });
+    await S2.links.tried();
+    former.close();
+    await S1.station.linkedTo(['S2']);
+    expect(S2.events.filter(({ kind }) => kind === 'link-refused')).toEqual([]);
   });
 
   test('takes over if it got the name later, and the first is refused', async () => {

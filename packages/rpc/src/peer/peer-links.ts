@@ -307,12 +307,14 @@ export class PeerLinks<M> implements Transport<M> {
     if (rejection) return void stream.refuse(rejection);
     const link = known ?? this.#link(hello.from, hello.address);
     // A server that joined is always ahead of the replacements known here, so it is compared with the linked process.
-    const isSuccessor = this.#members.isBehind(hello) && (!this.#dynamic || link.isSucceededBy(hello));
+    const succeeds = !this.#dynamic || link.isSucceededBy(hello);
+    const isSuccessor = succeeds && this.#members.isBehind(hello);
     const isDuplicate = isSuccessor ? undefined : link.isDuplicate(hello);
     if (isDuplicate) {
       return void isDuplicate.then((is) => {
         if (!is) stream.greetAgain(hello);
-        else if (isSuccessor === undefined) refuse(status.UNAVAILABLE, closedForNow);
+        // The process that answers may be a former disk. Until it has greeted, it proves nothing against this one.
+        else if (succeeds === undefined) refuse(status.UNAVAILABLE, closedForNow);
         else this.#refuseDuplicate(stream, link);
       });
     }
