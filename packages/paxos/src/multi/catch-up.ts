@@ -24,6 +24,8 @@ export class CatchUp {
   readonly #context: Context;
   #request: { readonly to: NodeId; readonly at: Time } | undefined;
   #download: Download | undefined;
+  /** The head at which this server learned that it is behind, and when. */
+  #behind: { readonly height: number; readonly at: Time } | undefined;
 
   constructor(context: Context) {
     this.#context = context;
@@ -33,6 +35,7 @@ export class CatchUp {
   from(peer: NodeId): void {
     const { log, peers } = this.#context;
     if (this.#request || (peers.get(peer)?.height ?? 0) <= log.head.height) return;
+    if (this.#behind?.height !== log.head.height) this.#behind = { height: log.head.height, at: this.#context.now };
     this.#ask(peer, { type: 'fetch', from: log.head.height + 1 });
   }
 
@@ -57,7 +60,12 @@ export class CatchUp {
 
   /** Gives up on a late answer. The next message from a peer that is ahead starts a new request. */
   tick(): void {
-    const { now, timeoutMs } = this.#context;
+    const { now, timeoutMs, log, linked } = this.#context;
+    if (!this.#download && this.#behind?.height === log.head.height && now - this.#behind.at > 2 * timeoutMs) {
+      // The peer that is ahead does not get the requests. The answers to a probe show who else has the blocks.
+      this.#behind = this.#request = undefined;
+      this.#context.send(linked, { type: 'probe', at: 0 });
+    }
     if (!this.#request || now - this.#request.at < timeoutMs) return;
     if (this.#download && ++this.#download.attempts < pullAttempts) this.#pull(this.#download);
     else this.#end();
