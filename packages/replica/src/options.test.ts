@@ -150,6 +150,18 @@ describe('a snapshot', () => {
   });
 });
 
+test('a server that stops does not warn that it has lost the majority', async () => {
+  cluster = await WordCluster.make(3);
+  const kinds: string[] = [];
+  const note = (_: string, { kind }: Record<string, string>) => void kinds.push(kind!);
+  const logger = { debug: note, info: note, warn: note, error: note };
+  const [S3] = await Promise.all([cluster.start('S3', { logger }), cluster.start('S1'), cluster.start('S2')]);
+  await S3.submit('b');
+  await S3.stop();
+  expect(kinds.slice(kinds.indexOf('server-stopping'))).not.toContain('majority-lost');
+  expect(kinds.at(-1)).toBe('server-stopped');
+});
+
 test('a cluster grows from one server to five and shrinks to three under load, and restarts with its old options', async () => {
   const s1 = await alone();
   const addresses = await freeAddresses(4);

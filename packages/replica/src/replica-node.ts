@@ -48,6 +48,7 @@ export class ReplicaNode<Command, Result> {
   #seen!: { route: MultiPaxos['route']; config: Config; since: number | undefined; status: ReplicaStatus };
   /** When this server last lost its leader. */
   #leaderLostAt: Time = -Infinity;
+  #isStopping = false;
   #hasEnded = false;
 
   constructor(options: ReplicaNodeOptions<Command>) {
@@ -137,6 +138,7 @@ export class ReplicaNode<Command, Result> {
 
   /** Refuses new calls with this error. */
   close(refusal: SynodError): void {
+    this.#isStopping = true;
     this.#calls.close(refusal);
   }
 
@@ -216,7 +218,7 @@ export class ReplicaNode<Command, Result> {
     }
     if (status.hasMajority !== before.hasMajority) {
       events.push('majority');
-      if (!status.hasMajority && !this.#hasEnded)
+      if (!status.hasMajority && !this.#isStopping)
         report('warn', 'majority-lost', 'no leader with a majority is in reach');
     }
     if (status.lag !== before.lag) events.push('lag');
