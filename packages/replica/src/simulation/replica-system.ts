@@ -1,7 +1,7 @@
 import { invariant, type NodeId } from '@synod/kernel';
 import { showBallot } from '@synod/paxos';
 import { multiKeys, multiMessageTypes, type Message } from '@synod/paxos/multi';
-import { drawIndex, drawSchedule, faultKinds } from '@synod/simulator';
+import { drawIndex, drawSchedule, faultKinds, faultPlan, seededRandom } from '@synod/simulator';
 import type { OperationDraw, Probe, RunningSystem, Schedule, System, Timed } from '@synod/simulator';
 import { History } from './history.js';
 import { Operator, spareOf } from './operator.js';
@@ -39,10 +39,11 @@ export const replicaSystem: System<ReplicaOperation> = {
       keptBlocks: seed % 2 === 0 ? 0 : 3,
       blockBytes: seed % 11 < 4 ? 20 : 1 << 20,
     };
-    return drawSchedule(replicaSystem, seed, options, limits, (draw) => [
+    const schedule = drawSchedule<ReplicaOperation>(replicaSystem, seed, options, limits, (draw) => [
       ...drawCalls(draw),
       ...drawChanges(draw, limits.founders),
     ]);
+    return options.faults ? schedule : withEnoughFaults(schedule);
   },
   start: (schedule, probe) => new Run(schedule, probe),
 };
@@ -185,6 +186,14 @@ class Run implements RunningSystem<ReplicaOperation> {
     });
     return true;
   }
+}
+
+/** A fault of a server that has not joined or has left does nothing, so those of the network must make up the minimum. */
+function withEnoughFaults(schedule: Schedule<ReplicaOperation>): Schedule<ReplicaOperation> {
+  const { seed, nodes, forMs, faults } = schedule;
+  const partition = Math.max(0, 5 - faults.filter((fault) => !('node' in fault)).length);
+  const more = faultPlan(seededRandom(seed, 'partitions'), { nodes, forMs, counts: { partition } });
+  return { ...schedule, faults: [...faults, ...more].sort((a, b) => a.at - b.at) };
 }
 
 function drawCalls({ random, scaled, moment }: OperationDraw): Timed<ReplicaOperation>[] {
