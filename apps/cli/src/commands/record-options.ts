@@ -57,7 +57,7 @@ export function withRecordOptions(command: Command): Command {
     .option('--json', 'print one JSON object on stdout', false);
 }
 
-export function faultsIn(text: string): readonly FaultClass[] {
+function faultsIn(text: string): readonly FaultClass[] {
   return namesIn(text, faultClassNames);
 }
 
