@@ -113,14 +113,15 @@ export class FaultyServers implements Breakable {
     this.#swapping.delete(node);
   }
 
-  /** Starts a server that was added to the machines, or the replacement of one that lost its disk. */
+  /** Starts a new server, or the replacement of a lost one, with a failpoint of `snares.ofRecovery.atServer`. */
   start(server: NodeId, flags: readonly string[] = []): Promise<void> {
     return this.#inTurn(server, async () => {
       if (this.lost.delete(server)) {
         this.#out.delete(server);
         await rm(this.#local.directoryOf(server), { recursive: true, force: true });
       }
-      await this.#ensureRuns(server, flags);
+      if (this.#local.isRunning(server) || this.#out.has(server)) return;
+      await this.#ensureRuns(server, [...flags, ...(await this.snares.beforeRecovery(server, []))]);
     });
   }
 

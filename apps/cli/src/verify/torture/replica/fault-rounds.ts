@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
+import { failpointNames } from '@synod/server';
 import { drawFrom, drawIndex, seededRandom } from '@synod/simulator';
 import { replaceServer } from '../../../cluster/replace-server.js';
 import { settleAll } from '../../../settle-all.js';
@@ -22,6 +23,8 @@ const replaceTimeoutMs = 10_000;
 const roundsPerDisk = 10;
 /** The cluster grows or shrinks to one of these sizes, then to the next. */
 const sizes = [1, 3, 3, 3, 5, 5];
+/** Armed when a server starts on an empty disk, because chance rarely interrupts the transfer of a snapshot. */
+const catchUpFailpoints = { atServer: failpointNames(['offer', 'chunk', 'blocks']), atPeers: failpointNames(['pull']) };
 
 export interface FaultRoundsOptions extends TortureOptions {
   readonly local: LocalReplicas;
@@ -52,6 +55,7 @@ export class FaultRounds {
     this.#random = seededRandom(seed, 'rounds');
     this.#size = servers === 5 ? 3 : 5;
     this.faulty = new FaultyServers({ local, lostDisk: 'stays out', seed });
+    if (options.classes.includes('kill')) this.faulty.snares.ofRecovery = catchUpFailpoints;
   }
 
   /** Whether a requested class of faults has not occurred yet. */
@@ -100,7 +104,7 @@ export class FaultRounds {
     const after = this.#local.servers.filter((server) => server !== leaver);
     await lastingAtMost(signal, roundSeconds, undefined, async (until) => {
       const change = async () => {
-        if (joiner !== undefined) await this.#join(joiner);
+        if (joiner !== undefined) await settleAll([this.#interruptTransfer(until), this.#join(joiner)]);
         if (leaver === undefined) return;
         await pause(drawFrom(this.#random, [0, roundSeconds * 500]), until);
         await this.#requestRemoval(leaver);
@@ -176,6 +180,14 @@ export class FaultRounds {
       this.faulty.start(id),
       ...(this.#random() < 0.5 ? [this.#local.retry(`${id} was not added`, add)] : []),
     ]);
+  }
+
+  /** Arms a failpoint at which the leader dies while it serves a new server. */
+  async #interruptTransfer(signal: AbortSignal): Promise<void> {
+    const [{ snares }, { leader }] = [this.faulty, this.#local];
+    const names = snares.ofRecovery.atPeers;
+    if (names.length === 0 || leader === undefined || !snares.isFree(leader)) return;
+    await snares.set(leader, drawOne(this.#random, names), roundSeconds * 1000, signal);
   }
 
   async #requestRemoval(server: NodeId): Promise<void> {
