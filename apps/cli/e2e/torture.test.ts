@@ -107,10 +107,10 @@ describe('with real servers', () => {
   );
 
   test(
-    'replicas: the history is linearizable and each write is applied once while servers crash, stop and join',
+    'replicas: the history is linearizable and each write is applied once while servers crash, stop, join and leave',
     async () => {
       // Disk faults restart a server nine times, so only a soak run has them.
-      const faults = ['--faults', isSoak ? 'all' : 'kill,stop,membership'];
+      const faults = ['--servers', '4', '--faults', isSoak ? 'all' : 'kill,stop,membership'];
       const { code, stdout, stderr } = await bench.run(
         'torture',
         'replica',
@@ -123,7 +123,8 @@ describe('with real servers', () => {
       expect(report).toMatchObject({ system: 'replica', verdict: 'good', judgement: { verdict: 'linearizable' } });
       expect(made(report, 'kill')).toBeGreaterThan(0);
       expect(report.replica?.orderlyStops).toBeGreaterThan(0);
-      expect(report.replica?.membershipChanges).toBeGreaterThan(0);
+      expect(report.replica?.membershipChanges).toBeGreaterThanOrEqual(2);
+      expect(stderr).toMatch(/ add S5\n.* remove S\d/s);
       expect(bench.files()).toEqual(['h.jsonl']);
       expect(bench.servers()).toEqual([]);
     },

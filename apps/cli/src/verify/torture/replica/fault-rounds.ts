@@ -58,10 +58,10 @@ export class FaultRounds {
     if (options.classes.includes('kill')) this.faulty.snares.ofRecovery = catchUpFailpoints;
   }
 
-  /** Whether a requested class of faults has not occurred yet. */
+  /** Whether a requested class of faults has not occurred yet. `membership` needs a removal. */
   get hasOpenClasses(): boolean {
     const { classes, replicaClasses } = this.#options;
-    const counts = { stop: this.orderlyStops, membership: this.membershipChanges };
+    const counts = { stop: this.orderlyStops, membership: this.#local.leaving.size };
     return openClasses(classes, this.faults).length > 0 || replicaClasses.some((name) => counts[name] === 0);
   }
 
