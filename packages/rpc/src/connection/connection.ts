@@ -13,6 +13,7 @@ import {
 import { SynodError } from '@synod/kernel';
 import { fromServiceError, senseless } from '../errors/wire-errors.js';
 import { GiveUp } from './give-up.js';
+import { resolveAgain, resolveEveryMs } from './resolve-again.js';
 import { clusterKey, serverKey, writeMeant } from './meant.js';
 import { defaultTimeoutMs, usesProxy, type CallOptions, type ConnectionOptions } from './call-options.js';
 
@@ -24,7 +25,9 @@ const channelOptions = {
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 200,
   // A server may come back under its name with another IP address.
-  'grpc.dns_min_time_between_resolutions_ms': 1000,
+  'grpc.dns_min_time_between_resolutions_ms': resolveEveryMs,
+  // A TXT record must not make gRPC repeat calls, and looking for one delays the end of a process.
+  'grpc.service_config_disable_resolution': 1,
   // A connection of its own, so that closing it closes nobody else's.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_channelz': 0, // nobody can ask for what it counts
@@ -205,6 +208,7 @@ export class Connection {
       const state = this.#client.getChannel().getConnectivityState(true);
       if (state === connectivityState.READY) return;
       if (state === connectivityState.TRANSIENT_FAILURE) {
+        resolveAgain(this.#client);
         this.#unreachable();
         await nextTurn(); // or who asks again at once, for ever, leaves no time in which the server could be reached
         throw new SynodError('unavailable', `${this.address} cannot be reached`);
@@ -215,10 +219,16 @@ export class Connection {
 
   #stateChange(state: connectivityState, deadline: number, giveUp: GiveUp): Promise<void> {
     return new Promise((resolve, reject) => {
-      const forget = giveUp.on(resolve);
+      const resolving = setInterval(resolveAgain, resolveEveryMs, this.#client).unref();
+      const forget = giveUp.on(() => {
+        clearInterval(resolving);
+        resolve();
+      });
       this.#client.getChannel().watchConnectivityState(state, deadline, (error) => {
         forget();
+        clearInterval(resolving);
         if (!error) return resolve();
+        if (!this.#closed.signal.aborted) resolveAgain(this.#client);
         this.#unreachable();
         reject(new SynodError('unavailable', `${this.address} did not accept the connection in time`));
       });

@@ -66,12 +66,31 @@ test('dials again at once if it hears, during an attempt that fails, that the pe
 
 test('does not wait for an attempt that hangs when it hears that the peer is there', async () => {
   dial({ handshakeMs: 100, redialMinMs: 1, redialMaxMs: 1 });
-  for (let failures = 0; failures < 4; failures++) (await peer.next()).refuse();
-  const hanging = await peer.next();
+  const hanging = await afterFourTimeouts();
   await setTimeout(120);
   dialer.dialNow();
-  expect((await peer.next()).cameAt - hanging.cameAt).toBeLessThan(1600);
+  expect((await peer.next()).cameAt - hanging.cameAt).toBeLessThan(1500);
 });
+
+test('shortens the timeout of an attempt that has just begun when it hears that the peer is there', async () => {
+  dial({ handshakeMs: 100, redialMinMs: 1, redialMaxMs: 1 });
+  const hanging = await afterFourTimeouts();
+  dialer.dialNow();
+  expect((await peer.next()).cameAt - hanging.cameAt).toBeLessThan(1500);
+});
+
+test('refusals do not lengthen the timeout of later attempts', async () => {
+  dial({ handshakeMs: 300, redialMinMs: 1, redialMaxMs: 1 });
+  for (let failures = 0; failures < 4; failures++) (await peer.next()).refuse();
+  const hanging = await peer.next();
+  expect((await peer.next()).cameAt - hanging.cameAt).toBeLessThan(4000);
+});
+
+/** An attempt that has 16 times `handshakeMs`. */
+async function afterFourTimeouts() {
+  for (let timeouts = 0; timeouts < 4; timeouts++) await peer.next();
+  return peer.next();
+}
 
 test('waits after a failure, also if it once heard that the peer is there', async () => {
   dial({ redialMinMs: 100 });

@@ -30,7 +30,7 @@ export interface DialerEvents {
 interface Attempt {
   readonly client: Client;
   readonly stream: ClientDuplexStream<LinkRequest, LinkResponse>;
-  readonly patience: NodeJS.Timeout;
+  patience: NodeJS.Timeout;
   readonly since: number;
   /** Of the peer, once it said welcome, and since when. */
   welcome: { readonly incarnation: bigint; readonly at: number } | undefined;
@@ -52,6 +52,8 @@ export class Dialer {
   #wanted = false;
   #attempt: Attempt | undefined;
   #failures = 0;
+  /** Attempts that timed out since the last welcome. */
+  #timeouts = 0;
   #redial: NodeJS.Timeout | undefined;
   #again = false;
   #failure: string | undefined;
@@ -86,7 +88,7 @@ export class Dialer {
   /** From now on, keeps a stream. */
   open(): void {
     this.#wanted = true;
-    this.#failures = 0;
+    this.#failures = this.#timeouts = 0;
     this.dialNow();
   }
 
@@ -101,18 +103,21 @@ export class Dialer {
   dialNow(): void {
     if (!this.#wanted) return;
     if (this.#attempt === undefined) return this.#dial();
-    const { welcome, since } = this.#attempt;
-    if (welcome !== undefined) return;
+    const attempt = this.#attempt;
+    if (attempt.welcome !== undefined) return;
     // An attempt that hangs belongs to the time before; a fresh one may still fail for what was true then.
-    if (performance.now() - since > this.#limits.handshakeMs) this.dialAnew();
-    else this.#again = true;
+    const leftMs = attempt.since + this.#limits.handshakeMs - performance.now();
+    if (leftMs < 0) return this.dialAnew();
+    this.#again = true;
+    clearTimeout(attempt.patience);
+    attempt.patience = this.#cancelAfter(leftMs, attempt.stream);
   }
 
   /** The peer is somewhere else from now on. */
   moveTo(address: string): void {
     if (address === this.#address) return;
     this.#address = address;
-    this.#failures = 0;
+    this.#failures = this.#timeouts = 0;
     this.dialAnew();
   }
 
@@ -178,7 +183,7 @@ export class Dialer {
     const attempt: Attempt = {
       client,
       stream,
-      patience: setTimeout(() => stream.cancel(), this.#timeoutMs()),
+      patience: this.#cancelAfter(this.#timeoutMs(), stream),
       since: performance.now(),
       welcome: undefined,
       queued: 0,
@@ -191,15 +196,26 @@ export class Dialer {
     stream.write({ content: { $case: 'hello', value: hello } });
   }
 
-  /** gRPC leaves the socket of a connection that hangs to the operating system: more patience, fewer of them. */
+  #cancelAfter(ms: number, stream: Attempt['stream']): NodeJS.Timeout {
+    return setTimeout(() => {
+      this.#timeouts++;
+      stream.cancel();
+    }, ms);
+  }
+
+  /**
+   * gRPC leaves the socket of a connection that hangs to the operating system, so each timeout doubles the next one.
+   * Refusals do not: a peer that restarts is often refused first, and then found at another IP address.
+   */
   #timeoutMs(): number {
-    return this.#limits.handshakeMs * 2 ** Math.min(this.#failures, 4);
+    return this.#limits.handshakeMs * 2 ** Math.min(this.#timeouts, 4);
   }
 
   #welcomed(attempt: Attempt, { content }: LinkResponse): void {
     if (attempt !== this.#attempt || attempt.welcome !== undefined || content === undefined) return;
     clearTimeout(attempt.patience);
     this.#failure = undefined;
+    this.#timeouts = 0;
     writeFast(attempt.stream, peerLink.requestSerialize);
     attempt.welcome = { incarnation: content.value.incarnation, at: performance.now() };
     this.#tried();

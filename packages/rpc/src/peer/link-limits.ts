@@ -8,7 +8,7 @@ export interface LinkLimits {
   readonly windowBytes: number;
   /** While more than this waits for one peer, bytes, further messages to it are dropped. */
   readonly queueBytes: number;
-  /** A stream that has not been greeted or welcomed after this time is given up; up to 16 times as long after failures. */
+  /** A stream that has not been greeted or welcomed after this time is given up; up to 16 times as long after timeouts. */
   readonly handshakeMs: number;
   /** Wait before the first redial; doubles with every failure up to `redialMaxMs`. */
   readonly redialMinMs: number;
