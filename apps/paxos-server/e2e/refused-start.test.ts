@@ -73,7 +73,7 @@ describe('a wrong cluster.yaml is refused in one line with the file, the field a
     ],
     [
       'cluster: test\nservers: [{ id: S1, adress: 127.0.0.1:7001 }]',
-      '…/wrong.yaml: servers[0]: unknown key "adress": known keys are id, address, admin',
+      '…/wrong.yaml: servers[0]: unknown key "adress": known keys are id, address, admin, tls',
     ],
   ])('%j', async (text, line) => {
     const file = join(workspace.directory, 'wrong.yaml');

@@ -8,7 +8,7 @@ const format = 'ledger-2';
 export function storeConfiguration(cluster: Cluster): StoreConfiguration {
   return {
     format,
-    configuration: writeCluster(cluster),
+    configuration: writeCluster(withoutTls(cluster)),
     difference: (text, location) => {
       const before = readCluster(text, { file: location });
       return fingerprint(before) === fingerprint(cluster) ? undefined : difference(before, cluster);
@@ -17,6 +17,11 @@ export function storeConfiguration(cluster: Cluster): StoreConfiguration {
       'Restore the data directory as it was when the server last ran, or replace the server: it cannot start with ' +
       'an empty one.',
   };
+}
+
+/** Paths of certificates belong to a machine, not to its data. */
+function withoutTls(cluster: Cluster): Cluster {
+  return { ...cluster, tls: undefined, servers: cluster.servers.map((server) => ({ ...server, tls: undefined })) };
 }
 
 function difference(before: Cluster, now: Cluster): string {

@@ -25,6 +25,8 @@ export type {
 export type { Cell, KeyedCell, KeyPattern, Tag } from '@synod/register';
 export { decodeToken, tokenIn, type Domain, type Hashed, type Token, type TokenValue } from '@synod/tokens/vocabulary';
 export type {
+  TlsCertificates,
+  TlsOptions,
   NodeDescription,
   OperationStats,
   PeerReport,

@@ -12,6 +12,7 @@ export const connectOptions: OptionNames<ConnectOptions> = {
   readFrom: true,
   lifeSignMs: true,
   useProxy: true,
+  tls: true,
 };
 export const callOptions: OptionNames<CallOptions> = { timeoutMs: true, signal: true };
 export const changeOptions: OptionNames<ChangeOptions> = { ...callOptions, retryIndefinite: true };

@@ -1,5 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { AccountId, Durability, ShortPolicy } from '@synod/ledger';
+import type { TlsOptions } from '@synod/transport/client';
 
 /** The address of one server. */
 export interface ServerAddress {
@@ -49,6 +50,11 @@ export interface ConnectOptions {
    * `no_grpc_proxy` or `no_proxy`. Default: only if the environment variable `SYNOD_USE_PROXY` is `1` or `true`.
    */
   readonly useProxy?: boolean;
+  /**
+   * Connects with TLS: `{ ca, cert, key }` as PEM, or a function that returns them, which is called for every new
+   * connection. Omit `cert` and `key` if the servers do not require a client certificate.
+   */
+  readonly tls?: TlsOptions;
 }
 
 /** Options of a single call. */

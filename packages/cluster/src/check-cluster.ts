@@ -1,3 +1,4 @@
+import { dirname, resolve } from 'node:path';
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { AccountConfig, Cluster, RegisterConfig } from './cluster.js';
 import { configError, quote, type FieldPath } from './config-error.js';
@@ -26,18 +27,41 @@ export function checkCluster(written: unknown, file: string): Cluster {
 
   checkNames(servers, ['servers'], refuse);
   checkAddresses(servers, refuse);
+  const tls = readTls(parsed.data, file, refuse);
   const ids = new Set(servers.map((server) => server.id));
   const accounts = readAccounts(ledger, ids, refuse);
   return {
     id,
-    servers: servers.map(({ id, address, admin }) => ({ id, address, admin })).sort(byId),
+    servers: servers
+      .map(({ id, address, admin, tls }) => ({ id, address, admin, ...(tls && { tls: beside(file, tls) }) }))
+      .sort(byId),
     ledger: { initial: ledger.initial ?? defaultInitial, accounts, genesis: genesis(id, accounts) },
     registers: readRegisters(registers, ids, refuse),
     tokens,
+    ...(tls && { tls }),
   };
 }
 
 type Refuse = (path: FieldPath, what: string) => Error;
+
+function readTls({ tls, servers }: WrittenCluster, file: string, refuse: Refuse): Cluster['tls'] {
+  if (!tls) {
+    const own = servers.findIndex((server) => server.tls);
+    if (own >= 0) throw refuse(['servers', own, 'tls'], 'needs a tls section, for example tls: {ca: certs/ca.pem}');
+    return undefined;
+  }
+  const { clientCertificate, ...paths } = tls;
+  if (paths.cert !== undefined || paths.key !== undefined || servers.some((server) => !server.tls)) {
+    if (paths.cert === undefined) throw refuse(['tls', 'cert'], 'is missing, for example certs/{id}.pem');
+    if (paths.key === undefined) throw refuse(['tls', 'key'], 'is missing, for example certs/{id}.key');
+  }
+  return { ...beside(file, paths), ...(clientCertificate && { clientCertificate }) };
+}
+
+/** Resolves paths that are relative to a file. */
+function beside<T extends Record<string, string>>(file: string, paths: T): T {
+  return Object.fromEntries(Object.entries(paths).map(([field, path]) => [field, resolve(dirname(file), path)])) as T;
+}
 
 function readAccounts(
   { initial = defaultInitial, accounts }: NonNullable<WrittenCluster['ledger']>,

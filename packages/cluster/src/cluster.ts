@@ -10,6 +10,18 @@ export interface Cluster {
   readonly registers: readonly RegisterConfig[];
   /** Path of a token replication scheme, as written. */
   readonly tokens: string | undefined;
+  /** Absent: connections are in plain text. */
+  readonly tls?: ClusterTls;
+}
+
+/** The PEM files of a cluster, as absolute paths. `{id}` in `cert` and `key` stands for a server's id. */
+export interface ClusterTls {
+  readonly ca: string;
+  /** Absent only if every server names its own. */
+  readonly cert?: string;
+  readonly key?: string;
+  /** Default `required`. */
+  readonly clientCertificate?: 'required' | 'optional';
 }
 
 export interface ClusterServer {
@@ -18,6 +30,8 @@ export interface ClusterServer {
   readonly address: string;
   /** `host:port` of health and metrics. */
   readonly admin: string | undefined;
+  /** Absolute paths that replace those of the cluster's `tls`. */
+  readonly tls?: { readonly cert: string; readonly key: string };
 }
 
 export interface LedgerConfig {

@@ -10,7 +10,7 @@ export type { Cluster, ClusterServer } from './cluster.js';
 export { loadCluster, readCluster } from './read-cluster.js';
 
 // Building blocks for other Synod packages.
-export type { AccountConfig, LedgerConfig, RegisterConfig } from './cluster.js';
+export type { AccountConfig, ClusterTls, LedgerConfig, RegisterConfig } from './cluster.js';
 export { configError, type FieldPath } from './config-error.js';
 export { loadText, readYaml } from './config-file.js';
 export { defaultCluster, type DefaultClusterOptions } from './default-cluster.js';

@@ -141,8 +141,8 @@ describe('refuses', () => {
   const aBalance = 'a whole number from 0 to 18446744073709551615';
 
   test.each([
-    ['no text', '', 'is not a mapping: known keys are cluster, servers, ledger, registers, tokens'],
-    ['a list', '- a', 'is not a mapping: known keys are cluster, servers, ledger, registers, tokens'],
+    ['no text', '', 'is not a mapping: known keys are cluster, servers, ledger, registers, tokens, tls'],
+    ['a list', '- a', 'is not a mapping: known keys are cluster, servers, ledger, registers, tokens, tls'],
     ['no cluster id', 'servers: [{ id: S1, address: a:1 }]', 'cluster: is missing, for example bank'],
     ['a mapping for a name', '{ cluster: {}, servers: [] }', `cluster: is not ${aName}, for example bank`],
     ['no servers', 'cluster: c', 'servers: is missing, for example [{id: S1, address: 127.0.0.1:7001}]'],
@@ -159,7 +159,7 @@ describe('refuses', () => {
     [
       'a server that is text',
       '{ cluster: c, servers: [S1] }',
-      'servers[0]: is not a mapping: known keys are id, address, admin',
+      'servers[0]: is not a mapping: known keys are id, address, admin, tls',
     ],
     ['a server without id', '{ cluster: c, servers: [{ address: a:1 }] }', 'servers[0].id: is missing, for example S1'],
     [
@@ -170,12 +170,12 @@ describe('refuses', () => {
     [
       'a misspelt key',
       '{ cluster: c, servers: [{ id: S1, adress: a:1 }] }',
-      'servers[0]: unknown key "adress": known keys are id, address, admin',
+      'servers[0]: unknown key "adress": known keys are id, address, admin, tls',
     ],
     [
       'an unknown key at the top',
       one('legder: { initial: 5 }'),
-      'unknown key "legder": known keys are cluster, servers, ledger, registers, tokens',
+      'unknown key "legder": known keys are cluster, servers, ledger, registers, tokens, tls',
     ],
     [
       'an unknown key in the ledger',
@@ -185,7 +185,7 @@ describe('refuses', () => {
     [
       'a key of every object',
       one('__proto__: { a: b }'),
-      'unknown key "__proto__": known keys are cluster, servers, ledger, registers, tokens',
+      'unknown key "__proto__": known keys are cluster, servers, ledger, registers, tokens, tls',
     ],
     ...[
       '"127.0.0.1"',

@@ -61,10 +61,27 @@ function list<T extends z.ZodType>(item: T, example: string) {
     .min(1, { error: `is empty, for example ${example}` });
 }
 
+function path(example: string) {
+  return text(/^[^\p{Cc}]+$/u, 'a path', example).meta({ pattern: '.' });
+}
+
+const tls = mapping({
+  ca: path('certs/ca.pem').describe('The root certificates that servers and clients trust'),
+  cert: path('certs/{id}.pem').optional().describe("Each server's certificate; {id} stands for its id"),
+  key: path('certs/{id}.key').optional().describe("Each server's private key; {id} stands for its id"),
+  clientCertificate: z
+    .enum(['required', 'optional'], { error: 'must be required or optional' })
+    .optional()
+    .describe('Whether clients need a certificate; required by default'),
+});
+
 const server = mapping({
   id: name('S1').describe('Unique name of the server'),
   address: address('127.0.0.1:7001').describe('host:port of clients and peers'),
   admin: address('127.0.0.1:8001').optional().describe('host:port of health and metrics'),
+  tls: mapping({ cert: path('certs/S1.pem'), key: path('certs/S1.key') })
+    .optional()
+    .describe('Certificate and key of this server, instead of those in the tls section'),
 });
 
 const account = mapping({
@@ -99,10 +116,8 @@ export const clusterSchema = mapping({
   }),
   ledger: ledger.optional(),
   registers: list(register, '[{key: "config/*", writer: S1, readers: [S1, S2, S3]}]').optional(),
-  tokens: text(/^[^\p{Cc}]+$/u, 'a path', 'tokens.yaml')
-    .meta({ pattern: '.' })
-    .optional()
-    .describe('Path of a token replication scheme'),
+  tokens: path('tokens.yaml').optional().describe('Path of a token replication scheme'),
+  tls: tls.optional().describe('Turns on TLS. Paths of PEM files, relative to this file'),
 });
 
 /** What the schema lets through: the fields as written, balances as numbers. */

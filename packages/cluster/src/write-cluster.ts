@@ -2,7 +2,7 @@ import { stringify } from 'yaml';
 import type { Cluster } from './cluster.js';
 
 /** The text of a `cluster.yaml` that `readCluster` reads back as an equal cluster. */
-export function writeCluster({ id, servers, ledger, registers, tokens }: Cluster): string {
+export function writeCluster({ id, servers, ledger, registers, tokens, tls }: Cluster): string {
   const accounts = ledger.accounts.map(({ id, home, initial }) => ({
     id,
     home,
@@ -15,6 +15,7 @@ export function writeCluster({ id, servers, ledger, registers, tokens }: Cluster
       ledger: { initial: ledger.initial, accounts },
       registers: registers.length === 0 ? undefined : registers,
       tokens,
+      tls,
     },
     { lineWidth: 0 },
   );

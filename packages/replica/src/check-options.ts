@@ -38,6 +38,7 @@ const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
   logger: true,
   console: true,
   diskIo: true,
+  tls: true,
 };
 
 export interface CheckedOptions {

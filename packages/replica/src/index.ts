@@ -7,7 +7,7 @@
 
 // The stable front.
 export { SynodError, type ErrorCode } from '@synod/kernel';
-export { DataDirectoryError, type Logger } from '@synod/server/embed';
+export { DataDirectoryError, type Logger, type ServerCertificates, type ServerTlsOptions } from '@synod/server/embed';
 export { structuredCodec } from './commands.js';
 export type { CallOptions, Codec, Position, ReplicaOptions, SubmitOptions } from './options.js';
 export type { NewServer, Replica } from './replica.js';

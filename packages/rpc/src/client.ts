@@ -8,7 +8,7 @@ export type {
   SilenceSubject,
 } from './admin/admin-backend.js';
 export { AdminConnection } from './admin/admin-connection.js';
-export { usesProxy, type CallOptions, type ConnectionOptions } from './connection/call-options.js';
+export { setDefaultTls, usesProxy, type CallOptions, type ConnectionOptions } from './connection/call-options.js';
 export type { NodeDescription, ServerAddress } from './node/node-backend.js';
 export { NodeConnection, type WatchedEvent, type WatchedMessage } from './node/node-connection.js';
 export { checkKey } from './encoding/name-checks.js';
@@ -16,3 +16,4 @@ export type { NewMember, ReplicaMember, ReplicaStatus } from './replica/replica-
 export { ReplicaConnection } from './replica/replica-connection.js';
 export type { SilenceReport } from './silence/topic.js';
 export type { Session, SessionOptions, Submission } from './session/session-stream.js';
+export type { TlsCertificates, TlsOptions } from './tls/tls-source.js';

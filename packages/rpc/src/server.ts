@@ -9,6 +9,7 @@ export type {
   SilenceSubject,
 } from './admin/admin-backend.js';
 export { adminService, type AdminServiceOptions } from './admin/admin-service.js';
+export { callerOf, type Caller } from './host/caller.js';
 export { GrpcHost, type GrpcHostOptions } from './host/grpc-host.js';
 export { silenceGrpcLog } from './host/grpc-internals.js';
 export type { GrpcService } from './host/grpc-service.js';
@@ -27,3 +28,6 @@ export { replicaService } from './replica/replica-service.js';
 export { Backlog } from './session/backlog.js';
 export { Silences, type NewSilence } from './silence/silences.js';
 export { wholeServer, type Muting, type Topic } from './silence/topic.js';
+export { namesServer, serverUnit } from './tls/certificate.js';
+export { RefusalLog } from './tls/refusal-log.js';
+export { ServerTls, type ServerCertificates, type ServerTlsOptions } from './tls/server-tls.js';

@@ -1,6 +1,15 @@
 import { systemClock, thisMoment } from '@synod/kernel';
 import { Metrics } from '@synod/metrics';
-import { Backlog, PeerLinks, Silences, wholeServer, type NodeDescription, type Topic } from '@synod/rpc/server';
+import {
+  Backlog,
+  PeerLinks,
+  RefusalLog,
+  Silences,
+  wholeServer,
+  type NodeDescription,
+  type ServerTls,
+  type Topic,
+} from '@synod/rpc/server';
 import type { Application, Build } from './application.js';
 import { AdminHandler } from './handlers/admin-handler.js';
 import { NodeHandler } from './handlers/node-handler.js';
@@ -12,6 +21,7 @@ import { Members } from './members.js';
 import type { Opened } from './opened.js';
 import { checkJoin, type ServerOptions } from './options.js';
 import type { ServedProtocol } from './served-protocol.js';
+import { openTls } from './tls.js';
 
 /** How many decided requests are kept one by one, for `Performance`. */
 const keepRequests = 100_000;
@@ -24,6 +34,13 @@ export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly trace: MessageTrace<P>;
   readonly node: NodeHandler;
   readonly admin: AdminHandler<P>;
+  readonly security: Security;
+}
+
+/** What the listener and the links share. */
+interface Security {
+  readonly tls: ServerTls | undefined;
+  readonly refusals: RefusalLog;
 }
 
 /** What may end a server, beside its machine and its storage. */
@@ -47,6 +64,9 @@ export function assemble<P extends ServedProtocol>(
   const { id: server } = options;
   const metrics = opened.keep(new Metrics({ server, now: thisMoment, keepRequests }));
   const events = new EventLog(server);
+  const tls = openTls(options, events);
+  if (tls) opened.keep(tls);
+  const security = { tls, refusals: new RefusalLog((...event) => events.add(...event)) };
   const silence: Silences = opened.keep(new Silences(systemClock, () => application.door.changes.tell('state')));
   const members = new Members(options, events);
   const instruments = { server, metrics, events, members, silence, backlog: new Backlog() };
@@ -55,12 +75,12 @@ export function assemble<P extends ServedProtocol>(
   checkJoin(options, application.dynamic?.join ?? []);
   const failpoints = new Failpoints<P>(application.failpointTypes, () => process.kill(process.pid, 'SIGKILL'));
   for (const text of options.failpoints ?? []) failpoints.arm(text);
-  const links = linksOf(options, application, instruments, ends.replaced);
+  const links = linksOf(options, application, instruments, ends.replaced, security);
   members.linkedBy(links);
   const admin = new AdminHandler({ links, failpoints, silence, application, members, stop: ends.stop });
   const trace = new MessageTrace<P>(server, (message) => application.subjectOf(message));
   const node = new NodeHandler(() => describe(options, application, members), trace.listeners, instruments);
-  return { ...instruments, application, links, failpoints, trace, node, admin };
+  return { ...instruments, application, links, failpoints, trace, node, admin, security };
 }
 
 function linksOf<P extends ServedProtocol>(
@@ -68,6 +88,7 @@ function linksOf<P extends ServedProtocol>(
   application: Application<P>,
   { events, silence, members }: Instruments,
   replaced: Ends['replaced'],
+  security: Security,
 ): PeerLinks<P['message']> {
   const { fingerprint, dynamic, codec, audiblePart = unlessSilent } = application;
   const links = new PeerLinks<P['message']>({
@@ -80,6 +101,7 @@ function linksOf<P extends ServedProtocol>(
     codec,
     audible: (message) => (silence.isEmpty ? message : audiblePart(message, (topic) => silence.mutes(topic))),
     replaced,
+    ...security,
     report: ({ level, kind, message, ...fields }) => events.add(level, kind, message, fields),
   });
   if (which === 'none') links.setLinks([]);

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressPattern } from '@synod/cluster/vocabulary';
+import { SynodError } from '@synod/kernel';
 import { NodeConnection } from '@synod/rpc/client';
-import type { NodeDescription, PeerLinks } from '@synod/rpc/server';
+import type { NodeDescription, PeerLinks, ServerTls } from '@synod/rpc/server';
 import type { Instruments } from './observation/instruments.js';
 
 const retryMs = { first: 100, longest: 1_000 };
@@ -9,6 +10,7 @@ const askTimeoutMs = 3_000;
 
 interface DiscoveryOptions extends Pick<Instruments, 'server' | 'members' | 'events'> {
   readonly cluster: string;
+  readonly tls?: ServerTls;
   readonly links: Pick<PeerLinks<unknown>, 'connected' | 'missing' | 'addressOf'>;
 }
 
@@ -46,7 +48,7 @@ export class Discovery {
       const address = links.addressOf(connected[turn % connected.length] ?? '');
       if (address === undefined || missing.length === 0) continue;
       const description = await this.#describe(address);
-      if (description?.cluster !== cluster) continue;
+      if (typeof description === 'string' || description.cluster !== cluster) continue;
       members.suggest(description.servers.filter(({ id }) => missing.some(({ peer }) => peer === id)));
     }
   }
@@ -80,7 +82,7 @@ export class Discovery {
   async #ask(address: string): Promise<string | undefined> {
     const { cluster, server: self, members } = this.#options;
     const description = await this.#describe(address);
-    if (!description) return 'no Synod server answers there; still trying';
+    if (typeof description === 'string') return `${description}; still trying`;
     const { server, servers, disk } = description;
     if (description.cluster !== cluster)
       return `${server} belongs to cluster '${description.cluster}', not to '${cluster}'`;
@@ -93,13 +95,15 @@ export class Discovery {
     return undefined;
   }
 
-  async #describe(address: string): Promise<NodeDescription | undefined> {
-    const connection = new NodeConnection(address, { useProxy: false });
+  /** Returns the description, or why there is none. */
+  async #describe(address: string): Promise<NodeDescription | string> {
+    const connection = new NodeConnection(address, { useProxy: false, tls: this.#options.tls, anyServer: true });
     try {
       const description = await connection.describe({ timeoutMs: askTimeoutMs, signal: this.#closed.signal });
       return { ...description, servers: description.servers.filter((member) => addressPattern.test(member.address)) };
-    } catch {
-      return undefined;
+    } catch (error) {
+      const isAboutTls = error instanceof SynodError && /\bTLS\b|certificate/.test(error.message);
+      return isAboutTls ? error.message : 'no Synod server answers there';
     } finally {
       connection.close();
     }

@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-export { replicaService, type ReplicaBackend } from '@synod/rpc/server';
+export { replicaService, type ReplicaBackend, type ServerCertificates, type ServerTlsOptions } from '@synod/rpc/server';
 export type { Application, Build, Recovered } from './application.js';
 export { DataDirectoryError, type StoreConfiguration, type StoreUpgrade } from './data-directory.js';
 export { RequestGate } from './handlers/request-gate.js';

@@ -38,3 +38,4 @@ export {
 
 // Deprecated names.
 export { Door } from './deprecated.js';
+export type { ServerCertificates, ServerTlsOptions } from './embed.js';

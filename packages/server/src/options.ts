@@ -1,6 +1,7 @@
 import type { Cluster, ClusterServer } from '@synod/cluster';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, type NodeId } from '@synod/kernel';
+import type { ServerTlsOptions } from '@synod/rpc/server';
 import { diskIoModes, type DiskIo } from '@synod/storage';
 import { loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
 
@@ -30,11 +31,16 @@ export interface RunOptions {
    * also held in memory. Default `auto`.
    */
   readonly diskIo?: DiskIo;
+  /**
+   * Turns on mutual TLS for peers and clients: `{ ca, cert, key }` as PEM, where `cert` names this server's id. Pass a
+   * function that returns them to renew certificates without a restart.
+   */
+  readonly tls?: ServerTlsOptions;
 }
 
 export interface ServerOptions extends RunOptions {
   /** Whose member the server is. */
-  readonly cluster: Pick<Cluster, 'id' | 'servers'>;
+  readonly cluster: Pick<Cluster, 'id' | 'servers' | 'tls'>;
   /** Which of its servers this one is. */
   readonly id: NodeId;
 }

@@ -69,8 +69,12 @@ async function open<P extends ServedProtocol>(
   links.hold(true);
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
   const discovery =
-    application.dynamic && opened.keep(new Discovery(application.dynamic.join, { ...assembly, cluster: cluster.id }));
+    application.dynamic &&
+    opened.keep(
+      new Discovery(application.dynamic.join, { ...assembly, cluster: cluster.id, tls: assembly.security.tls }),
+    );
   const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery });
+  void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
   // A peer may remember what the disk has lost. Whoever can be asked is asked before this server votes or serves.
   await Promise.race([links.tried(), server.ended, sleep(judgedWithinMs, undefined, { ref: false })]);
@@ -86,7 +90,7 @@ async function open<P extends ServedProtocol>(
 async function listen<P extends ServedProtocol>(
   { cluster, listen, allowFaults = false }: ServerOptions,
   own: ClusterServer,
-  { links, application, node, admin, metrics, backlog }: Assembly<P>,
+  { links, application, node, admin, metrics, backlog, security, events }: Assembly<P>,
 ): Promise<GrpcHost> {
   const host = await GrpcHost.listen({
     address: listen ?? own.address,
@@ -95,7 +99,12 @@ async function listen<P extends ServedProtocol>(
     server: own.id,
     calls: metrics,
     backlog,
+    ...security,
   });
+  if (!security.tls && !host.isLoopback) {
+    const risk = 'anybody who can reach this port can read and change all data; see synod init and the tls option';
+    events.add('warn', 'tls-off', `listening on ${host.address} without TLS: ${risk}`);
+  }
   host.setServing(false);
   return host;
 }

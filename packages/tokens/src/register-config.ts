@@ -18,6 +18,8 @@ export interface RegisterConfig {
   readonly tokens: readonly TokenConfig[];
   /** What the file holds that was ignored, one line each; absent if nothing was. */
   readonly notes?: readonly string[];
+  /** Absent: connections are in plain text. */
+  readonly tls?: Cluster['tls'];
 }
 
 /** The cluster of a replication scheme that stands for itself. */
@@ -81,12 +83,12 @@ function ofScheme({ tokens, nodes, notes }: TokenScheme): RegisterConfig {
   return { id: schemeCluster, servers, registers: [], tokens, ...(notes && { notes }) };
 }
 
-function ofCluster({ id, servers, registers }: Cluster, tokens: readonly TokenConfig[]): RegisterConfig {
+function ofCluster({ id, servers, registers, tls }: Cluster, tokens: readonly TokenConfig[]): RegisterConfig {
   const patterns = registers.map(({ key, writer, readers }) => {
     const replicas = [...new Set(writer === 'any' ? readers : [writer, ...readers])].sort(compareNatural);
     return { key, writer, replicas };
   });
-  return { id, servers, registers: patterns, tokens };
+  return { id, servers, registers: patterns, tokens, ...(tls && { tls }) };
 }
 
 /** Schemes name access points, clusters give them ids. */

@@ -39,12 +39,12 @@ export class Servers {
   #closed = false;
 
   /** Throws `SynodError` `invalid_argument`. */
-  constructor({ servers, cluster, lifeSignMs, useProxy }: ConnectOptions) {
+  constructor({ servers, cluster, lifeSignMs, useProxy, tls }: ConnectOptions) {
     if (servers.length === 0) throw new SynodError('invalid_argument', 'servers: at least one address is required');
     if (lifeSignMs !== undefined && !(lifeSignMs > 0)) {
       throw new SynodError('invalid_argument', `lifeSignMs: must be greater than 0, got ${lifeSignMs}`);
     }
-    this.#options = { cluster, lifeSignMs, useProxy, unreachable: () => void this.#seek() };
+    this.#options = { cluster, lifeSignMs, useProxy, tls, unreachable: () => void this.#seek() };
     this.#given = servers.map((server) => {
       const named = typeof server === 'string' ? { address: server } : server;
       if (!isAddress(named.address)) {

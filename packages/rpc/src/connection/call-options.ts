@@ -1,3 +1,5 @@
+import type { TlsOptions, TlsSource } from '../tls/tls-source.js';
+
 /** Every call: how long to wait, and how to give up. */
 export interface CallOptions {
   /** Milliseconds; default 10,000 for calls, none for streams. */
@@ -15,6 +17,10 @@ export interface ConnectionOptions {
    * `no_grpc_proxy` or `no_proxy`. Default: only if the environment variable `SYNOD_USE_PROXY` is `1` or `true`.
    */
   readonly useProxy?: boolean;
+  /** Connects with TLS. Default: plain text, unless `setDefaultTls` says otherwise. */
+  readonly tls?: TlsOptions | TlsSource;
+  /** Accepts the certificate of any server of the CA, whatever it names. For a server that looks for its peers. */
+  readonly anyServer?: boolean;
   /** Told whenever the server can not be connected to for a call, or ends it as `UNAVAILABLE`. */
   readonly unreachable?: () => void;
 }
@@ -22,6 +28,18 @@ export interface ConnectionOptions {
 /** Whether a connection with these options follows the proxy variables. */
 export function usesProxy({ useProxy }: ConnectionOptions): boolean {
   return useProxy ?? ['1', 'true'].includes(process.env['SYNOD_USE_PROXY'] ?? '');
+}
+
+let defaultTls: (address: string) => TlsOptions | undefined = () => undefined;
+
+/** Chooses the TLS of every later connection of this process that has no `tls` option. For executables, not libraries. */
+export function setDefaultTls(choose: (address: string) => TlsOptions | undefined): void {
+  defaultTls = choose;
+}
+
+/** The TLS of a connection to this address; undefined for plain text. */
+export function tlsOf({ tls }: ConnectionOptions, address: string): ConnectionOptions['tls'] {
+  return tls === undefined ? defaultTls(address) : tls;
 }
 
 /** Deadline of calls that name none. */

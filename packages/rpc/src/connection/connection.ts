@@ -12,10 +12,13 @@ import {
 } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { fromServiceError, senseless } from '../errors/wire-errors.js';
+import { holderOf, whyNotServer } from '../tls/certificate.js';
+import { TlsCredentials, whyNotServerAt } from '../tls/tls-credentials.js';
+import { sourceOf, type TlsSource } from '../tls/tls-source.js';
 import { GiveUp } from './give-up.js';
 import { resolveAgain, resolveEveryMs } from './resolve-again.js';
 import { clusterKey, serverKey, writeMeant } from './meant.js';
-import { defaultTimeoutMs, usesProxy, type CallOptions, type ConnectionOptions } from './call-options.js';
+import { defaultTimeoutMs, tlsOf, usesProxy, type CallOptions, type ConnectionOptions } from './call-options.js';
 
 /** What a client asks of its channel. grpc-js would wait up to two minutes before it tries a dead server again. */
 const channelOptions = {
@@ -60,12 +63,23 @@ export class Connection {
   readonly #metadata = new Metadata();
   readonly #closed = new AbortController();
   readonly #unreachable: () => void;
+  readonly #tls: TlsSource | undefined;
+  readonly #credentials: TlsCredentials | undefined;
+  #server: string | undefined;
 
+  /** Throws `SynodError` `config` if the certificates cannot be used. */
   constructor(address: string, options: ConnectionOptions = {}) {
     const { cluster, lifeSignMs = 15_000, unreachable = () => {} } = options;
     this.address = address;
     this.#unreachable = unreachable;
-    this.#client = new Client(address, credentials.createInsecure(), {
+    const tls = tlsOf(options, address);
+    this.#tls = tls === undefined ? undefined : sourceOf(tls);
+    this.#credentials =
+      this.#tls &&
+      new TlsCredentials(this.#tls, address, (certificate, host) =>
+        options.anyServer ? whyNotServer(holderOf(certificate)) : whyNotServerAt(certificate, host, this.#server),
+      );
+    this.#client = new Client(address, this.#credentials ?? credentials.createInsecure(), {
       ...channelOptions,
       ...keepalive(lifeSignMs),
       'grpc.enable_http_proxy': usesProxy(options) ? 1 : 0,
@@ -75,6 +89,7 @@ export class Connection {
 
   /** From now on calls name this server: another one that is at its address refuses them with `unavailable`. */
   means(server: string): void {
+    this.#server = server;
     writeMeant(this.#metadata, serverKey, server);
   }
 
@@ -211,10 +226,18 @@ export class Connection {
         resolveAgain(this.#client);
         this.#unreachable();
         await nextTurn(); // or who asks again at once, for ever, leaves no time in which the server could be reached
-        throw new SynodError('unavailable', `${this.address} cannot be reached`);
+        throw this.#whyUnreachable();
       }
       await this.#stateChange(state, deadline, giveUp);
     }
+  }
+
+  /** Certificates that never worked are a mistake that no retry mends. Otherwise another server may still answer. */
+  #whyUnreachable(): SynodError {
+    const failure = this.#credentials?.failure;
+    if (failure === undefined) return new SynodError('unavailable', `${this.address} cannot be reached`);
+    const code = this.#tls?.hasWorked ? 'unavailable' : 'refused';
+    return new SynodError(code, `no TLS connection to ${this.address}: ${failure}`);
   }
 
   #stateChange(state: connectivityState, deadline: number, giveUp: GiveUp): Promise<void> {

@@ -38,6 +38,12 @@ export function widenWindows(services: readonly GrpcService[]): CallWatcher {
   };
 }
 
+/** Refuses calls on a connection that was accepted between the bind and the start of TLS. */
+export const refusePlainText: CallWatcher = (_, call) =>
+  streamOf(call).session?.encrypted
+    ? undefined
+    : { arrived: () => new SynodError('unavailable', 'the server is starting, and requires TLS') };
+
 /** Refuses calls whose clients mean another one than `name`. Who names none is trusted. */
 function refuseOthers(key: string, name: string, refusal: (other: string) => SynodError): CallWatch {
   return {

@@ -1,13 +1,19 @@
 import { readFileSync } from 'node:fs';
+import type { Http2Session } from 'node:http2';
+import type { AddressInfo } from 'node:net';
 import { Server, ServerCredentials, type handleBidiStreamingCall } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import type { Backlog } from '../session/backlog.js';
 import { readFast } from '../stream/fast-path.js';
+import { RefusalLog } from '../tls/refusal-log.js';
+import type { ServerTls } from '../tls/server-tls.js';
+import { TlsAcceptor } from '../tls/tls-acceptor.js';
 import { CallGuard } from './call-guard.js';
 import { watchCalls } from './call-watch.js';
-import { countCalls, refuseForOthers, refuseOtherClusters, widenWindows } from './call-watchers.js';
+import { countCalls, refuseForOthers, refuseOtherClusters, refusePlainText, widenWindows } from './call-watchers.js';
+import { addressOf } from './caller.js';
 import { Connections } from './connections.js';
-import { checkGrpcInternals } from './grpc-internals.js';
+import { checkGrpcInternals, listenersOf } from './grpc-internals.js';
 import type { GrpcService } from './grpc-service.js';
 import { Health } from './health.js';
 import { channelOptions, defaultLimits, type GrpcLimits } from './limits.js';
@@ -26,10 +32,16 @@ export interface GrpcHostOptions {
   readonly limits?: Partial<GrpcLimits>;
   /** What the services' operations hold: while it is full, clients that read nothing are cut sooner. */
   readonly backlog?: Backlog;
+  /** Without it, connections are in plain text. */
+  readonly tls?: ServerTls;
+  /** Receives the connections that fail because of TLS, or the lack of it. */
+  readonly refusals?: RefusalLog;
 }
 
 /** So long clients have to hear that their connections end. */
 const goodbyeMs = 200;
+/** nghttp2's error for a connection that does not begin as HTTP/2. */
+const badClientMagic = -903;
 
 /** A listening gRPC server, with health and reflection. */
 export class GrpcHost {
@@ -39,13 +51,18 @@ export class GrpcHost {
   readonly #hostname: string;
   readonly #guard: CallGuard;
   #port = 0;
+  #acceptors: readonly TlsAcceptor[] = [];
   #connections: Connections | undefined;
 
-  private constructor({ address, services, cluster, server, calls, backlog }: GrpcHostOptions, limits: GrpcLimits) {
+  private constructor(
+    { address, services, cluster, server, calls, backlog, tls }: GrpcHostOptions,
+    limits: GrpcLimits,
+  ) {
     this.#services = services;
     this.#hostname = splitAddress(address);
     this.#guard = new CallGuard(limits, { backlog, essential: services.filter(({ essential }) => essential) });
     const watchers = [this.#guard.watcher];
+    if (tls) watchers.push(refusePlainText);
     const wide = services.filter(({ windowBytes }) => windowBytes !== undefined);
     if (wide.length > 0) watchers.push(widenWindows(wide));
     if (calls) watchers.push(countCalls(calls, new Set(services.flatMap(countedByItself))));
@@ -73,8 +90,34 @@ export class GrpcHost {
       throw error;
     });
     const most = limits.maxConnections ?? connectionsAtMost();
+    host.#secure(options, most);
     host.#connections = new Connections(host.#server, most, () => host.#guard.connections);
     return host;
+  }
+
+  #secure({ tls, refusals = new RefusalLog() }: GrpcHostOptions, most: number): void {
+    const listeners = listenersOf(this.#server);
+    if (tls) {
+      const waiting = Math.min(Math.ceil(most / 2), 4_096);
+      this.#acceptors = listeners.map((listener) => new TlsAcceptor(listener, tls, refusals, waiting));
+      return;
+    }
+    for (const listener of listeners) {
+      listener.on('session', (session: Http2Session) => {
+        const address = addressOf(session.socket);
+        session.on('error', ({ errno }: NodeJS.ErrnoException) => {
+          if (errno === badClientMagic) refusals.add(address, 'it is not plain-text gRPC, and this server has no TLS');
+        });
+      });
+    }
+  }
+
+  /** Whether only this machine can connect. */
+  get isLoopback(): boolean {
+    return listenersOf(this.#server).every((listener) => {
+      const bound: AddressInfo | string | null = listener.address();
+      return typeof bound !== 'object' || bound === null || /^(::1$|(::ffff:)?127\.)/.test(bound.address);
+    });
   }
 
   /** `host:port`, with the port that was taken. */
@@ -94,6 +137,7 @@ export class GrpcHost {
   /** Refuses new calls, ends streams, lets running calls finish for at most `graceMs` (default 2,000). */
   async close(graceMs = 2_000): Promise<void> {
     this.setServing(false);
+    for (const acceptor of this.#acceptors) acceptor.close();
     for (const service of [...this.#services, this.#health.service]) service.close?.();
     await new Promise<void>((resolve) => {
       const timers = [

@@ -11,6 +11,7 @@ import { peerLink } from '../encoding/link-frames.js';
 import { codeIn } from '../errors/wire-errors.js';
 import type { Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import { writeFast } from '../stream/fast-path.js';
+import type { TlsCredentials } from '../tls/tls-credentials.js';
 import { pack, packNumber, type Packed } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
 
@@ -22,13 +23,16 @@ export interface DialerEvents {
   changed(): void;
   /** The peer will not have this node, and says why; by its code too, if programs are to know. */
   refused(reason: string, code: ErrorCode | undefined): void;
-  /** An attempt ended without a welcome or a refusal. */
-  unreachable(reason: string): void;
+  /** An attempt ended without a welcome or a refusal. `isTls`: the other end did not prove that it is the peer. */
+  unreachable(reason: string, isTls?: boolean): void;
+  /** Makes the credentials of an attempt. Without it, attempts are in plain text. */
+  readonly credentials?: (address: string) => TlsCredentials;
 }
 
 /** One stream to a peer, from the dial to its end. */
 interface Attempt {
   readonly client: Client;
+  readonly tls: TlsCredentials | undefined;
   readonly stream: ClientDuplexStream<LinkRequest, LinkResponse>;
   patience: NodeJS.Timeout;
   readonly since: number;
@@ -177,11 +181,13 @@ export class Dialer {
   #dial(): void {
     clearTimeout(this.#redial);
     this.#again = false;
-    const client = new Client(this.#address, credentials.createInsecure(), channelOptions(this.#limits));
+    const tls = this.#events.credentials?.(this.#address);
+    const client = new Client(this.#address, tls ?? credentials.createInsecure(), channelOptions(this.#limits));
     const stream = client.makeBidiStreamRequest(peerLink.path, peerLink.requestSerialize, peerLink.responseDeserialize);
     const hello = this.#hello();
     const attempt: Attempt = {
       client,
+      tls,
       stream,
       patience: this.#cancelAfter(this.#timeoutMs(), stream),
       since: performance.now(),
@@ -225,9 +231,12 @@ export class Dialer {
   #ended(attempt: Attempt, { code, details, metadata }: StatusObject): void {
     if (attempt !== this.#attempt) return;
     const { welcome } = attempt;
-    if (welcome === undefined) this.#failure = failureReason(code, details);
+    const distrust = attempt.tls?.failure;
+    if (welcome === undefined) this.#failure = distrust ?? failureReason(code, details);
     this.#abandon(attempt);
     if (code === status.FAILED_PRECONDITION) this.#events.refused(details, codeIn(metadata));
+    else if (code === status.UNAUTHENTICATED) this.#events.refused(details, undefined);
+    else if (welcome === undefined && distrust !== undefined) this.#events.unreachable(distrust, true);
     else if (welcome === undefined) this.#events.unreachable(failureReason(code, details));
     this.#tried();
     if (!this.#wanted || this.#attempt !== undefined) return;

@@ -46,11 +46,11 @@ export class LinkLog {
     this.#report({ level: 'warn', kind: 'link-unreachable', peer, message, address, reason });
   }
 
-  refused(peer: NodeId, address: string, reason: string): void {
+  refused(peer: NodeId, address: string, reason: string, what = `${peer} refuses this node`): void {
     this.#failures.set(peer, reason);
     if (this.#refusals.get(peer) === reason) return;
     this.#refusals.set(peer, reason);
-    const message = `${peer} refuses this node: ${reason}`;
+    const message = `${what}: ${reason}`;
     this.#report({ level: 'error', kind: 'link-refused', peer, message, address, reason });
   }
 

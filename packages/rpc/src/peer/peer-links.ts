@@ -26,33 +26,16 @@ import {
   type LinkIdentity,
 } from './handshake.js';
 import { decodeFrom, InboundStream, type Receiver } from './inbound-stream.js';
-import type { LinkEvent, MissingPeer } from './link-event.js';
+import type { MissingPeer } from './link-event.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
 import { LinkLog } from './link-log.js';
 import { LinkMembers, supersededBy, type LinkMember } from './link-members.js';
 import { Outbox } from './outbox.js';
 import { closedForNow, PeerLink } from './peer-link.js';
+import type { PeerLinksOptions } from './peer-links-options.js';
+import { authenticated, credentialsFor, type PeerTlsOptions } from './peer-tls.js';
 
-export interface PeerLinksOptions<M> extends LinkIdentity {
-  /** Where the other nodes listen, `host:port`. This node itself may stand among them. */
-  readonly peers: ReadonlyMap<NodeId, string>;
-  /**
-   * Lets the peers change: see `setPeers`. A node that is not listed may then link as a guest, and a peer that cannot be reached is
-   * dialled where its hello says. `address` returns this node's own `host:port`, for its hellos.
-   */
-  readonly dynamic?: { readonly address: () => string };
-  readonly codec: MessageCodec<M>;
-  readonly limits?: Partial<LinkLimits>;
-  /**
-   * Asked for every message that is to be sent: what is sent of it. The rest vanishes without a word; undefined: all of
-   * it. Default: all is sent.
-   */
-  readonly audible?: (message: M) => M | undefined;
-  /** Told what happens to the links. */
-  readonly report?: (event: LinkEvent) => void;
-  /** Told, perhaps more than once, when another disk has taken this node's place for good, or another process holds it. */
-  readonly replaced?: (reason: string) => void;
-}
+export type { PeerLinksOptions };
 
 /**
  * Carries messages between the nodes of a cluster: one long-lived gRPC stream per direction and pair, one frame per
@@ -71,6 +54,7 @@ export class PeerLinks<M> implements Transport<M> {
   readonly #outbox: Outbox<M>;
   readonly #log: LinkLog;
   readonly #replaced: (reason: string) => void;
+  readonly #security: PeerTlsOptions;
   readonly #members = new LinkMembers();
   #disk: DiskIdentity = nameless;
   readonly #links: Map<NodeId, PeerLink>;
@@ -84,7 +68,9 @@ export class PeerLinks<M> implements Transport<M> {
   #held = false;
 
   constructor(options: PeerLinksOptions<M>) {
-    const { peers, dynamic, codec, limits, audible = (message) => message, report, replaced, ...own } = options;
+    const { peers, dynamic, codec, limits, audible = (same) => same, report, replaced, ...rest } = options;
+    const { tls, refusals, ...own } = rest;
+    this.#security = { tls, refusals };
     this.#own = own;
     this.#dynamic = dynamic;
     this.#codec = codec;
@@ -242,13 +228,15 @@ export class PeerLinks<M> implements Transport<M> {
       return helloTo(peer, this.#own, this.#started().standing, this.#disk, ownAddress);
     };
     const dialer = new Dialer(address, hello, this.#limits, {
+      credentials: credentialsFor(peer, this.#security),
       changed: () => link.judge(),
       refused: (reason, code) => {
         this.#refused(link, reason, code);
         if (this.#dynamic) link.tryElsewhere();
       },
-      unreachable: (reason) => {
-        if (!this.#guests.has(link)) this.#log.unreachable(peer, link.address, reason);
+      unreachable: (reason, isTls) => {
+        if (isTls) this.#log.refused(peer, link.address, reason, `no TLS connection to ${peer} at ${link.address}`);
+        else if (!this.#guests.has(link)) this.#log.unreachable(peer, link.address, reason);
         if (this.#dynamic) link.tryElsewhere();
       },
     });
@@ -286,7 +274,7 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   #accept(call: ServerDuplexStream<LinkRequest, LinkResponse>): void {
-    new InboundStream(call, this.#limits, (stream, hello) => this.#greet(stream, hello));
+    new InboundStream(call, this.#limits, authenticated(call, this.#security, this.#greet.bind(this)));
   }
 
   #greet(stream: InboundStream, hello: Hello): Receiver | undefined {

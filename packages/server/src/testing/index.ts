@@ -6,3 +6,4 @@ export { flipBitIn } from './flip-bit.js';
 export { ServerProcess, type Exit, type LogLine } from './server-process.js';
 export { newPlace, ServerWorkspace, type Place } from './server-workspace.js';
 export { Successor } from './successor.js';
+export { TestCa, type TestCertificates } from '@synod/rpc/testing';

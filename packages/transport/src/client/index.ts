@@ -3,6 +3,7 @@ export {
   checkKey,
   NodeConnection,
   ReplicaConnection,
+  setDefaultTls,
   usesProxy,
   type CallOptions,
   type ConnectionOptions,
@@ -22,6 +23,8 @@ export {
   type SilenceReport,
   type SilenceSubject,
   type Submission,
+  type TlsCertificates,
+  type TlsOptions,
   type WatchedEvent,
   type WatchedMessage,
 } from '@synod/rpc/client';

@@ -1,0 +1,36 @@
+import type { Http2Session } from 'node:http2';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { http2StreamOf } from '../stream/layers.js';
+import { holderOf, type Holder } from '../tls/certificate.js';
+
+/** The other end of a call. It has a name only if it has shown a certificate that the CA has signed. */
+export interface Caller extends Holder {
+  /** `host:port` */
+  readonly address: string;
+}
+
+const unknown: Caller = { name: undefined, address: 'an unknown address' };
+const callers = new WeakMap<Http2Session, Caller>();
+
+/**
+ * Who makes a call, given as a handler or an interceptor sees it. All calls of a connection get the same object. Ask
+ * when the call begins: one that has ended has lost its connection, and with it its name.
+ */
+export function callerOf(call: object): Caller {
+  const session = http2StreamOf(call)?.session;
+  if (!session || session.destroyed) return (session && callers.get(session)) ?? unknown;
+  let caller = callers.get(session);
+  if (!caller) {
+    const socket = session.socket as TLSSocket;
+    const holder = socket.authorized ? holderOf(socket.getPeerCertificate()) : { name: undefined };
+    callers.set(session, (caller = { ...holder, address: addressOf(socket) }));
+  }
+  return caller;
+}
+
+/** `host:port` of the other end of a socket. */
+export function addressOf({ remoteAddress: host, remotePort }: Socket): string {
+  if (host === undefined) return unknown.address;
+  return `${host.includes(':') ? `[${host}]` : host}:${remotePort}`;
+}

@@ -1,0 +1,27 @@
+import type { NodeId } from '@synod/kernel';
+import type { MessageCodec } from '../encoding/message-codec.js';
+import type { LinkIdentity } from './handshake.js';
+import type { LinkEvent } from './link-event.js';
+import type { LinkLimits } from './link-limits.js';
+import type { PeerTlsOptions } from './peer-tls.js';
+
+export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
+  /** Where the other nodes listen, `host:port`. This node itself may stand among them. */
+  readonly peers: ReadonlyMap<NodeId, string>;
+  /**
+   * Lets the peers change: see `setPeers`. A node that is not listed may then link as a guest, and a peer that cannot be reached is
+   * dialled where its hello says. `address` returns this node's own `host:port`, for its hellos.
+   */
+  readonly dynamic?: { readonly address: () => string };
+  readonly codec: MessageCodec<M>;
+  readonly limits?: Partial<LinkLimits>;
+  /**
+   * Asked for every message that is to be sent: what is sent of it. The rest vanishes without a word; undefined: all of
+   * it. Default: all is sent.
+   */
+  readonly audible?: (message: M) => M | undefined;
+  /** Told what happens to the links. */
+  readonly report?: (event: LinkEvent) => void;
+  /** Told, perhaps more than once, when another disk has taken this node's place for good, or another process holds it. */
+  readonly replaced?: (reason: string) => void;
+}

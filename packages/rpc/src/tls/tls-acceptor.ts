@@ -1,0 +1,150 @@
+import { constants } from 'node:crypto';
+import { createServer as createHttp2Server, type ServerHttp2Session } from 'node:http2';
+import type { Server as Listener, Socket } from 'node:net';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { status } from '@grpc/grpc-js';
+import { SynodError } from '@synod/kernel';
+import { toStatus } from '../errors/wire-errors.js';
+import { addressOf } from '../host/caller.js';
+import { whyUntrusted } from './certificate.js';
+import type { RefusalLog } from './refusal-log.js';
+import type { ServerTls } from './server-tls.js';
+import type { LoadedTls } from './tls-source.js';
+
+/** The first byte of every TLS connection. */
+const handshakeRecord = 22;
+/** A connection that is not admitted in this time is closed. */
+const admitWithinMs = 10_000;
+/** How long a refused connection is answered. */
+const refusalMs = 1_000;
+const hungUp = "it hung up during the TLS handshake, and may not accept this server's certificate";
+
+/**
+ * Puts TLS in front of a listener of grpc-js, which then sees only admitted connections. The others get their reason as
+ * the status of every call, because a TLS alert would reach the user of a gRPC library as a bare `UNAVAILABLE`.
+ */
+export class TlsAcceptor {
+  readonly #tls: ServerTls;
+  readonly #log: RefusalLog;
+  readonly #most: number;
+  readonly #serve: (socket: TLSSocket) => void;
+  /** The connections that are not admitted, oldest first, by the address of their other end. */
+  readonly #waiting = new Map<string, { readonly socket: Socket; readonly timer: NodeJS.Timeout }>();
+  /** For the log: a socket that has failed no longer knows its address. */
+  readonly #addresses = new WeakMap<object, string>();
+  #handshaker: { readonly loaded: LoadedTls; readonly server: Server } | undefined;
+  #isClosed = false;
+
+  /** `most`: how many connections may wait for admission. Above it the oldest is closed, so they cannot keep peers out. */
+  constructor(listener: Listener, tls: ServerTls, log: RefusalLog, most: number) {
+    this.#tls = tls;
+    this.#log = log;
+    this.#most = most;
+    const handlers = listener.listeners('connection') as ((socket: Socket) => void)[];
+    this.#serve = (socket) => handlers.forEach((handler) => handler.call(listener, socket));
+    listener.removeAllListeners('connection').on('connection', (socket: Socket) => this.#accept(socket));
+  }
+
+  /** Ends the connections that are not admitted. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { socket } of this.#waiting.values()) socket.destroy();
+  }
+
+  #accept(socket: Socket): void {
+    socket.on('error', () => {}).setNoDelay();
+    if (this.#isClosed || socket.remoteAddress === undefined) return void socket.destroy();
+    const key = keyOf(socket);
+    const address = addressOf(socket);
+    this.#waiting.get(key)?.socket.destroy();
+    this.#stopWaiting(key);
+    this.#waiting.set(key, { socket, timer: setTimeout(() => socket.destroy(), admitWithinMs).unref() });
+    socket.once('close', () => this.#waiting.get(key)?.socket === socket && this.#stopWaiting(key));
+    for (const [oldest, waiting] of this.#waiting) {
+      if (this.#waiting.size <= this.#most) break;
+      waiting.socket.destroy();
+      this.#stopWaiting(oldest);
+    }
+    socket.once('readable', () => {
+      const first = socket.read() as Buffer | null;
+      if (!first) return void socket.destroy(); // a probe of the port
+      socket.unshift(first);
+      if (first[0] === handshakeRecord) this.#handshake(socket, address);
+      else this.#refuse(socket, address, 'the server requires TLS, but the connection is in plain text');
+    });
+  }
+
+  #stopWaiting(key: string): void {
+    clearTimeout(this.#waiting.get(key)?.timer);
+    this.#waiting.delete(key);
+  }
+
+  #handshake(socket: Socket, address: string): void {
+    const loaded = this.#tls.current();
+    if (this.#handshaker?.loaded !== loaded) this.#handshaker = { loaded, server: this.#serverFor(loaded) };
+    this.#addresses.set(socket, address);
+    this.#handshaker.server.emit('connection', socket);
+  }
+
+  #serverFor({ pem }: LoadedTls): Server {
+    const server = createServer({
+      ...pem,
+      minVersion: 'TLSv1.2',
+      ALPNProtocols: ['h2'],
+      requestCert: true,
+      rejectUnauthorized: false, // `#admit` reads the verdict
+      secureOptions: constants.SSL_OP_NO_TICKET, // a resumed session would skip the check of the certificate
+    });
+    server.on('secureConnection', (socket) => this.#admit(socket));
+    server.on('tlsClientError', ({ reason }: Error & { reason?: string }, socket) => {
+      const address = this.#addresses.get((socket as TLSSocket & { _parent?: object })._parent ?? socket);
+      socket.destroy();
+      if (this.#isClosed) return;
+      this.#log.add(address ?? 'an unknown address', reason ? `the TLS handshake failed: ${reason}` : hungUp);
+    });
+    return server;
+  }
+
+  #admit(socket: TLSSocket): void {
+    socket.on('error', () => {});
+    const address = addressOf(socket);
+    const problem = this.#problemWith(socket);
+    if (problem !== undefined) return this.#refuse(socket, address, problem);
+    this.#stopWaiting(keyOf(socket));
+    // With TLS 1.3 a client's side of the handshake is complete before it judges the server's certificate.
+    socket.once('close', () => socket.bytesRead === 0 && !this.#isClosed && this.#log.add(address, hungUp));
+    this.#serve(socket);
+  }
+
+  #problemWith(socket: TLSSocket): string | undefined {
+    if (socket.authorized) return undefined;
+    const certificate = socket.getPeerCertificate();
+    if ((certificate as Partial<typeof certificate> | null)?.raw) {
+      return whyUntrusted(socket.authorizationError, certificate, 'the server');
+    }
+    return this.#tls.requiresClientCertificate ? 'the server requires a client certificate, but got none' : undefined;
+  }
+
+  #refuse(socket: Socket, address: string, reason: string): void {
+    this.#log.add(address, reason);
+    const headers = {
+      ':status': 200,
+      'content-type': 'application/grpc',
+      'grpc-status': status.UNAUTHENTICATED,
+      'grpc-message': encodeURI(Buffer.from(reason).toString()),
+      ...toStatus(new SynodError('refused', reason)).metadata.toHttp2Headers(),
+    };
+    createHttp2Server({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 100 } })
+      .on('session', (session: ServerHttp2Session) => setTimeout(() => session.close(), refusalMs).unref())
+      .on('stream', (stream) => {
+        stream.on('error', () => {}).resume();
+        if (!stream.destroyed && !stream.closed) stream.respond(headers, { endStream: true });
+      })
+      .emit('connection', socket);
+  }
+}
+
+/** The same for a TCP socket and the TLS socket on top of it. */
+function keyOf(socket: Socket): string {
+  return `${addressOf(socket)} ${socket.localAddress}`;
+}

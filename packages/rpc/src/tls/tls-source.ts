@@ -1,0 +1,100 @@
+import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { SynodError } from '@synod/kernel';
+import { parseCertificates } from './certificate.js';
+
+/** The certificates of one end of a connection. Each is PEM, as text or bytes, and not a path. */
+export interface TlsCertificates {
+  /** The root certificates that the other end's certificate must lead to. */
+  readonly ca: string | Uint8Array;
+  /** This end's certificate, followed by any intermediates. */
+  readonly cert?: string | Uint8Array | undefined;
+  /** The private key of `cert`, without a passphrase. */
+  readonly key?: string | Uint8Array | undefined;
+}
+
+/** A client's certificates, or a function that returns the current ones. It is called for every new connection. */
+export type TlsOptions = TlsCertificates | (() => TlsCertificates);
+
+/** Certificates that were checked to fit together. */
+export interface LoadedTls {
+  readonly pem: { readonly ca: string; readonly cert?: string; readonly key?: string };
+  readonly roots: readonly X509Certificate[];
+  /** This end's certificate first; empty without one. */
+  readonly chain: readonly X509Certificate[];
+  readonly context: SecureContext;
+}
+
+/** Where connections get their certificates. */
+export interface TlsSource {
+  current(): LoadedTls;
+  /** A server was verified with these certificates, so a later failure is that of one server. */
+  hasWorked?: boolean;
+}
+
+/** Returns `previous` if nothing has changed. Throws `SynodError` `config`, whose message never holds a key. */
+export function loadTls(given: TlsCertificates, previous?: LoadedTls): LoadedTls {
+  if (typeof given !== 'object' || (given as unknown) === null || given instanceof Promise) {
+    throw new SynodError('config', 'tls: must be { ca, cert, key }, or a synchronous function that returns that');
+  }
+  const [ca, cert, key] = (['ca', 'cert', 'key'] as const).map((field) => textOf(given[field], field));
+  if (ca === undefined) throw new SynodError('config', 'tls.ca: is missing');
+  if (previous?.pem.ca === ca && previous.pem.cert === cert && previous.pem.key === key) return previous;
+  if ((cert === undefined) !== (key === undefined)) {
+    throw new SynodError('config', `tls.${cert === undefined ? 'cert' : 'key'}: is missing: give both cert and key`);
+  }
+  const roots = parseCertificates(ca, 'tls.ca');
+  const chain = cert === undefined ? [] : parseCertificates(cert, 'tls.cert');
+  if (key !== undefined && !chain[0]?.checkPrivateKey(parseKey(key))) {
+    throw new SynodError('config', 'tls.key: does not belong to the certificate in tls.cert');
+  }
+  try {
+    const pem = { ca, cert, key };
+    return { pem, roots, chain, context: createSecureContext({ ...pem, minVersion: 'TLSv1.2' }) };
+  } catch (cause) {
+    throw new SynodError('config', `tls: OpenSSL refuses the certificates: ${(cause as Error).message}`, { cause });
+  }
+}
+
+const sources = new WeakMap<TlsOptions, TlsSource>();
+
+/** One source for all connections with these options. Throws `SynodError` `config` if they cannot be used now. */
+export function sourceOf(options: TlsOptions | TlsSource): TlsSource {
+  if (isSource(options)) return options;
+  const known = sources.get(options);
+  if (known) return known;
+  const read = typeof options === 'function' ? options : () => options;
+  let loaded = loadTls(read());
+  const current = (): LoadedTls => {
+    try {
+      loaded = loadTls(read(), loaded);
+    } catch {
+      // Files that are being replaced do not fit together for a moment. The last good ones stay in use.
+    }
+    return loaded;
+  };
+  const source = { current };
+  sources.set(options, source);
+  return source;
+}
+
+function isSource(options: unknown): options is TlsSource {
+  return typeof options === 'object' && options !== null && 'current' in options;
+}
+
+function textOf(value: unknown, field: string): string | undefined {
+  if (value === undefined || typeof value === 'string') return value;
+  if (value instanceof Uint8Array) return Buffer.from(value).toString();
+  throw new SynodError('config', `tls.${field}: must be PEM as text or bytes, got ${typeof value}`);
+}
+
+function parseKey(pem: string): KeyObject {
+  const problem = 'tls.key: expected a complete private key in PEM, without a passphrase';
+  // OpenSSL would ask for the passphrase on the terminal.
+  if (/ENCRYPTED/.test(pem)) throw new SynodError('config', problem);
+  try {
+    return createPrivateKey(pem);
+  } catch {
+    throw new SynodError('config', problem);
+  }
+}
