@@ -9,7 +9,7 @@ import {
 import type { ErrorCode } from '@synod/kernel';
 import { peerLink } from '../encoding/link-frames.js';
 import { codeIn } from '../errors/wire-errors.js';
-import type { Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
+import type { Heartbeat, Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import { writeFast } from '../stream/fast-path.js';
 import type { TlsCredentials } from '../tls/tls-credentials.js';
 import { pack, packNumber, type Packed } from './framing.js';
@@ -171,6 +171,13 @@ export class Dialer {
     if (attempt?.welcome === undefined || attempt.told >= number) return;
     this.#write(attempt, packNumber(number));
     attempt.told = number;
+  }
+
+  /** Sends a heartbeat, unless too much waits already. */
+  beat(value: Heartbeat): void {
+    const attempt = this.#attempt;
+    if (attempt?.welcome === undefined || attempt.queued > this.#limits.queueBytes) return;
+    this.#write(attempt, { request: { content: { $case: 'heartbeat', value } }, bytes: 0 });
   }
 
   #write(attempt: Attempt, { request, bytes }: Packed): void {

@@ -2,7 +2,7 @@ import { afterEach, expect, test } from '@jest/globals';
 import { standingOf, Station } from '@synod/kernel/testing';
 import { PeerNetwork } from './testing/peer-network.js';
 import type { PeerLinksOptions } from './peer-links.js';
-import { helloTo, linkVersion, whyNot, type LinkIdentity } from './handshake.js';
+import { helloTo, whyNot, type LinkIdentity } from './handshake.js';
 
 const s1: LinkIdentity = { self: 'S1', cluster: 'bank', fingerprint: 'abc' };
 const s2: LinkIdentity = { self: 'S2', cluster: 'bank', fingerprint: 'abc' };
@@ -12,9 +12,18 @@ test('nodes of one cluster and configuration accept one another', () => {
   expect(whyNot(hello, s1)).toBeUndefined();
 });
 
-test('another version of the link protocol is refused', () => {
-  const later = { ...hello, version: linkVersion + 1 };
-  expect(whyNot(later, s1)).toBe(`S1 speaks version ${linkVersion} of the link protocol, not ${linkVersion + 1}`);
+test('a hello has the version that release 0.1.0 demands, and the hello of that release is accepted', () => {
+  expect(hello.version).toBe(6);
+  expect(whyNot({ ...hello, version: 6, maxVersion: 0 }, s1)).toBeUndefined();
+});
+
+test.each([
+  [8, 9, '8 to 9'],
+  [5, 0, '5'],
+])('a node with the link versions %d and %d is refused', (version, maxVersion, theirs) => {
+  expect(whyNot({ ...hello, version, maxVersion }, { ...s1, versions: { min: 6, max: 7 } })).toBe(
+    `no link version in common: S1 speaks 6 to 7, S2 speaks ${theirs}; upgrade the older server`,
+  );
 });
 
 let network: PeerNetwork | undefined;

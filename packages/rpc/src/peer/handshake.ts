@@ -1,8 +1,6 @@
 import type { NodeId, DiskState } from '@synod/kernel';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
-
-/** Version of the protocol of synod/peer/v1/peer.proto, and of the messages that it carries. */
-export const linkVersion = 6;
+import { agreedVersion, linkVersions, showVersions, versionsIn, type VersionRange } from './link-versions.js';
 
 /** Who a node is, to its peers. */
 export interface LinkIdentity {
@@ -13,6 +11,8 @@ export interface LinkIdentity {
   readonly fingerprint: string;
   /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. */
   readonly explainFingerprint?: (theirs: string, peer: NodeId) => string;
+  /** The link versions that it speaks. Default: all that this release knows. */
+  readonly versions?: VersionRange;
 }
 
 /** The disk that a node runs on, to its protocol: of several with one name, the one that was named last is the node. */
@@ -37,8 +37,9 @@ export function helloTo(
 ): Hello {
   const { self, cluster, fingerprint } = own;
   const { disk, incarnation, recovered, earlier, admission } = standing;
+  const { min: version, max: maxVersion } = own.versions ?? linkVersions;
   return {
-    ...{ version: linkVersion, cluster, fingerprint, from: self, to: peer },
+    ...{ version, maxVersion, cluster, fingerprint, from: self, to: peer },
     ...{ disk, incarnation, recovered, earlier: [...earlier] },
     ...place,
     ...(admission && { identity: admission.identity }),
@@ -56,8 +57,10 @@ export function diskStateIn({ disk, incarnation, recovered, earlier, identity, a
 /** Why the two nodes can not work together, in one sentence; undefined if they can. */
 export function whyNot(hello: Hello, own: LinkIdentity): string | undefined {
   const { self, cluster, fingerprint } = own;
-  if (hello.version !== linkVersion)
-    return `${self} speaks version ${linkVersion} of the link protocol, not ${hello.version}`;
+  if (agreedVersion(hello, own.versions) === undefined) {
+    const [ours, theirs] = [own.versions ?? linkVersions, versionsIn(hello)].map(showVersions);
+    return `no link version in common: ${self} speaks ${ours}, ${hello.from} speaks ${theirs}; upgrade the older server`;
+  }
   if (hello.cluster !== cluster) return `${self} belongs to cluster '${cluster}', not to '${hello.cluster}'`;
   if (hello.to !== self) return `this is ${self}, not '${hello.to}'`;
   if (hello.fingerprint === fingerprint) return undefined;

@@ -2,7 +2,7 @@ import { Metadata, status, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { MessageCodec } from '../encoding/message-codec.js';
 import { toStatus, type StatusWithMetadata } from '../errors/wire-errors.js';
-import type { Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
+import type { Heartbeat, Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import { Reassembly } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
 
@@ -12,6 +12,7 @@ export interface Receiver {
   heard(number: number): void;
   /** One message, in order. A `SynodError` thrown here ends the stream. */
   message(bytes: Uint8Array): void;
+  heartbeat?(heartbeat: Heartbeat): void;
   /** Called once, at the end. `error`: the peer sent what can not be read. */
   ended(error: SynodError | undefined): void;
 }
@@ -90,6 +91,7 @@ export class InboundStream {
       this.#receiver = this.#greet(this, content.value);
       return;
     }
+    if (content?.$case === 'heartbeat') return receiver.heartbeat?.(content.value);
     if (content?.$case === 'fragment') {
       const message = this.#reassembly.take(content.value);
       if (message === undefined) return;

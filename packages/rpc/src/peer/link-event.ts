@@ -31,3 +31,12 @@ export interface MissingPeer {
   readonly address: string;
   readonly reason: string;
 }
+
+/** The link to one peer, for monitoring. */
+export interface PeerState {
+  readonly peer: NodeId;
+  /** The agreed link version; undefined while the link is down. */
+  readonly version?: number | undefined;
+  /** Why the peer cannot be counted towards a majority; undefined if it can. */
+  readonly problem?: string | undefined;
+}

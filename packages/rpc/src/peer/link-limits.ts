@@ -18,6 +18,8 @@ export interface LinkLimits {
   readonly keepaliveTimeoutMs: number;
   /** How many unlisted peers may be linked at once. Default 32. */
   readonly guests?: number;
+  /** The interval between heartbeats. A peer is silent after five without a sign of life. Default 500. */
+  readonly heartbeatMs?: number;
 }
 
 export const defaultLinkLimits: Required<LinkLimits> = {
@@ -31,4 +33,5 @@ export const defaultLinkLimits: Required<LinkLimits> = {
   keepaliveMs: 5000,
   keepaliveTimeoutMs: 5000,
   guests: 32,
+  heartbeatMs: 500,
 };

@@ -4,6 +4,8 @@ import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import type { Dialer } from './dialer.js';
 import type { InboundStream } from './inbound-stream.js';
 import type { LinkMember } from './link-members.js';
+import { heartbeatVersion } from './link-versions.js';
+import { Liveness } from './liveness.js';
 
 /** What a peer hears while its link is closed on purpose. */
 export const closedForNow = 'the link is closed for now';
@@ -14,11 +16,14 @@ interface Inbound {
   readonly incarnation: bigint;
   readonly disk: string;
   readonly since: number;
+  /** The agreed link version. */
+  readonly version: number;
 }
 
 /** The link to one peer: the stream this node opened, for sending, and the one the peer opened, for receiving. */
 export class PeerLink {
   readonly peer: NodeId;
+  readonly liveness = new Liveness();
   readonly #dialer: Dialer;
   readonly #changed: (up: boolean) => void;
   #inbound: Inbound | undefined;
@@ -50,6 +55,16 @@ export class PeerLink {
   /** The identity of the disk at the other end; undefined while the link is down. */
   get disk(): string | undefined {
     return this.#up ? this.#inbound?.disk : undefined;
+  }
+
+  /** The agreed link version; undefined while the link is down. */
+  get version(): number | undefined {
+    return this.#up ? this.#inbound?.version : undefined;
+  }
+
+  /** The link is up, and its version has heartbeats. */
+  get beats(): boolean {
+    return (this.version ?? 0) >= heartbeatVersion;
   }
 
   /** The peer may dial, and is dialled. */
@@ -90,9 +105,10 @@ export class PeerLink {
   }
 
   /** The peer's new stream takes the place of an older one: who dials again has lost it. */
-  accept(stream: InboundStream, { incarnation, identity: disk, since }: Hello): void {
+  accept(stream: InboundStream, { incarnation, identity: disk, since }: Hello, version: number): void {
     const older = this.#inbound;
-    this.#inbound = { stream, incarnation, disk, since };
+    this.#inbound = { stream, incarnation, disk, since, version };
+    this.liveness.reset();
     older?.stream.end(status.ABORTED, 'replaced by a newer stream');
     const outbound = this.#dialer.incarnation;
     if (outbound === incarnation || outbound === undefined) this.#dialer.dialNow();
@@ -194,6 +210,10 @@ export class PeerLink {
   /** Returns false if the messages were dropped because too many wait. */
   send(messages: readonly Uint8Array[], number: number): boolean {
     return this.#dialer.send(messages, number);
+  }
+
+  beat(serving: boolean): void {
+    if (this.beats) this.#dialer.beat({ hears: this.liveness.isHeard, serving });
   }
 
   announce(number: number): void {

@@ -20,6 +20,8 @@ export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
    * it. Default: all is sent.
    */
   readonly audible?: (message: M) => M | undefined;
+  /** While this returns true, no heartbeats are sent. */
+  readonly isSilent?: () => boolean;
   /** Told what happens to the links. */
   readonly report?: (event: LinkEvent) => void;
   /** Told, perhaps more than once, when another disk has taken this node's place for good, or another process holds it. */

@@ -27,9 +27,11 @@ import {
 } from './handshake.js';
 import { decodeFrom, InboundStream, type Receiver } from './inbound-stream.js';
 import type { MissingPeer } from './link-event.js';
+import { LinkHealth } from './link-health.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
 import { LinkLog } from './link-log.js';
 import { LinkMembers, supersededBy, type LinkMember } from './link-members.js';
+import { agreedVersion } from './link-versions.js';
 import { Outbox } from './outbox.js';
 import { closedForNow, PeerLink } from './peer-link.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
@@ -47,6 +49,7 @@ export type { PeerLinksOptions };
 export class PeerLinks<M> implements Transport<M> {
   /** What the node's server must serve, so that its peers can dial it. */
   readonly service: GrpcService;
+  readonly health: LinkHealth;
   readonly #own: LinkIdentity;
   readonly #codec: MessageCodec<M>;
   readonly #dynamic: PeerLinksOptions<M>['dynamic'];
@@ -81,6 +84,13 @@ export class PeerLinks<M> implements Transport<M> {
     this.#links = new Map(others.map(([peer, address]) => [peer, this.#link(peer, address)]));
     this.#outbox = new Outbox({ links: this.#links, codec, audible, limits: this.#limits, log: this.#log });
     this.#guests = new Guests(own.self, 2 * this.#limits.handshakeMs, (link) => this.#forget(link));
+    this.health = new LinkHealth(options, {
+      links: this.#links,
+      log: this.#log,
+      isGuest: (link) => this.#guests.has(link),
+      allows: (peer) => this.#allows(peer),
+      drops: (peer) => this.#outbox.dropTo.has(peer),
+    });
     this.service = {
       name: 'synod.peer.v1.PeerService',
       definition: { link: peerLink },
@@ -95,6 +105,7 @@ export class PeerLinks<M> implements Transport<M> {
   start(events: TransportEvents<M>): void {
     invariant(this.#events === undefined, 'a transport starts once');
     this.#events = events;
+    this.health.start(this.#limits.heartbeatMs);
     this.#keepLinks();
   }
 
@@ -189,10 +200,7 @@ export class PeerLinks<M> implements Transport<M> {
 
   /** The peers whose links are down, and why, in natural order. Guests are never missing. */
   get missing(): MissingPeer[] {
-    return [...this.#links.values()]
-      .filter((link) => !link.up && !this.#guests.has(link))
-      .map((link) => ({ peer: link.peer, address: link.address, reason: this.#whyDown(link) }))
-      .sort((a, b) => compareNatural(a.peer, b.peer));
+    return this.health.missing;
   }
 
   /** The identity of the disk that a peer runs on; undefined while it is out of reach, or where disks have none. */
@@ -219,6 +227,7 @@ export class PeerLinks<M> implements Transport<M> {
   /** Ends all links for good. What waits to be sent is lost. */
   close(): void {
     this.#closed = true;
+    this.health.close();
     this.#keepLinks();
   }
 
@@ -256,12 +265,6 @@ export class PeerLinks<M> implements Transport<M> {
 
   #keeps(peer: NodeId): boolean {
     return this.#events !== undefined && !this.#closed && this.#allows(peer);
-  }
-
-  #whyDown({ peer, sends }: PeerLink): string {
-    if (!this.#allows(peer)) return 'the link is switched off on this server';
-    if (sends) return 'it answers, but has not connected to this server';
-    return this.#log.failureOf(peer) ?? 'connecting';
   }
 
   #started(): TransportEvents<M> {
@@ -313,7 +316,7 @@ export class PeerLinks<M> implements Transport<M> {
     // Only over a link does a node that is new here hear where its peers are: it must be able to answer one that moved.
     if (isSuccessor && (hasAddress || !this.#dynamic)) link.dialAt(hello.address);
     if (hasAddress) link.claim(hello.address);
-    link.accept(stream, hello);
+    link.accept(stream, hello, agreedVersion(hello, this.#own.versions)!);
     if (!known) {
       this.#links.set(link.peer, link);
       link.keep(true);
@@ -322,7 +325,12 @@ export class PeerLinks<M> implements Transport<M> {
     if (this.#held) link.hold(true);
     return {
       heard: (number) => {
-        if (!this.#dropFrom.has(link.peer)) events.heard(link.peer, number);
+        if (this.#dropFrom.has(link.peer)) return;
+        link.liveness.heard();
+        events.heard(link.peer, number);
+      },
+      heartbeat: (heartbeat) => {
+        if (!this.#dropFrom.has(link.peer)) link.liveness.heard(heartbeat);
       },
       message: (bytes) => this.#deliver(link.peer, bytes),
       ended: (error) => {
@@ -346,6 +354,7 @@ export class PeerLinks<M> implements Transport<M> {
 
   #changed(link: PeerLink, up: boolean): void {
     this.#log.changed(link.peer, up);
+    this.health.beat(link);
     this.#events?.link(link.peer, up);
     this.#guests.review(link);
   }

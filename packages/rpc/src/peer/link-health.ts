@@ -1,0 +1,86 @@
+import { compareNatural, type NodeId } from '@synod/kernel';
+import type { MissingPeer, PeerState } from './link-event.js';
+import type { LinkLog } from './link-log.js';
+import { linkVersions } from './link-versions.js';
+import type { PeerLink } from './peer-link.js';
+import type { PeerLinksOptions } from './peer-links-options.js';
+
+/** The links of a node, and what is known about each beside its own state. */
+interface Links {
+  readonly links: ReadonlyMap<NodeId, PeerLink>;
+  readonly log: LinkLog;
+  readonly isGuest: (link: PeerLink) => boolean;
+  readonly allows: (peer: NodeId) => boolean;
+  /** An injected fault: nothing is sent to this peer. */
+  readonly drops: (peer: NodeId) => boolean;
+}
+
+type Options = Pick<PeerLinksOptions<unknown>, 'versions' | 'isSilent'>;
+
+/** Sends the heartbeats of a node, and reports the state of its links: in natural order, and without guests. */
+export class LinkHealth {
+  readonly #options: Options;
+  readonly #of: Links;
+  #serving = false;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(options: Options, links: Links) {
+    this.#options = options;
+    this.#of = links;
+  }
+
+  /** The peers whose links are down, and why. */
+  get missing(): MissingPeer[] {
+    return this.#listed()
+      .filter((link) => !link.up)
+      .map((link) => ({ peer: link.peer, address: link.address, reason: this.#whyDown(link) }));
+  }
+
+  /** A peer whose version has no heartbeats counts while its link is up. */
+  get states(): PeerState[] {
+    return this.#listed().map((link) => {
+      const problem = link.beats ? link.liveness.problem : undefined;
+      return { peer: link.peer, version: link.version, problem: link.up ? problem : this.#whyDown(link) };
+    });
+  }
+
+  /** The highest link version that this node and all its peers speak; undefined while a link is down. */
+  get commonVersion(): number | undefined {
+    const versions = this.#listed().map(({ version }) => version ?? 0);
+    return Math.min((this.#options.versions ?? linkVersions).max, ...versions) || undefined;
+  }
+
+  /** Lets the peers know whether this node takes part in its protocol. Until then they do not count it. */
+  setServing(serving: boolean): void {
+    this.#serving = serving;
+    for (const link of this.#of.links.values()) this.beat(link);
+  }
+
+  start(heartbeatMs: number): void {
+    this.#timer = setInterval(() => {
+      for (const link of this.#of.links.values()) {
+        link.liveness.tick();
+        this.beat(link);
+      }
+    }, heartbeatMs).unref();
+  }
+
+  beat(link: PeerLink): void {
+    if (!this.#of.drops(link.peer) && !this.#options.isSilent?.()) link.beat(this.#serving);
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  #listed(): PeerLink[] {
+    const { links, isGuest } = this.#of;
+    return [...links.values()].filter((link) => !isGuest(link)).sort((a, b) => compareNatural(a.peer, b.peer));
+  }
+
+  #whyDown({ peer, sends }: PeerLink): string {
+    if (!this.#of.allows(peer)) return 'the link is switched off on this server';
+    if (sends) return 'it answers, but has not connected to this server';
+    return this.#of.log.failureOf(peer) ?? 'connecting';
+  }
+}
