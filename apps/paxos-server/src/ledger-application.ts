@@ -25,6 +25,7 @@ export function ledgerApplication(
   const names = cluster.servers.map((server) => server.id);
   const { accounts, genesis } = cluster.ledger;
   const door = new LedgerHandler(instruments);
+  const observer = new LedgerObserver(events, door);
   return {
     fingerprint: fingerprint(cluster),
     store: storeConfiguration(cluster),
@@ -46,12 +47,16 @@ export function ledgerApplication(
     failpointTypes,
     door,
     services: [ledgerService(door, { calls: metrics, silence, backlog })],
-    observer: new LedgerObserver(events, door),
+    observer,
     async replace(change) {
       const { height, sequence } = await door.ask({ type: 'replace', change }, 'replaced');
       return { type: 'block', height, sequence };
     },
     ready: async () => (await door.status()).ready,
+    async progress() {
+      const { height } = await door.status();
+      return { height, lag: Math.max(0, observer.peerHeight - height), rounds: observer.rounds };
+    },
     recovered: () => recovered(door),
   };
 }

@@ -1,4 +1,4 @@
-import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
+import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/register';
 import {
   systemRandom,
@@ -88,6 +88,9 @@ export function registerApplication(
       return { type: 'configuration', version: replacement.version };
     },
     ready,
+    progress: (responds) => ({
+      hasMajority: replicaSetsOf(self, config).every((set) => set.filter(responds).length >= quorumSize(set.length)),
+    }),
     recovered: () => recovered(door, instruments),
     started: () => void writeInitial(tokens, events, ending.signal),
     close: () => {
@@ -103,10 +106,14 @@ async function recovered(door: RegisterHandler, { server, members: { disk } }: I
   return { text: `${waiting}${cells} registers`, fields: { registers: String(cells) } };
 }
 
+/** The replica sets that a node belongs to. */
+function replicaSetsOf(self: NodeId, { registers, tokens }: RegisterConfig): (readonly NodeId[])[] {
+  return [...registers, ...tokens].map(({ replicas }) => replicas).filter((set) => set.includes(self));
+}
+
 /** Every node that shares a register with this one, itself included, in natural order. */
-function peersOf(self: NodeId, { registers, tokens }: RegisterConfig): NodeId[] {
-  const sets = [...registers, ...tokens].map(({ replicas }) => replicas).filter((set) => set.includes(self));
-  return [...new Set([self, ...sets.flat()])].sort(compareNatural);
+function peersOf(self: NodeId, config: RegisterConfig): NodeId[] {
+  return [...new Set([self, ...replicaSetsOf(self, config).flat()])].sort(compareNatural);
 }
 
 /** The store of a node: replica sets are kept with the registers themselves, and compared by the machine. */

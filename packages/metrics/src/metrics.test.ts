@@ -124,7 +124,7 @@ test('Prometheus gets the same figures, in seconds', async () => {
   metrics.written(5, 0.25);
   metrics.written(7, 0.25);
   const text = await metrics.prometheus();
-  expect(text.split('\n').filter((line) => line && !line.startsWith('#'))).toEqual([
+  expect(text.split('\n').filter((line) => line && !/^#|_(bucket|sum|count)\{/.test(line))).toEqual([
     'synod_calls_total{method="L/Transfer",server="S1"} 2',
     'synod_call_failures_total{method="L/Transfer",server="S1"} 1',
     'synod_call_seconds_total{method="L/Transfer",server="S1"} 0.003',
@@ -143,6 +143,23 @@ test('Prometheus gets the same figures, in seconds', async () => {
   ]);
   expect(await metrics.prometheus()).toBe(text);
   expect(PROMETHEUS_CONTENT_TYPE).toBe(Registry.PROMETHEUS_CONTENT_TYPE);
+});
+
+test('histograms count cumulatively, and only summaries have quantiles', async () => {
+  for (const ms of [0.05, 1, 1.2, 400, 60_000]) metrics.written(1, ms);
+  const lines = (await metrics.prometheus()).split('\n');
+  const upTo = (le: string, count: number) => `synod_write_duration_seconds_bucket{le="${le}",server="S1"} ${count}`;
+  expect(lines).toEqual(
+    expect.arrayContaining([
+      ...[upTo('0.0001', 1), upTo('0.0005', 1), upTo('0.001', 2), upTo('0.0025', 3), upTo('0.25', 3)],
+      ...[upTo('0.5', 4), upTo('10', 4), upTo('+Inf', 5)],
+      'synod_write_duration_seconds_sum{server="S1"} 60.40225',
+      'synod_write_duration_seconds_count{server="S1"} 5',
+      'synod_request_duration_seconds_bucket{le="10",server="S1"} 0',
+      '# TYPE synod_write_duration_seconds histogram',
+      ...['call', 'request', 'write'].map((name) => `# TYPE synod_${name}_seconds summary`),
+    ]),
+  );
 });
 
 test('closing stops the watch on the event loop', () => {

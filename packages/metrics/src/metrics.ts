@@ -1,6 +1,6 @@
 import type { CallObserver, MethodStats, NodeId, Observer, PerformanceReport, Time } from '@synod/kernel';
 import { monitorLoopDelay, type DelayGauge } from './loop-delay.js';
-import { prometheusText } from './prometheus.js';
+import { familiesOf, prometheusText, type MetricFamily } from './prometheus.js';
 import { Rate } from './rate.js';
 import { RecentRequests } from './recent-requests.js';
 import { Times } from './times.js';
@@ -90,9 +90,17 @@ export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserve
     };
   }
 
-  /** The figures in Prometheus' text format, of the type `PROMETHEUS_CONTENT_TYPE`. */
-  prometheus(): Promise<string> {
-    return prometheusText({ report: this.report({ recent: 0 }), statuses: this.#statuses, puts: this.#puts });
+  /** The figures in Prometheus' text format, of the type `PROMETHEUS_CONTENT_TYPE`, followed by `more`. */
+  prometheus(more: readonly MetricFamily[] = []): Promise<string> {
+    const own = familiesOf({
+      report: this.report({ recent: 0 }),
+      methods: this.#methods,
+      requests: this.#requests,
+      statuses: this.#statuses,
+      writes: this.#writes,
+      puts: this.#puts,
+    });
+    return prometheusText(this.#server, [...own, ...more]);
   }
 
   /** Stops watching the event loop. */

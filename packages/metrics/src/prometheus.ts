@@ -1,62 +1,120 @@
-import type { MethodStats, PerformanceReport } from '@synod/kernel';
-import type { Gauge } from 'prom-client';
+import type { NodeId, PerformanceReport } from '@synod/kernel';
+import type { Metric } from 'prom-client';
+import type { Times } from './times.js';
 
-/** What Prometheus is told beyond the report. */
+type Labels = Readonly<Record<string, string>>;
+
+/** One metric with all its samples. */
+export interface MetricFamily {
+  readonly name: string;
+  readonly help: string;
+  readonly type: 'counter' | 'gauge' | 'summary' | 'histogram';
+  /** `metricName`: of a sample whose name has a suffix, such as `_sum`. */
+  readonly values: readonly { readonly value: number; readonly labels?: Labels; readonly metricName?: string }[];
+}
+
+/** What a server has counted. */
 export interface Totals {
   readonly report: PerformanceReport;
+  readonly methods: ReadonlyMap<string, { readonly times: Times }>;
+  readonly requests: Times;
   /** Decided requests by status. */
   readonly statuses: ReadonlyMap<string, { readonly count: number }>;
+  readonly writes: Times;
   /** Puts in durable writes. */
   readonly puts: number;
 }
 
+type Timed = readonly { readonly times: Times; readonly labels?: Labels }[];
+
 /** That of prom-client's registries. */
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
+/** The upper bounds of every histogram's buckets, in seconds. */
+const buckets = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+
 /**
- * The figures in Prometheus' text format, times in seconds as its naming rules ask. The registry lives for one scrape:
- * counting stays free of Prometheus, and nothing is shared with other users of prom-client in the process.
+ * Formats metrics for Prometheus. The registry lives for one scrape: counting stays free of Prometheus, and nothing is
+ * shared with other users of prom-client in the process.
  */
-export async function prometheusText({ report, statuses, puts }: Totals): Promise<string> {
-  const { Counter, Gauge, Registry } = await import('prom-client'); // a hundred modules, for servers that are scraped
+export async function prometheusText(server: NodeId, families: readonly MetricFamily[]): Promise<string> {
+  const { Registry } = await import('prom-client'); // a hundred modules, for servers that are scraped
   const registry = new Registry();
-  registry.setDefaultLabels({ server: report.server });
-  const counter = (name: string, help: string, labelNames: string[] = []) =>
-    new Counter({ name, help, labelNames, registers: [registry] });
-  const gauge = (name: string, help: string, labelNames: string[] = []) =>
-    new Gauge({ name, help, labelNames, registers: [registry] });
-
-  const calls = counter('synod_calls_total', 'Completed RPCs', ['method']);
-  const failures = counter('synod_call_failures_total', 'RPCs that failed', ['method']);
-  const callSeconds = counter('synod_call_seconds_total', 'Time spent in RPCs', ['method']);
-  const callQuantiles = gauge('synod_call_seconds', 'How long RPCs took', ['method', 'quantile']);
-  for (const { method, count, failed, totalMs, ...times } of report.methods) {
-    calls.inc({ method }, count);
-    failures.inc({ method }, failed);
-    callSeconds.inc({ method }, totalMs / 1000);
-    setQuantiles(callQuantiles, times, { method });
-  }
-
-  const requests = counter('synod_requests_total', 'Decided requests', ['status']);
-  for (const [status, { count }] of statuses) requests.inc({ status }, count);
-  setQuantiles(
-    gauge('synod_request_seconds', 'Time from the arrival of a request to its decision', ['quantile']),
-    report.requests,
-  );
-  gauge('synod_requests_per_second', 'Over the last ten seconds').set(report.requests.perSecond);
-
-  counter('synod_writes_total', 'Durable writes, one per group commit').inc(report.writes.count);
-  counter('synod_write_puts_total', 'Puts in durable writes').inc(puts);
-  setQuantiles(gauge('synod_write_seconds', 'How long durable writes took', ['quantile']), report.writes);
-  gauge('synod_loop_delay_seconds', 'Event loop delay, 99th percentile').set(report.loopDelayMs / 1000);
+  registry.setDefaultLabels({ server });
+  // prom-client's own histograms and summaries cannot be set to counts that were kept elsewhere.
+  for (const family of families) registry.registerMetric({ ...family, get: () => family } as unknown as Metric);
   return registry.metrics();
 }
 
-function setQuantiles(
-  gauge: Gauge,
-  { p50Ms, p99Ms }: Pick<MethodStats, 'p50Ms' | 'p99Ms'>,
-  labels: Record<string, string> = {},
-): void {
-  gauge.set({ ...labels, quantile: '0.5' }, p50Ms / 1000);
-  gauge.set({ ...labels, quantile: '0.99' }, p99Ms / 1000);
+/** The totals as metrics, with times in seconds as Prometheus' naming rules ask. */
+export function familiesOf({ report, methods, requests, statuses, writes, puts }: Totals): MetricFamily[] {
+  const calls = report.methods.map((stats) => {
+    return { ...stats, times: methods.get(stats.method)!.times, labels: { method: stats.method } };
+  });
+  const byMethod = (valueOf: (call: (typeof calls)[number]) => number): MetricFamily['values'] =>
+    calls.map((call) => ({ labels: call.labels, value: valueOf(call) }));
+  const byStatus = [...statuses].map(([status, { count }]) => ({ labels: { status }, value: count }));
+  const counter = (name: string, help: string, values: MetricFamily['values']): MetricFamily => {
+    return { name, help, type: 'counter', values };
+  };
+  const gauge = (name: string, help: string, value: number): MetricFamily => {
+    return { name, help, type: 'gauge', values: [{ value }] };
+  };
+  return [
+    counter(
+      'synod_calls_total',
+      'Completed RPCs',
+      byMethod(({ count }) => count),
+    ),
+    counter(
+      'synod_call_failures_total',
+      'RPCs that failed',
+      byMethod(({ failed }) => failed),
+    ),
+    counter(
+      'synod_call_seconds_total',
+      'Time spent in RPCs',
+      byMethod(({ totalMs }) => totalMs / 1000),
+    ),
+    ...latency('synod_call', 'How long RPCs took', calls),
+    counter('synod_requests_total', 'Decided requests', byStatus),
+    ...latency('synod_request', 'Time from the arrival of a request to its decision', [{ times: requests }]),
+    gauge('synod_requests_per_second', 'Over the last ten seconds', report.requests.perSecond),
+    counter('synod_writes_total', 'Durable writes, one per group commit', [{ value: writes.count }]),
+    counter('synod_write_puts_total', 'Puts in durable writes', [{ value: puts }]),
+    ...latency('synod_write', 'How long durable writes took', [{ times: writes }]),
+    gauge('synod_loop_delay_seconds', 'Event loop delay, 99th percentile', report.loopDelayMs / 1000),
+  ];
+}
+
+/** The same durations twice: as a summary, and as a histogram that can be aggregated over servers and over time. */
+function latency(prefix: string, help: string, timed: Timed): MetricFamily[] {
+  const [summary, histogram] = [`${prefix}_seconds`, `${prefix}_duration_seconds`];
+  const quantiles = timed.flatMap(({ times, labels }) => [
+    { labels: { ...labels, quantile: '0.5' }, value: times.p50Ms / 1000 },
+    { labels: { ...labels, quantile: '0.99' }, value: times.p99Ms / 1000 },
+    ...sumAndCount(summary, times, labels),
+  ]);
+  const counts = timed.flatMap(({ times, labels }) => {
+    const recorded = times.recorded().counts;
+    const upTo = (seconds: number): number =>
+      recorded.reduce((sum, [microseconds, count]) => (microseconds / 1e6 <= seconds ? sum + count : sum), 0);
+    const metricName = `${histogram}_bucket`;
+    return [
+      ...buckets.map((bound) => ({ metricName, labels: { ...labels, le: String(bound) }, value: upTo(bound) })),
+      { metricName, labels: { ...labels, le: '+Inf' }, value: times.count },
+      ...sumAndCount(histogram, times, labels),
+    ];
+  });
+  return [
+    { name: summary, help, type: 'summary', values: quantiles },
+    { name: histogram, help, type: 'histogram', values: counts },
+  ];
+}
+
+function sumAndCount(name: string, { totalMs, count }: Times, labels: Labels = {}): MetricFamily['values'] {
+  return [
+    { metricName: `${name}_sum`, labels, value: totalMs / 1000 },
+    { metricName: `${name}_count`, labels, value: count },
+  ];
 }

@@ -9,6 +9,7 @@ const sweepMs = 10;
 /** A `submit`, `sync` or change of membership that has not ended. */
 export interface Call {
   readonly settle: Settle<never>;
+  readonly openedAt: Time;
   readonly deadline: Time;
   /** The caller's own time limit, if it gave one. */
   readonly timeoutMs: number | undefined;
@@ -17,7 +18,12 @@ export interface Call {
   /** Called if it ends before its result. */
   onGiveUp: (() => void) | undefined;
   stopListening: (() => void) | undefined;
+  /** Called when it ends, however it does. */
+  readonly onEnd: CallListener | undefined;
 }
+
+/** Receives how a call ended, and how long it took. */
+export type CallListener = (threw: boolean, ms: number) => void;
 
 /** The open calls of a replica. Ends each at its deadline or signal, with an error that says what may have happened. */
 export class Calls {
@@ -45,7 +51,7 @@ export class Calls {
   }
 
   /** Throws `SynodError` if an option is invalid, the signal has fired, or the replica is stopping. */
-  open<T>(settle: Settle<T>, { signal, timeoutMs }: CallOptions): Call {
+  open<T>(settle: Settle<T>, { signal, timeoutMs }: CallOptions, onEnd?: CallListener): Call {
     if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
       throw new SynodError('invalid_argument', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
     }
@@ -54,8 +60,18 @@ export class Calls {
     }
     if (this.#refusal) throw this.#refusal;
     if (signal?.aborted) throw new SynodError('cancelled', 'cancelled; nothing was done', { cause: signal.reason });
-    const deadline = this.#clock.now() + (timeoutMs ?? this.#quorumTimeoutMs);
-    const call: Call = { settle, deadline, timeoutMs, isSent: false, onGiveUp: undefined, stopListening: undefined };
+    const openedAt = this.#clock.now();
+    const deadline = openedAt + (timeoutMs ?? this.#quorumTimeoutMs);
+    const call: Call = {
+      settle,
+      openedAt,
+      deadline,
+      timeoutMs,
+      onEnd,
+      isSent: false,
+      onGiveUp: undefined,
+      stopListening: undefined,
+    };
     this.#open.add(call);
     if (deadline < this.#alarmAt) this.#alarm.set((this.#alarmAt = deadline));
     call.stopListening =
@@ -67,6 +83,7 @@ export class Calls {
   settle(call: Call, { threw, value }: Outcome): void {
     if (!this.#open.delete(call)) return;
     call.stopListening?.();
+    call.onEnd?.(threw, this.#clock.now() - call.openedAt);
     if (threw) call.settle.reject(value);
     else call.settle.resolve(value as never);
   }

@@ -35,6 +35,8 @@ const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
   failpoints: true,
   links: true,
   logLevel: true,
+  logMaxBytes: true,
+  logFiles: true,
   logger: true,
   console: true,
   diskIo: true,

@@ -4,6 +4,7 @@ import { replicaService, RequestGate, systemRandom, type Application, type Instr
 import type { CheckedOptions } from './check-options.js';
 import { fromReplica1 } from './migration.js';
 import type { ReplicaOptions } from './options.js';
+import { progressOf } from './progress.js';
 import { ReplicaNode, restoreFrom } from './replica-node.js';
 import type { Replica } from './replica.js';
 
@@ -27,7 +28,7 @@ export function logApplication<Command, Result>(
   owner: Owner<Command, Result>,
 ): { readonly application: Application<MultiProtocol>; readonly node: ReplicaNode<Command, Result> } {
   const { id: self, join, replacement, learner = false, version } = options;
-  const { members, events } = instruments;
+  const { members, events, metrics } = instruments;
   const founders = join ? [] : cluster.servers;
   const node: ReplicaNode<Command, Result> = new ReplicaNode({
     log: {
@@ -48,6 +49,7 @@ export function logApplication<Command, Result>(
       members.setDisk({ identity, since: since ?? 0, waits: replacement === true && since === undefined });
       link(config, members);
     },
+    onSubmitted: (threw, ms) => metrics.decided('', threw ? 'failed' : 'applied', ms),
     refusals: () => refusalsIn(events.last(refusalsAmong)),
   });
   const door: ReplicaGate = new ReplicaGate(instruments, node);
@@ -105,6 +107,10 @@ export function logApplication<Command, Result>(
       return { type: 'block', height, sequence: 0 };
     },
     ready: async () => !door.refusal && node.isAdmitted,
+    progress(responds) {
+      started();
+      return progressOf(node, responds);
+    },
     async recovered() {
       const { height } = node.status();
       return { text: `block ${height}`, fields: { height: String(height) } };

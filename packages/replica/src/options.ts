@@ -50,7 +50,16 @@ export interface SubmitOptions extends CallOptions {
  */
 export interface ReplicaOptions<Command, Result> extends Pick<
   RunOptions,
-  'dataDirectory' | 'listen' | 'allowFaults' | 'logLevel' | 'console' | 'logger' | 'diskIo' | 'tls'
+  | 'dataDirectory'
+  | 'listen'
+  | 'allowFaults'
+  | 'logLevel'
+  | 'logMaxBytes'
+  | 'logFiles'
+  | 'console'
+  | 'logger'
+  | 'diskIo'
+  | 'tls'
 > {
   /** The name of the cluster. Servers with a different cluster name are refused. */
   readonly cluster: string;

@@ -3,7 +3,7 @@ import { isText, SynodError, type Input, type MachineDefinition, type Output, ty
 import { isMajority, multiPaxos } from '@synod/paxos/multi';
 import type { Change, Config, Head, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
 import { Applier, type StateMachine } from './applier.js';
-import { Calls } from './calls.js';
+import { Calls, type CallListener } from './calls.js';
 import { encodeCommand } from './commands.js';
 import type { CallOptions, ReplicaOptions, SubmitOptions } from './options.js';
 import type { Ports, Settle } from './ports.js';
@@ -27,6 +27,8 @@ export interface ReplicaNodeOptions<Command> extends Pick<Ports, 'clock' | 'repo
   ) => void;
   /** Why peers refuse this server, beside what the machine knows. */
   readonly refusals?: () => string[];
+  /** Called when a `submit` ends. */
+  readonly onSubmitted?: CallListener;
 }
 
 /**
@@ -37,6 +39,10 @@ export class ReplicaNode<Command, Result> {
   readonly definition: MachineDefinition<MultiProtocol>;
   /** Receives the events of each change of status. */
   onChange: ((events: readonly (keyof ReplicaEvents)[], status: ReplicaStatus) => void) | undefined;
+  /** For metrics: elections that this server started, changes of leader that it saw, and snapshots that it stored. */
+  readonly counts = { rounds: 0, leaderChanges: 0, snapshots: 0 };
+  #promised!: Head['ballot'];
+  #lastLeader: string | undefined;
   readonly #options: ReplicaNodeOptions<Command>;
   readonly #calls: Calls;
   #log!: MultiPaxos;
@@ -76,6 +82,7 @@ export class ReplicaNode<Command, Result> {
     const { head } = output as MultiOutput;
     if (head !== this.#head) this.#applier.advance((this.#head = head));
     const { route, context } = this.#log;
+    if (context.log.promised !== this.#promised) this.#countRound(context.log.promised);
     const seen = this.#seen;
     if (this.#config !== seen.config || context.identity.since !== seen.since) this.#announceMembership();
     else if (route !== seen.route || kind === 'wake' || kind === 'link') this.#announceStatus();
@@ -97,7 +104,7 @@ export class ReplicaNode<Command, Result> {
       throw new SynodError('invalid_argument', `id: must be a string of 1 to ${maxIdLength} characters`);
     }
     const data = encodeCommand(command, this.#options.machine.codec);
-    this.#submissions.submit({ data, id, call: this.#calls.open(settle, options) });
+    this.#submissions.submit({ data, id, call: this.#calls.open(settle, options, this.#options.onSubmitted) });
   }
 
   sync(options: CallOptions, settle: Settle<void>): void {
@@ -170,6 +177,7 @@ export class ReplicaNode<Command, Result> {
     const { context } = log;
     this.#log = log;
     this.#head = context.log.head;
+    this.#promised = context.log.promised;
     this.#ports = { clock, context, report, invoke: (command, done) => this.#invoke(command, done) };
     this.#applier = new Applier(this.#ports, machine, {
       submissionsOf: (batch, height) => this.#submissions.take(batch, height),
@@ -192,6 +200,11 @@ export class ReplicaNode<Command, Result> {
     }
   }
 
+  #countRound(promised: Head['ballot']): void {
+    if (promised.server === this.#options.log.self && promised.round > this.#promised.round) this.counts.rounds++;
+    this.#promised = promised;
+  }
+
   #announceMembership(): void {
     const { disk: identity, since } = this.#log.context.identity;
     this.#seen = { ...this.#seen, config: this.#config, since };
@@ -210,6 +223,8 @@ export class ReplicaNode<Command, Result> {
     const events: (keyof ReplicaEvents)[] = [];
     if (status.leader !== before.leader) {
       events.push('leader');
+      if (status.leader && this.#lastLeader && status.leader !== this.#lastLeader) this.counts.leaderChanges++;
+      this.#lastLeader = status.leader ?? this.#lastLeader;
       if (status.leader) report('info', 'leader-changed', `${status.leader} leads`, { leader: status.leader, height });
     }
     if (members !== describeMembers(before)) {
@@ -224,6 +239,7 @@ export class ReplicaNode<Command, Result> {
     if (status.lag !== before.lag) events.push('lag');
     if (status.snapshot && status.snapshot.height !== before.snapshot?.height) {
       events.push('snapshot');
+      this.counts.snapshots++;
       const fields = { height: String(status.snapshot.height), bytes: String(status.snapshot.bytes) };
       report('info', 'snapshot-stored', `stored the snapshot of block ${fields.height}, ${fields.bytes} bytes`, fields);
     }

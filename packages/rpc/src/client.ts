@@ -9,7 +9,7 @@ export type {
 } from './admin/admin-backend.js';
 export { AdminConnection } from './admin/admin-connection.js';
 export { setDefaultTls, usesProxy, type CallOptions, type ConnectionOptions } from './connection/call-options.js';
-export type { NodeDescription, ServerAddress } from './node/node-backend.js';
+export type { NodeDescription, NodeStatus, ServerAddress } from './node/node-backend.js';
 export { NodeConnection, type WatchedEvent, type WatchedMessage } from './node/node-connection.js';
 export { checkKey } from './encoding/name-checks.js';
 export type { NewMember, ReplicaMember, ReplicaStatus } from './replica/replica-backend.js';

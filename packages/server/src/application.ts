@@ -43,12 +43,36 @@ export interface Application<P extends ServedProtocol> {
   replace?(replacement: Replacement): Promise<Replaced>;
   /** Whether the server takes part, for `GET /health`. May reject: then it does not. */
   ready(): Promise<boolean>;
+  /**
+   * How far the server is, for `/readyz`, `/metrics` and `synod status`. Asked only while the gate is open, and must not
+   * write. `responds`: whether a member, this one included, can be counted towards a majority now.
+   */
+  progress?(responds: (member: NodeId) => boolean): Progress | Promise<Progress>;
   /** What was found in the store, for the event `server-started`. Asked once the gate is open. */
   recovered(): Promise<Recovered>;
   /** Begins what runs beside the machine. Called once, when the gate is open. */
   started?(): void;
   /** Ends what runs beside the machine, such as worker threads. Called once, however the server or its start ends. */
   close?(): void | Promise<void>;
+}
+
+/** How far a server is. An application leaves out what does not apply to it. Counts begin at the start of the process. */
+export interface Progress {
+  /** Default: a majority of all members responds. */
+  readonly hasMajority?: boolean;
+  /** Another reason why the server should get no requests, such as being far behind. */
+  readonly problem?: string | undefined;
+  /** The last block that is committed here. */
+  readonly height?: number;
+  /** How many committed blocks it knows of and has not applied. */
+  readonly lag?: number;
+  /** The Paxos rounds (phase 1) that this server has started. */
+  readonly rounds?: number;
+  readonly leader?: { readonly id: NodeId | undefined; readonly changes: number };
+  /** The number of members, by role. */
+  readonly members?: Readonly<Record<string, number>>;
+  /** How many snapshots it has stored, and the height and size of the last one. */
+  readonly snapshots?: { readonly count: number; readonly height: number; readonly bytes: number };
 }
 
 /** What a store held, as text and as fields of an event. */

@@ -17,6 +17,7 @@ import { Failpoints } from './failpoints.js';
 import { EventLog } from './observation/event-log.js';
 import type { Instruments } from './observation/instruments.js';
 import { MessageTrace } from './observation/message-trace.js';
+import { Monitor } from './observation/monitor.js';
 import { Members } from './members.js';
 import type { Opened } from './opened.js';
 import { checkJoin, type ServerOptions } from './options.js';
@@ -32,6 +33,7 @@ export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly links: PeerLinks<P['message']>;
   readonly failpoints: Failpoints<P>;
   readonly trace: MessageTrace<P>;
+  readonly monitor: Monitor;
   readonly node: NodeHandler;
   readonly admin: AdminHandler<P>;
   readonly security: Security;
@@ -79,8 +81,9 @@ export function assemble<P extends ServedProtocol>(
   members.linkedBy(links);
   const admin = new AdminHandler({ links, failpoints, silence, application, members, stop: ends.stop });
   const trace = new MessageTrace<P>(server, (message) => application.subjectOf(message));
-  const node = new NodeHandler(() => describe(options, application, members), trace.listeners, instruments);
-  return { ...instruments, application, links, failpoints, trace, node, admin, security };
+  const monitor = new Monitor(server, application, links.health);
+  const node = new NodeHandler(() => describe(options, application, members), trace.listeners, instruments, monitor);
+  return { ...instruments, application, links, failpoints, trace, monitor, node, admin, security };
 }
 
 function linksOf<P extends ServedProtocol>(
@@ -100,6 +103,7 @@ function linksOf<P extends ServedProtocol>(
     peers: new Map(cluster.servers.map((server) => [server.id, server.address])),
     codec,
     audible: (message) => (silence.isEmpty ? message : audiblePart(message, (topic) => silence.mutes(topic))),
+    isSilent: () => silence.mutes(wholeServer),
     replaced,
     ...security,
     report: ({ level, kind, message, ...fields }) => events.add(level, kind, message, fields),

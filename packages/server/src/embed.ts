@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 export { replicaService, type ReplicaBackend, type ServerCertificates, type ServerTlsOptions } from '@synod/rpc/server';
-export type { Application, Build, Recovered } from './application.js';
+export type { Application, Build, Progress, Recovered } from './application.js';
 export { DataDirectoryError, type StoreConfiguration, type StoreUpgrade } from './data-directory.js';
 export { RequestGate } from './handlers/request-gate.js';
 export { failpointNames } from './failpoints.js';

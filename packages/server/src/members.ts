@@ -5,7 +5,7 @@ import type { ServerOptions } from './options.js';
 
 /** Who carries messages between the members. */
 export type MemberLinks = Pick<PeerLinks<unknown>, 'setDisk' | 'setMember'> &
-  Partial<Pick<PeerLinks<unknown>, 'setPeers' | 'forgetMember' | 'addressOf'>>;
+  Partial<Pick<PeerLinks<unknown>, 'setPeers' | 'forgetMember' | 'addressOf' | 'health'>>;
 
 /** Where the servers of a cluster are: as configured, until the application replaces one or changes the membership. */
 export class Members {
@@ -57,6 +57,15 @@ export class Members {
     const member = this.#replaced.get(this.#self);
     const hasMoved = this.#bindsElsewhere && member !== undefined && member.disk === this.#disk?.identity;
     return hasMoved ? member.address : this.#configured.get(this.#self)!;
+  }
+
+  /**
+   * Whether every member is linked now and speaks this link version. Ask before the first use of a format that the version
+   * introduces. A member that is down may return with an older release, so it makes the answer false.
+   */
+  allSpeak(version: number): boolean {
+    const isMember = this.#membership?.has(this.#self) ?? true;
+    return isMember && (this.#links?.health?.commonVersion ?? 0) >= version;
   }
 
   setDisk(disk: DiskIdentity): void {

@@ -21,6 +21,10 @@ export interface RunOptions {
   readonly links?: 'all' | 'none';
   /** What is logged. Default `info`. */
   readonly logLevel?: LogLevel;
+  /** `server.log` is rotated before it grows beyond this size; 0: never. Default 16 MiB. */
+  readonly logMaxBytes?: number;
+  /** How many rotated log files are kept, at least 1. Default 4. */
+  readonly logFiles?: number;
   /** Receives every event at or above `logLevel`, as the log file does. `console` works. Errors that it throws are ignored. */
   readonly logger?: Logger;
   /** Whether the log goes to standard output as well. Default false. */
@@ -66,6 +70,8 @@ export function checkOptions(options: ServerOptions): ClusterServer {
   if (!diskIoModes.includes(diskIo)) {
     throw wrong('diskIo', `must be one of ${diskIoModes.join(', ')}, got ${JSON.stringify(diskIo)}`);
   }
+  checkCount('logMaxBytes', options.logMaxBytes, 0);
+  checkCount('logFiles', options.logFiles, 1);
   if (options.logger !== undefined) checkLogger(options.logger);
   if (listen !== undefined) checkListen(listen, names.length);
   if (admin !== undefined) checkAddress('admin', admin);
@@ -81,6 +87,11 @@ export function checkJoin({ listen }: ServerOptions, join: readonly string[]): v
     throw wrong('join', `${JSON.stringify(address)} is not host:port, for example 127.0.0.1:7001`);
   }
   if (listen !== undefined) checkListen(listen, 1 + join.length);
+}
+
+function checkCount(option: string, value: number | undefined, least: number): void {
+  if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
+  throw wrong(option, `must be a whole number of at least ${least}, got ${String(value)}`);
 }
 
 function checkLogger(logger: Logger | null): void {

@@ -10,6 +10,7 @@ import { Discovery } from './discovery.js';
 import { HealthPage } from './observation/health-page.js';
 import { openLog } from './observation/log.js';
 import { ServerObserver } from './observation/server-observer.js';
+import { statusMetrics } from './observation/status-metrics.js';
 import { Opened } from './opened.js';
 import { checkOptions, type ServerOptions } from './options.js';
 import { RunningServer } from './running-server.js';
@@ -65,7 +66,10 @@ async function open<P extends ServedProtocol>(
   const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, assembly));
   const owner = { cluster: cluster.id, node: id };
   const storage = opened.keep(await openStore(dataDirectory, owner, application.store, diskIo));
-  const log = opened.keep(openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto' }));
+  const rotation = { maxBytes: options.logMaxBytes, files: options.logFiles };
+  const log = opened.keep(
+    openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto', ...rotation }),
+  );
   links.hold(true);
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
   const discovery =
@@ -82,7 +86,7 @@ async function open<P extends ServedProtocol>(
   links.hold(false);
   application.door.open(loop);
   application.started?.();
-  void serveWhenReady(host, application);
+  void serveWhenReady(host, assembly);
   announce(server.address, assembly);
   return server;
 }
@@ -111,9 +115,14 @@ async function listen<P extends ServedProtocol>(
 
 function openPage<P extends ServedProtocol>(
   address: string,
-  { metrics, application, links }: Assembly<P>,
+  { server, metrics, application, links, monitor }: Assembly<P>,
 ): Promise<HealthPage> {
-  return HealthPage.listen(address, { metrics, ready: () => application.ready(), missing: () => links.missing });
+  return HealthPage.listen(address, {
+    metrics: async () => metrics.prometheus(statusMetrics(server, await monitor.observe())),
+    status: () => monitor.observe(),
+    ready: () => application.ready(),
+    missing: () => links.missing,
+  });
 }
 
 /** Makes the machine of what the store holds, and links it to its peers. */
@@ -140,12 +149,15 @@ async function recover<P extends ServedProtocol>(
 /** gRPC's health service says what `GET /health` says: that the server takes part. Who has begun to does until its end. */
 async function serveWhenReady<P extends ServedProtocol>(
   host: GrpcHost,
-  application: Assembly<P>['application'],
+  { application, links }: Assembly<P>,
 ): Promise<void> {
   const { door } = application;
   while (!door.refusal) {
     const isReady = await application.ready().catch(() => false);
-    if (isReady && !door.refusal) return host.setServing(true);
+    if (isReady && !door.refusal) {
+      links.health.setServing(true);
+      return host.setServing(true);
+    }
     await sleep(readyStepMs, undefined, { ref: false });
   }
 }

@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import type { ServerAddress } from '@synod/transport/client';
 import type { FixedMember, MemberList } from '../commands/answers/member-answers.js';
-import { describe, findClusters, onlyCluster } from './remote-cluster/find-clusters.js';
+import { describe, findClusters, onlyCluster, type FoundCluster } from './remote-cluster/find-clusters.js';
 import { RemoteReplicas } from './remote-cluster/remote-replicas.js';
 
 /**
@@ -9,7 +9,11 @@ import { RemoteReplicas } from './remote-cluster/remote-replicas.js';
  * with `SynodError` `unavailable` if no server responds.
  */
 export async function listMembers(addresses: readonly string[], timeoutMs: number): Promise<MemberList> {
-  const found = onlyCluster(await findClusters({ addresses }, timeoutMs));
+  return membersOf(onlyCluster(await findClusters({ addresses }, timeoutMs)), timeoutMs);
+}
+
+/** Asks every member of a cluster, and waits up to `timeoutMs` for each. */
+export async function membersOf(found: FoundCluster, timeoutMs: number): Promise<MemberList> {
   if (!found.hasReplica) {
     const members = await Promise.all(found.servers.map((server) => fixedMember(found.id, server, timeoutMs)));
     return { cluster: found.id, members };
@@ -18,7 +22,10 @@ export async function listMembers(addresses: readonly string[], timeoutMs: numbe
   try {
     const { overview } = await replicas.inspect(timeoutMs);
     if (overview.members.length > 0) return overview;
-    throw new SynodError('not_ready', `no server at ${addresses.join(', ')} knows the members of ${found.id} yet`);
+    throw new SynodError(
+      'not_ready',
+      `no server at ${found.reachedAt.join(', ')} knows the members of ${found.id} yet`,
+    );
   } finally {
     replicas.close();
   }

@@ -25,5 +25,6 @@ export const commandGroups: readonly {
   { names: ['get', 'put', 'delete'], load: async () => (await import('./register.js')).addRegister },
   { names: ['watch'], load: async () => (await import('./watch.js')).addWatch },
   { names: ['silence', 'unsilence'], load: async () => (await import('./silence.js')).addSilence },
+  { names: ['status'], load: async () => (await import('./status.js')).addStatus },
   { names: ['cluster'], load: async () => (await import('./cluster.js')).addCluster },
 ];

@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 import { addressPattern, quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
+import type { NamedServers } from '../cluster/remote-cluster/find-clusters.js';
 import { exitCodeHelp } from '../exit-codes.js';
 import { milliseconds } from './arguments.js';
 import type { ServerTarget, Target } from './target.js';
@@ -81,6 +82,20 @@ export function serverIn({ host, port, timeout: timeoutMs }: RequestChoices): Se
   const address = `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${port}`;
   if (!isAddress(address)) throw wrong(`--host: ${quote(host)} is not a host, for example 127.0.0.1`);
   return { address, timeoutMs };
+}
+
+/** The servers that `--connect` or `--config` names, of any kind of cluster. Rejects as `targetIn` does. */
+export async function namedIn({ connect, config }: ClusterChoices, command: string): Promise<NamedServers> {
+  if (connect !== undefined) return { addresses: addressesIn(connect) };
+  if (config === undefined)
+    throw wrong(`synod ${command}: no cluster given; use --connect host:port,… or --config FILE`);
+  const [{ loadCluster }, { loadRegisterConfig }] = await Promise.all([
+    import('@synod/cluster'),
+    import('@synod/tokens'),
+  ]);
+  // A ledger's cluster.yaml has no registers, and a scheme is no cluster.yaml. The second reader reports what is wrong.
+  const { id, servers } = await loadCluster(config).catch(() => loadRegisterConfig(config));
+  return { addresses: servers.map(({ address }) => address), cluster: id };
 }
 
 /** What `--connect` says. Throws `SynodError` `invalid_argument`. */

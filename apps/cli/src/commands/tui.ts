@@ -1,7 +1,5 @@
 import { Option, type Command } from 'commander';
-import { loadCluster } from '@synod/cluster';
 import { escapeControls, escapeLine, SynodError } from '@synod/kernel';
-import { loadRegisterConfig } from '@synod/tokens';
 import { isTerminal } from '@synod/tui';
 import { Interpreter } from '../shell/menu/interpreter.js';
 import { LedgerOperator } from '../shell/menu/ledger-operator.js';
@@ -9,7 +7,7 @@ import { Operator } from '../shell/menu/operator.js';
 import { RegisterOperator } from '../shell/menu/register-operator.js';
 import { Player } from '../shell/play/player.js';
 import { openClusters, type RemoteCluster } from '../cluster/remote-cluster/remote-cluster.js';
-import { findClusters, onlyCluster, type NamedServers } from '../cluster/remote-cluster/find-clusters.js';
+import { findClusters, onlyCluster } from '../cluster/remote-cluster/find-clusters.js';
 import { Screen } from '../shell/screen.js';
 import { untilSignal } from '../signals.js';
 import { LocalFeed } from '../shell/terminal/local-feed.js';
@@ -18,7 +16,7 @@ import { showTerminal } from '../shell/terminal/show-terminal.js';
 import { readSets, readText } from './transaction-source.js';
 import type { TransactionFile } from '@synod/ledger/file';
 import { withPolicy, type PolicyChoices } from './play-options.js';
-import { addressesIn, type ClusterChoices } from './target-options.js';
+import { namedIn, type ClusterChoices } from './target-options.js';
 
 type TuiChoices = ClusterChoices & PolicyChoices;
 
@@ -43,7 +41,7 @@ export function addTui(program: Command): void {
 }
 
 async function tui(path: string | undefined, choices: TuiChoices): Promise<void> {
-  const named = await serversIn(choices);
+  const named = await namedIn(choices, 'tui');
   const hasTerminal = isTerminal(process.stdin, process.stdout);
   const text = path === undefined || !hasTerminal ? undefined : await readText(path);
   const finding = findClusters(named).catch((error: unknown) => {
@@ -76,17 +74,6 @@ async function tui(path: string | undefined, choices: TuiChoices): Promise<void>
   } finally {
     close(cluster);
   }
-}
-
-/** Which servers are meant. Rejects with `SynodError` `invalid_argument` or `config`. */
-async function serversIn({ connect, config }: ClusterChoices): Promise<NamedServers> {
-  if (connect !== undefined) return { addresses: addressesIn(connect) };
-  if (config === undefined) {
-    throw new SynodError('invalid_argument', 'synod tui: no cluster given; use --connect host:port,… or --config FILE');
-  }
-  // A cluster.yaml of a ledger alone has no registers, and a scheme is no cluster.yaml: who reads it last says what is wrong.
-  const { id, servers } = await loadCluster(config).catch(() => loadRegisterConfig(config));
-  return { addresses: servers.map(({ address }) => address), cluster: id };
 }
 
 function needsTerminal(detail = ''): SynodError {

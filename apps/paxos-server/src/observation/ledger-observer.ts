@@ -13,6 +13,8 @@ export class LedgerObserver implements Pick<Observer<LedgerProtocol>, 'released'
   readonly #decisions: DecisionEvents;
   readonly #catchUp: CatchUpEvents;
   readonly #rounds: RoundEvents;
+  /** The highest height that a peer has reported as committed. */
+  peerHeight = 0;
 
   constructor(events: EventLog, ledger: LedgerHandler) {
     this.#ledger = ledger;
@@ -21,10 +23,18 @@ export class LedgerObserver implements Pick<Observer<LedgerProtocol>, 'released'
     this.#rounds = new RoundEvents(events);
   }
 
+  /** How many rounds this server has started. */
+  get rounds(): number {
+    return this.#rounds.started;
+  }
+
   released(output: Output<LedgerProtocol>, input: Input<LedgerProtocol>): void {
     this.#decisions.released(output);
     this.#rounds.released(output, input);
     this.#catchUp.released(output, input);
+    if (input.kind === 'deliver' && (input.message.type === 'status' || input.message.type === 'blocks')) {
+      this.peerHeight = Math.max(this.peerHeight, input.message.height);
+    }
     if (input.kind === 'wake' && this.#rounds.isOpen) this.#checkRound();
     const { changes } = this.#ledger;
     const change = changes.isEmpty ? undefined : changeIn(output, input);

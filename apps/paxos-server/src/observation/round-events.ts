@@ -16,6 +16,8 @@ export class RoundEvents {
   readonly #events: EventLog;
   readonly #rounds: FrequentEvents;
   #open: Round | undefined;
+  /** How many rounds this server has started. */
+  started = 0;
 
   constructor(events: EventLog) {
     this.#events = events;
@@ -51,6 +53,7 @@ export class RoundEvents {
 
   #start(round: Round): void {
     this.#open = round;
+    this.started++;
     if (!round.level) return;
     const message = `round ${showBallot(round.ballot)} for block ${round.height} starts`;
     this.#events.add(round.level, 'round-started', message, show(round));

@@ -1,9 +1,12 @@
 import type { NodeId, PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
+import type { PeerState } from '../peer/link-event.js';
 
 /** What the node service needs from a server, whatever it serves. */
 export interface NodeBackend {
   /** Who this is, and who the others are. */
   readonly description: NodeDescription;
+  /** Without it, `Status` is refused. */
+  status?(): Promise<NodeStatus>;
   performance(options: PerformanceOptions): PerformanceReport;
   /** Tells of every event until the returned function is called. Listeners do not throw. */
   onEvent(listener: (event: ServerEvent) => void): () => void;
@@ -27,6 +30,22 @@ export interface NodeDescription {
   readonly waits: boolean;
   /** Which replacement of the server gave it its place, as its peers count them; 0 for its first disk. */
   readonly since: number;
+}
+
+/** What a server knows without asking its peers. */
+export interface NodeStatus {
+  /** Why it is not ready; undefined if it is. */
+  readonly problem?: string | undefined;
+  /** It takes part, and a majority responds to it. */
+  readonly hasMajority: boolean;
+  /** The last block that is committed here. */
+  readonly height?: number | undefined;
+  /** How many committed blocks it knows of and has not applied. */
+  readonly lag?: number | undefined;
+  readonly leader?: NodeId | undefined;
+  readonly peers: readonly PeerState[];
+  /** The highest link version that all members speak; undefined while a link is down. */
+  readonly commonVersion?: number | undefined;
 }
 
 export interface ServerAddress {

@@ -4,7 +4,7 @@ import { endQuietly } from '../connection/end-quietly.js';
 import { ServiceConnection } from '../connection/service-connection.js';
 import { NodeServiceService as methods } from '../gen/synod/node/v1/node_service.js';
 import { readEvent, readPerformance } from './stats-wire.js';
-import type { NodeDescription } from './node-backend.js';
+import type { NodeDescription, NodeStatus } from './node-backend.js';
 
 export interface WatchedEvent {
   readonly event: ServerEvent;
@@ -23,6 +23,12 @@ export class NodeConnection extends ServiceConnection {
   /** Who this is, and who the others are. */
   describe(options?: CallOptions): Promise<NodeDescription> {
     return this.connection.unary(methods.describe, {}, { ...options, readOnly: true });
+  }
+
+  /** Whether the server is ready, and how far it is. Release 0.1.0 rejects with `refused`. */
+  async status(options?: CallOptions): Promise<NodeStatus> {
+    const { log, ...rest } = await this.connection.unary(methods.status, {}, { ...options, readOnly: true });
+    return { ...rest, ...log };
   }
 
   async performance({ recent = 20, ...options }: CallOptions & { recent?: number } = {}): Promise<PerformanceReport> {

@@ -1,4 +1,4 @@
-import type { ServerEvent, TracedMessage } from '@synod/kernel';
+import { SynodError, type ServerEvent, type TracedMessage } from '@synod/kernel';
 import {
   NodeServiceService,
   protobufPackage,
@@ -26,6 +26,11 @@ export function nodeService(backend: NodeBackend): GrpcService {
     describe: unary(async () => {
       const { servers, services, ...rest } = backend.description;
       return { ...rest, servers: [...servers], services: [...services] };
+    }),
+    status: unary(async () => {
+      if (!backend.status) throw new SynodError('refused', 'this server does not report its status');
+      const { peers, height, lag = 0, ...rest } = await backend.status();
+      return { ...rest, peers: [...peers], log: height === undefined ? undefined : { height, lag } };
     }),
     performance: unary(async (request) => ({ report: writePerformance(backend.performance(request)) })),
     watchEvents: (call) => events.add(call, backend.events(call.request.last)),

@@ -192,10 +192,7 @@ export class PeerLinks<M> implements Transport<M> {
 
   /** The peers whose links are up, in natural order. */
   get connected(): NodeId[] {
-    return [...this.#links.values()]
-      .filter((link) => link.up)
-      .map(({ peer }) => peer)
-      .sort(compareNatural);
+    return [...this.#links].flatMap(([peer, { up }]) => (up ? [peer] : [])).sort(compareNatural);
   }
 
   /** The peers whose links are down, and why, in natural order. Guests are never missing. */
@@ -366,10 +363,7 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   #checkNames(names: readonly NodeId[]): void {
-    for (const name of names) {
-      if (name !== this.#own.self && !this.#links.has(name)) {
-        throw new SynodError('unknown_server', `there is no server '${name}'`);
-      }
-    }
+    const unknown = names.find((name) => name !== this.#own.self && !this.#links.has(name));
+    if (unknown !== undefined) throw new SynodError('unknown_server', `there is no server '${unknown}'`);
   }
 }

@@ -1,15 +1,23 @@
 import type { PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
-import type { NodeBackend, NodeDescription, PerformanceOptions } from '@synod/rpc/server';
+import type { NodeBackend, NodeDescription, NodeStatus, PerformanceOptions } from '@synod/rpc/server';
 import type { Instruments } from '../observation/instruments.js';
 import type { Listeners } from '../observation/listeners.js';
+import type { Monitor } from '../observation/monitor.js';
 
 /** What a server tells, whatever it serves. */
 export class NodeHandler implements NodeBackend {
   readonly #describe: () => NodeDescription;
   readonly #messages: Listeners<TracedMessage>;
   readonly #instruments: Instruments;
+  readonly #monitor: Monitor;
 
-  constructor(describe: () => NodeDescription, messages: Listeners<TracedMessage>, instruments: Instruments) {
+  constructor(
+    describe: () => NodeDescription,
+    messages: Listeners<TracedMessage>,
+    instruments: Instruments,
+    monitor: Monitor,
+  ) {
+    this.#monitor = monitor;
     this.#messages = messages;
     this.#describe = describe;
     this.#instruments = instruments;
@@ -17,6 +25,10 @@ export class NodeHandler implements NodeBackend {
 
   get description(): NodeDescription {
     return this.#describe();
+  }
+
+  status(): Promise<NodeStatus> {
+    return this.#monitor.observe();
   }
 
   performance(options: PerformanceOptions): PerformanceReport {

@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { GrpcHost } from '@synod/rpc/server';
+import type { Progress } from '../application.js';
 import { Counters } from '../testing/counters.js';
 
 let counters: Counters;
@@ -83,3 +85,45 @@ test('a server that runs elsewhere than its cluster says has a page of its own t
   expect((await fetch(`http://${admin}/metrics`)).status).toBe(200);
   await expect(get('/metrics')).rejects.toThrow();
 });
+
+async function untilReadyz(status: number, text: string): Promise<void> {
+  for (;;) {
+    const response = await get('/readyz');
+    if ((await response.text()) === text) return expect(response.status).toBe(status);
+    await sleep(20);
+  }
+}
+
+test('/readyz follows the majority, also if a peer only falls silent, while /health and /livez stay 200', async () => {
+  await counters.close();
+  counters = await Counters.make(2, { admin: true });
+  const { members } = (await counters.start('S1')).counter.instruments;
+  await untilReadyz(503, 'not ready: no majority\nS2: connection refused\n');
+  expect(members.allSpeak(6)).toBe(false);
+  const { counter } = await counters.start('S2');
+  await untilReadyz(200, 'ready\n');
+  expect([members.allSpeak(7), members.allSpeak(1000)]).toEqual([true, false]);
+  counter.instruments.silence.set({ key: undefined, phase: undefined, afterMs: 0 });
+  await untilReadyz(503, 'not ready: no majority\nS2: it is connected, but silent\n');
+  expect([(await get('/health')).status, (await get('/livez')).status]).toEqual([200, 200]);
+  expect((await (await get('/metrics')).text()).split('\n')).toEqual(
+    expect.arrayContaining([
+      'synod_has_majority{server="S1"} 0',
+      'synod_link_up{peer="S2",server="S1"} 1',
+      'synod_peer_responding{peer="S2",server="S1"} 0',
+    ]),
+  );
+}, 30_000);
+
+test('/readyz gives the reason of the application, and is 503 once the server stops', async () => {
+  let progress = (): Progress | Promise<Progress> => ({ problem: 'far behind' });
+  const { counter } = await counters.start('S1', {}, (it) => Object.assign(it, { progress: () => progress() }));
+  await untilReadyz(503, 'not ready: far behind\n');
+  let answer!: (progress: Progress) => void;
+  progress = () => new Promise((resolve) => (answer = resolve));
+  await untilReadyz(503, 'not ready: S1 is stalled: its disk or its event loop did not respond within 2 s\n');
+  answer({});
+  counter.door.close();
+  await untilReadyz(503, 'not ready: S1 is stopping\n');
+  expect((await get('/livez')).status).toBe(200);
+}, 30_000);

@@ -1,22 +1,24 @@
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
-import { SynodError } from '@synod/kernel';
-import { PROMETHEUS_CONTENT_TYPE, type Metrics } from '@synod/metrics';
-import type { MissingPeer } from '@synod/rpc/server';
+import { escapeLine, SynodError } from '@synod/kernel';
+import { PROMETHEUS_CONTENT_TYPE } from '@synod/metrics';
+import type { MissingPeer, NodeStatus } from '@synod/rpc/server';
 
 /** Who asks for a page asks soon, and is few: others must not take the files that the store needs. */
 const most = { connections: 64, headersMs: 5_000 };
 
 /** What the page shows. */
 interface Shown {
-  readonly metrics: Metrics;
+  /** Prometheus text. */
+  readonly metrics: () => Promise<string>;
+  readonly status: () => Promise<NodeStatus>;
   /** Whether the server takes part. If it rejects, it does not. */
   readonly ready: () => Promise<boolean>;
   /** The peers whose links are down. */
   readonly missing?: () => readonly MissingPeer[];
 }
 
-/** `GET /metrics` for Prometheus, `GET /health` for whoever restarts or balances servers: 200, or 503. */
+/** `GET /metrics` for Prometheus, and `/livez`, `/readyz` and `/health` for whoever restarts or balances servers: 200, or 503. */
 export class HealthPage {
   readonly #server: Server;
 
@@ -25,20 +27,24 @@ export class HealthPage {
   }
 
   /** `address`: `host:port`, an IPv6 host in brackets. Rejects with `SynodError` `config`, naming the address, when it cannot be had. */
-  static async listen(address: string, { metrics, ready, missing = () => [] }: Shown): Promise<HealthPage> {
+  static async listen(address: string, { metrics, status, ready, missing = () => [] }: Shown): Promise<HealthPage> {
     const limits = { headersTimeout: most.headersMs, connectionsCheckingInterval: most.headersMs };
     const server = createServer(limits, (request, response) => {
       const isAsked = request.method === 'GET' || request.method === 'HEAD';
       const path = isAsked ? request.url?.split('?')[0] : undefined;
+      const isVerbose = new URLSearchParams(request.url?.split('?')[1]).has('verbose');
       if (path === '/metrics') {
-        void metrics.prometheus().then((text) => answer(response, 200, text, PROMETHEUS_CONTENT_TYPE));
+        void metrics().then((text) => answer(response, 200, text, PROMETHEUS_CONTENT_TYPE));
+      } else if (path === '/livez') {
+        answer(response, 200, 'alive\n');
+      } else if (path === '/readyz') {
+        void status().then((now) => answer(response, now.problem ? 503 : 200, readinessText(now, isVerbose)));
       } else if (path === '/health') {
-        const isVerbose = new URLSearchParams(request.url?.split('?')[1]).has('verbose');
         void ready()
           .catch(() => false) // it is starting, or stopping
           .then((is) => answer(response, is ? 200 : 503, healthText(is, is && !isVerbose ? [] : missing())));
       } else {
-        answer(response, 404, 'GET /metrics or /health\n');
+        answer(response, 404, 'GET /metrics, /livez, /readyz or /health\n');
       }
     });
     server.maxConnections = most.connections;
@@ -62,6 +68,15 @@ export class HealthPage {
 function healthText(isReady: boolean, missing: readonly MissingPeer[]): string {
   const lines = missing.map(({ peer, address, reason }) => `waiting for ${peer} at ${address}: ${reason}\n`);
   return `${isReady ? 'ready' : 'not ready'}\n${lines.join('')}`;
+}
+
+function readinessText({ problem, peers }: NodeStatus, isVerbose: boolean): string {
+  const shown = peers.filter((state) => state.problem && (problem || isVerbose));
+  const lines = [
+    problem ? `not ready: ${problem}` : 'ready',
+    ...shown.map((state) => `${state.peer}: ${state.problem}`),
+  ];
+  return lines.map((line) => `${escapeLine(line)}\n`).join('');
 }
 
 function answer(response: ServerResponse, status: number, text: string, type = 'text/plain; charset=utf-8'): void {

@@ -1,7 +1,7 @@
-import { openSync } from 'node:fs';
 import { pino, type DestinationStream, type Logger as PinoLogger } from 'pino';
 import { escapeControls, type ServerEvent } from '@synod/kernel';
 import { DataDirectoryError } from '../data-directory.js';
+import { LogFile, mostWaiting, type LogFileOptions } from './log-file.js';
 
 export const loggerMethods = ['debug', 'info', 'warn', 'error'] as const;
 export const logLevels = [...loggerMethods, 'silent'] as const;
@@ -16,14 +16,11 @@ export interface Logger {
   error(message: string, fields: Record<string, string>): void;
 }
 
-export interface LogOptions {
-  readonly file: string;
+export interface LogOptions extends LogFileOptions {
   /** Default `info`. */
   readonly level?: LogLevel;
   /** Whether standard output gets the same lines. Default false. */
   readonly console?: boolean;
-  /** False: the file is written off the event loop, and a SIGKILL may lose its last lines. Default true. */
-  readonly sync?: boolean;
 }
 
 export interface Log {
@@ -32,16 +29,13 @@ export interface Log {
   close(): void;
 }
 
-/** So many bytes of lines wait for a disk, or a reader, that takes none; later ones are lost. */
-const mostWaiting = 1 << 20;
-
 /**
  * Lines of JSON, each written before the call that logs it returns: a SIGKILL loses none. On a full disk they wait for the
  * next one that finds room: that the store has none ends a server, not that its log has none. Throws `DataDirectoryError`
  * if the file can not be written.
  */
-export function openLog({ file, level = 'info', console = false, sync = true }: LogOptions): Log {
-  const destination = openFile(file, sync);
+export function openLog({ level = 'info', console = false, ...options }: LogOptions): Log {
+  const destination = openFile(options);
   const destinations = console ? [destination, standardOutput()] : [destination];
   const logger = pino(
     {
@@ -53,7 +47,7 @@ export function openLog({ file, level = 'info', console = false, sync = true }: 
     },
     pino.multistream(destinations.map((stream) => ({ level: 'debug', stream }))),
   );
-  return { logger, close: () => destination.end() };
+  return { logger, close: () => destination.close() };
 }
 
 /** Passes an event to a program's logger, whose failure is no failure of the server. */
@@ -66,13 +60,13 @@ export function forward({ server, level, kind, message, fields }: ServerEvent, l
   }
 }
 
-function openFile(file: string, sync: boolean): ReturnType<typeof pino.destination> {
+function openFile(options: LogFileOptions): LogFile {
   try {
-    return pino
-      .destination({ dest: sync ? file : openSync(file, 'a'), sync, maxLength: mostWaiting })
-      .on('error', () => {});
+    return new LogFile(options);
   } catch (cause) {
-    throw new DataDirectoryError('config', `cannot write the log ${file}: ${(cause as Error).message}`, { cause });
+    throw new DataDirectoryError('config', `cannot write the log ${options.file}: ${(cause as Error).message}`, {
+      cause,
+    });
   }
 }
 

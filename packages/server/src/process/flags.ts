@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { SynodError, withLongFlags } from '@synod/kernel';
 import { diskIoModes, type DiskIo } from '@synod/storage';
-import { Command, CommanderError, Option } from 'commander';
+import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { logLevels, type LogLevel } from '../observation/log.js';
 import type { RunOptions } from '../options.js';
 
@@ -15,6 +15,8 @@ export interface ServerFlags {
   readonly failpoint: readonly string[];
   readonly links: 'all' | 'none';
   readonly logLevel: LogLevel;
+  readonly logMaxBytes?: number;
+  readonly logFiles?: number;
   readonly quiet: boolean;
   readonly diskIo?: DiskIo;
 }
@@ -62,6 +64,8 @@ export function runOptions(flags: ServerFlags): RunOptions {
     failpoints: failpoint,
     links,
     logLevel,
+    logMaxBytes: flags.logMaxBytes,
+    logFiles: flags.logFiles,
     console: !quiet,
     diskIo,
   };
@@ -89,11 +93,18 @@ function parserOf({ name, description, configuration, manifest, own, defaults }:
     .option('--failpoint <name[:hits]>', 'arm a failpoint at startup; can be repeated', gather, [])
     .addOption(new Option('--links <which>', 'peers to connect to at startup').choices(['all', 'none']).default('all'))
     .addOption(new Option('--log-level <level>', 'minimum level to log').choices(logLevels).default('info'))
+    .option('--log-max-bytes <bytes>', 'rotate the log file at this size; 0: never (default: 16 MiB)', wholeNumber)
+    .option('--log-files <count>', 'rotated log files to keep (default: 4)', wholeNumber)
     .addOption(new Option('--disk-io <mode>', 'keep writes, or all disk IO, off the event loop').choices(diskIoModes))
     .option('--quiet', 'log only to the file, not to standard output', false)
     .allowExcessArguments(false)
     .exitOverride()
     .configureOutput({ writeErr: () => {} }); // runServer says it, in one line
+}
+
+function wholeNumber(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Expected a whole number.');
 }
 
 function gather(value: string, before: readonly string[]): readonly string[] {

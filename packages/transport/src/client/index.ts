@@ -12,6 +12,7 @@ export {
   type LinkFaults,
   type NewMember,
   type NodeDescription,
+  type NodeStatus,
   type Replaced,
   type Replacement,
   type ReplicaMember,

@@ -1,0 +1,143 @@
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { defaultCluster, freeAddresses } from '@synod/cluster';
+import { startPaxosServer } from '@synod/paxos-server';
+import { startReplica } from '@synod/replica';
+import { RegisterServers } from '../../test/register-servers.js';
+import { runMain } from '../../test/run-main.js';
+import type { ClusterStatus } from './answers/status-answer.js';
+
+const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
+const timeoutMs = 60_000;
+
+let folder: string;
+let cleanUp: (() => unknown)[];
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'synod-status-'));
+  cleanUp = [];
+});
+afterEach(async () => {
+  await Promise.all(cleanUp.map(async (step) => step()));
+  await rm(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+
+/** Runs `synod status --json` until it exits with this code, and with servers in these states. */
+async function until(code: number, states: string, ...flags: string[]): Promise<ClusterStatus> {
+  for (; ; await sleep(50)) {
+    const ran = await runMain('status', '--json', ...flags);
+    const status = JSON.parse(ran.stdout) as ClusterStatus;
+    if (ran.code === code && status.servers?.map(({ state }) => state).join(' ') === states) return status;
+  }
+}
+
+/** Returns the lines of `/metrics` without the label `server`. Where promtool is installed, it checks them. */
+async function scrape(admin: string): Promise<string[]> {
+  const input = await (await fetch(`http://${admin}/metrics`)).text();
+  if (hasPromtool) {
+    expect(spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' })).toMatchObject({
+      status: 0,
+      stderr: '',
+    });
+  }
+  return input.replaceAll(/\{server="\w+"\}|,server="\w+"/g, '').split('\n');
+}
+
+test(
+  'a ledger is healthy, degraded while a server hangs, and at last without a majority',
+  async () => {
+    const [admin, ...addresses] = await freeAddresses(4);
+    const cluster = defaultCluster(3, { addresses });
+    const servers = await Promise.all(
+      cluster.servers.map(({ id }) =>
+        startPaxosServer({ cluster, id, dataDirectory: join(folder, id), admin: id === 'S1' ? admin : undefined }),
+      ),
+    );
+    cleanUp.push(...servers.map((server) => () => server.stop()));
+    const connect = ['--connect', servers[0]!.address];
+    expect((await until(0, 'ready ready ready', ...connect)).health).toBe('healthy');
+    expect(await scrape(admin!)).toEqual(
+      expect.arrayContaining(['synod_height 0', 'synod_lag_blocks 0', 'synod_rounds_total 0']),
+    );
+
+    await servers[2]!.stop();
+    const sockets: Socket[] = [];
+    const hung = createServer((socket) => sockets.push(socket.on('error', () => {})));
+    cleanUp.push(() => [hung.close(), sockets.map((socket) => socket.destroy())]);
+    await once(hung.listen(Number(servers[2]!.address.split(':')[1]), '127.0.0.1'), 'listening');
+    expect((await until(1, 'ready ready down', ...connect, '--timeout', '1')).health).toBe('degraded');
+    hung.close();
+
+    await servers[1]!.stop();
+    await until(5, 'not-ready down down', ...connect);
+    const { stdout } = await runMain('status', ...connect);
+    expect(stdout.split('\n').map((line) => line.replace(/127\S+ +|address +/, '').replace(/; S2.*/, ''))).toEqual([
+      `cluster ${cluster.id}: no majority`,
+      '  server  state      height  lag  peers  problem',
+      '  S1      not-ready       0    0  0/2    no majority',
+      '  S2      down            -    -  -      -',
+      '  S3      down            -    -  -      -',
+      '',
+    ]);
+  },
+  timeoutMs,
+);
+
+test(
+  'a register server is not ready while one of its replica sets has no majority',
+  async () => {
+    const servers = await RegisterServers.start({ tokens: ['101'] });
+    cleanUp.push(() => servers.close());
+    const config = ['--config', join(servers.folder, 'cluster.yaml')];
+    await until(0, 'ready ready ready', ...config);
+    await servers.stop('S3'); // shares `pair` with S2 alone
+    expect((await until(1, 'ready not-ready down', ...config)).servers[1]).toMatchObject({ problem: 'no majority' });
+  },
+  timeoutMs,
+);
+
+test(
+  'replicas report their leader, members and submits, and serve every metric that an alert uses',
+  async () => {
+    const [admin, ...addresses] = await freeAddresses(4);
+    const servers = addresses.map((address, i) => ({ id: `S${i + 1}`, address }));
+    const replicas = await Promise.all(
+      servers.map(({ id }) => {
+        const own = { id, dataDirectory: join(folder, id), admin: id === 'S1' ? admin : undefined };
+        return startReplica({ cluster: 'words', servers, ...own, apply: (word: string) => word });
+      }),
+    );
+    cleanUp.push(...replicas.map((replica) => () => replica.stop()));
+    const connect = ['--connect', addresses[0]!];
+    await replicas[0]!.submit('hello', { timeoutMs });
+    await until(0, 'ready ready ready', ...connect);
+    const lines = await scrape(admin!);
+    expect(lines).toEqual(
+      expect.arrayContaining([
+        'synod_members{role="voter"} 3',
+        'synod_requests_total{status="applied"} 1',
+        'synod_request_duration_seconds_count 1',
+      ]),
+    );
+    const alerts = await readFile(new URL('../../../../deploy/prometheus/alerts.yaml', import.meta.url), 'utf8');
+    const served = lines.map((line) => /^\w+/.exec(line)?.[0]);
+    expect(alerts.match(/synod_\w+/g)!.filter((name) => !served.includes(name))).toEqual([]);
+
+    await Promise.all(replicas.slice(1).map((replica) => replica.stop()));
+    await until(5, 'not-ready down down', ...connect);
+    expect((await fetch(`http://${admin}/readyz`)).status).toBe(503);
+  },
+  timeoutMs,
+);
+
+test('it exits with 5 if no server responds, and with 2 if none is named', async () => {
+  const [address] = await freeAddresses(1);
+  const stderr = `synod: no server is responding at ${address}\n`;
+  expect(await runMain('status', '--connect', address!)).toEqual({ code: 5, stdout: '', stderr });
+  expect((await runMain('status')).code).toBe(2);
+});

@@ -1,0 +1,50 @@
+import { Option, type Command } from 'commander';
+import { clusterStatus } from '../cluster/cluster-status.js';
+import { exitCodes, type ExitCode } from '../exit-codes.js';
+import { renderStatus } from './answers/status-answer.js';
+import { milliseconds } from './arguments.js';
+import { request } from './request.js';
+import { namedIn, type ClusterChoices } from './target-options.js';
+import { writeFound } from './write-out.js';
+
+interface StatusChoices extends ClusterChoices {
+  /** Seconds on the command line, milliseconds here. */
+  readonly timeout: number;
+  readonly json: boolean;
+}
+
+const exitCodeOfHealth = { healthy: exitCodes.done, degraded: exitCodes.failed, 'no-majority': exitCodes.unreachable };
+
+const help = `
+Exit codes:
+  ${exitCodeOfHealth.healthy}  healthy: every member is ready, and all links work
+  ${exitCodeOfHealth.degraded}  degraded: there is a majority, but a member or a link does not work
+  ${exitCodes.usage}  invalid flag or configuration
+  ${exitCodes.refused}  the request was refused
+  ${exitCodeOfHealth['no-majority']}  no majority, or no server responds`;
+
+/** `synod status`: the health of a running cluster, for people and for monitors. */
+export function addStatus(program: Command, end: (code: ExitCode) => void): void {
+  program
+    .command('status')
+    .description('show the health of a running cluster')
+    .option('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered')
+    .addOption(new Option('--config <file>', 'cluster.yaml or token scheme').conflicts('connect'))
+    .addOption(
+      new Option('--timeout <seconds>', 'how long to wait for a server')
+        .argParser(milliseconds({ least: 0.1, most: 3_600 }))
+        .default(3_000, '3'),
+    )
+    .option('--json', 'print the result or the error as one JSON object', false)
+    .addHelpText('after', help)
+    .action((choices: StatusChoices) =>
+      request(
+        async () => {
+          const status = await clusterStatus(await namedIn(choices, 'status'), choices.timeout);
+          await writeFound(status, { json: choices.json, render: renderStatus });
+          end(exitCodeOfHealth[status.health]);
+        },
+        { json: choices.json, end },
+      ),
+    );
+}

@@ -1,0 +1,86 @@
+# Run with: promtool test rules alerts.test.yaml
+# Each alert waits, then fires for the faulty server and not for the sound one.
+rule_files: [alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="synod",instance="a"}', values: 1 0x30 }
+      - { series: 'up{job="synod",instance="b"}', values: 1 0 1x30 }
+      - { series: 'up{job="other",instance="c"}', values: 0x30 }
+    alert_rule_test:
+      - { alertname: SynodServerDown, eval_time: 1m }
+      - alertname: SynodServerDown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: synod, instance: a }
+            exp_annotations: { summary: a does not respond to Prometheus }
+  - interval: 1m
+    input_series:
+      - { series: 'synod_has_majority{server="S1"}', values: 1 0x30 }
+      - { series: 'synod_has_majority{server="S2"}', values: 1 0 1x30 }
+    alert_rule_test:
+      - { alertname: SynodNoMajority, eval_time: 1m }
+      - alertname: SynodNoMajority
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: S1 }
+            exp_annotations: { summary: S1 has no majority and cannot serve }
+  - interval: 1m
+    input_series:
+      - { series: 'synod_peer_responding{server="S1",peer="S2"}', values: 0x30 }
+      - { series: 'synod_peer_responding{server="S1",peer="S3"}', values: 0 0 0 1x30 }
+    alert_rule_test:
+      - { alertname: SynodPeerNotResponding, eval_time: 4m }
+      - alertname: SynodPeerNotResponding
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1, peer: S2 }
+            exp_annotations: { summary: S2 does not respond to S1 }
+  - interval: 1m
+    input_series:
+      - { series: 'synod_lag_blocks{server="S1"}', values: 500x30 }
+      - { series: 'synod_lag_blocks{server="S2"}', values: 100x30 }
+    alert_rule_test:
+      - { alertname: SynodFarBehind, eval_time: 4m }
+      - alertname: SynodFarBehind
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: S1 is more than 100 blocks behind }
+  - interval: 1m
+    input_series:
+      - { series: 'synod_leader_changes_total{server="S1"}', values: 0+1x30 }
+      - { series: 'synod_leader_changes_total{server="S2"}', values: 0 1 2x30 }
+    alert_rule_test:
+      - { alertname: SynodFrequentLeaderChanges, eval_time: 5m }
+      - alertname: SynodFrequentLeaderChanges
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: S1 has seen more than 4 changes of leader in 15 minutes }
+  - interval: 1m
+    input_series:
+      - { series: 'synod_write_duration_seconds_bucket{server="S1",le="0.25"}', values: 0+90x30 }
+      - { series: 'synod_write_duration_seconds_bucket{server="S1",le="0.5"}', values: 0+100x30 }
+      - { series: 'synod_write_duration_seconds_bucket{server="S1",le="+Inf"}', values: 0+100x30 }
+      - { series: 'synod_write_duration_seconds_bucket{server="S2",le="0.25"}', values: 0+100x30 }
+      - { series: 'synod_write_duration_seconds_bucket{server="S2",le="0.5"}', values: 0+100x30 }
+      - { series: 'synod_write_duration_seconds_bucket{server="S2",le="+Inf"}', values: 0+100x30 }
+    alert_rule_test:
+      - { alertname: SynodSlowDisk, eval_time: 9m }
+      - alertname: SynodSlowDisk
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: Durable writes on S1 take more than 250 ms at the 99th percentile }
+  - interval: 1m
+    input_series:
+      - { series: 'synod_loop_delay_seconds{server="S1"}', values: 0.4x30 }
+      - { series: 'synod_loop_delay_seconds{server="S2"}', values: 0.4 0.01x30 }
+    alert_rule_test:
+      - { alertname: SynodEventLoopBlocked, eval_time: 4m }
+      - alertname: SynodEventLoopBlocked
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: The event loop of S1 is more than 250 ms late }

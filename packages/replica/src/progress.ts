@@ -1,0 +1,28 @@
+import type { NodeId } from '@synod/kernel';
+import type { Progress } from '@synod/server/embed';
+import type { ReplicaNode } from './replica-node.js';
+
+/** A replica that lacks more blocks than this is not ready. Under load a healthy one lacks a few. */
+const maxReadyLag = 100;
+
+/** What a replica reports to its server's probes and metrics. */
+export function progressOf(
+  node: Pick<ReplicaNode<never, never>, 'status' | 'counts'>,
+  responds: (member: NodeId) => boolean,
+): Progress {
+  const { id, leader, hasMajority, members, height, lag, snapshot } = node.status();
+  const { rounds, leaderChanges, snapshots } = node.counts;
+  const roles = { voter: 0, joining: 0, learner: 0 };
+  for (const { role } of members) roles[role]++;
+  return {
+    // A follower may hear a leader that does not hear it.
+    hasMajority: hasMajority && (leader === undefined || responds(leader)),
+    problem: lag > maxReadyLag ? `${id} is catching up: it is ${lag} blocks behind` : undefined,
+    height,
+    lag,
+    rounds,
+    leader: { id: leader, changes: leaderChanges },
+    members: roles,
+    snapshots: { count: snapshots, height: snapshot?.height ?? 0, bytes: snapshot?.bytes ?? 0 },
+  };
+}

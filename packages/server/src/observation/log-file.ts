@@ -1,0 +1,97 @@
+import { existsSync, lstatSync, open, openSync, renameSync } from 'node:fs';
+import { rename, stat } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { pino } from 'pino';
+
+/** So many bytes of lines wait for a disk, or a reader, that takes none; later ones are lost. */
+export const mostWaiting = 1 << 20;
+
+export interface LogFileOptions {
+  readonly file: string;
+  /** False: the file is written off the event loop, and a SIGKILL may lose its last lines. Default true. */
+  readonly sync?: boolean;
+  /** The file is rotated before it grows beyond this size; 0: never. Default 16 MiB. */
+  readonly maxBytes?: number;
+  /** How many rotated files are kept. Default 4. */
+  readonly files?: number;
+}
+
+/**
+ * A log file that rotates by size, to `FILE.1`, `FILE.2` and so on. Files are only renamed, and the old one is written until
+ * the new one is open, so neither a kill nor a failed rotation loses a line. A link or a device is never rotated.
+ */
+export class LogFile {
+  /** The current file first. */
+  readonly #nameOf: (age: number) => string;
+  readonly #sync: boolean;
+  readonly #maxBytes: number;
+  readonly #files: number;
+  #destination: ReturnType<typeof pino.destination>;
+  #bytes: number;
+  #isRotating = false;
+  #isClosed = false;
+
+  /** Throws the system's error if the file cannot be opened. */
+  constructor({ file, sync = true, maxBytes = 16 << 20, files = 4 }: LogFileOptions) {
+    this.#nameOf = (age) => (age === 0 ? file : `${file}.${age}`);
+    this.#sync = sync;
+    this.#files = files;
+    this.#destination = this.#destinationOf(openSync(file, 'a'));
+    const found = lstatSync(file);
+    this.#bytes = found.size;
+    this.#maxBytes = found.isFile() && maxBytes > 0 ? maxBytes : Infinity;
+  }
+
+  write(line: string): void {
+    const bytes = Buffer.byteLength(line);
+    if (this.#bytes > 0 && this.#bytes + bytes > this.#maxBytes && !this.#isRotating) {
+      this.#bytes = 0; // a rotation that fails is tried again after as many bytes
+      if (this.#sync) this.#rotateNow();
+      else void this.#rotateLater();
+    }
+    this.#bytes += bytes;
+    this.#destination.write(line);
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#destination.end();
+  }
+
+  /** Renames only up to the first gap, so that a rotation that was interrupted costs no further file. */
+  #rotateNow(): void {
+    try {
+      let age = 0;
+      while (age < this.#files && existsSync(this.#nameOf(age))) age++;
+      for (; age > 0; age--) renameSync(this.#nameOf(age - 1), this.#nameOf(age));
+      this.#switchTo(openSync(this.#nameOf(0), 'a'));
+    } catch {
+      // The old file stays in use.
+    }
+  }
+
+  /** The same off the event loop. */
+  async #rotateLater(): Promise<void> {
+    this.#isRotating = true;
+    try {
+      let age = 0;
+      while (age < this.#files && (await stat(this.#nameOf(age)).catch(() => undefined))) age++;
+      for (; age > 0 && !this.#isClosed; age--) await rename(this.#nameOf(age - 1), this.#nameOf(age));
+      if (age === 0) this.#switchTo(await promisify(open)(this.#nameOf(0), 'a'));
+    } catch {
+      // The old file stays in use.
+    }
+    this.#isRotating = false;
+  }
+
+  #switchTo(fd: number): void {
+    if (!this.#isClosed) this.#destination.end();
+    this.#destination = this.#destinationOf(fd);
+    if (this.#isClosed) this.#destination.end();
+  }
+
+  #destinationOf(fd: number): ReturnType<typeof pino.destination> {
+    return pino.destination({ dest: fd, sync: this.#sync, maxLength: mostWaiting }).on('error', () => {});
+  }
+}

@@ -1,0 +1,66 @@
+import { quorumSize, type NodeId } from '@synod/kernel';
+import type { NodeStatus, PeerLinks } from '@synod/rpc/server';
+import type { Application, Progress } from '../application.js';
+import type { RequestGate } from '../handlers/request-gate.js';
+import type { ServedProtocol } from '../served-protocol.js';
+
+/** How long the application may take to answer. Its answers wait for earlier writes, so a hung disk withholds them. */
+const answerMs = 2_000;
+
+type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress'> & {
+  readonly door: Pick<RequestGate<ServedProtocol>, 'refusal'>;
+};
+
+/** A server's status, with all that its application reports. */
+export interface Observation extends NodeStatus {
+  readonly progress: Progress;
+}
+
+/** Judges whether a server is ready, from its application and its links. It sends and writes nothing. */
+export class Monitor {
+  readonly #self: NodeId;
+  readonly #application: Monitored;
+  readonly #links: PeerLinks<unknown>['health'];
+  /** Callers share one question, so that they do not pile up behind a hung disk. */
+  #asking: Promise<Progress> | undefined;
+
+  constructor(self: NodeId, application: Monitored, links: PeerLinks<unknown>['health']) {
+    this.#self = self;
+    this.#application = application;
+    this.#links = links;
+  }
+
+  /** Never rejects, and resolves within two seconds. */
+  async observe(): Promise<Observation> {
+    this.#asking ??= this.#ask().finally(() => (this.#asking = undefined));
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<Progress>((resolve) => {
+      const problem = `${this.#self} is stalled: its disk or its event loop did not respond within ${answerMs / 1000} s`;
+      timer = setTimeout(resolve, answerMs, { hasMajority: false, problem });
+    });
+    const progress = await Promise.race([this.#asking, late]).finally(() => clearTimeout(timer));
+    const { states: peers, commonVersion } = this.#links;
+    const responding = 1 + peers.filter(({ problem }) => problem === undefined).length;
+    const { hasMajority = responding >= quorumSize(1 + peers.length), height, lag, leader } = progress;
+    const problem = progress.problem ?? (hasMajority ? undefined : 'no majority');
+    return { problem, hasMajority, height, lag, leader: leader?.id, peers, commonVersion, progress };
+  }
+
+  async #ask(): Promise<Progress> {
+    const application = this.#application;
+    const responding = new Set(
+      this.#links.states.flatMap(({ peer, problem }) => (problem === undefined ? [peer] : [])),
+    );
+    const responds = (member: NodeId): boolean => member === this.#self || responding.has(member);
+    try {
+      if (application.door.refusal) throw application.door.refusal;
+      const [isReady, progress = {}] = await Promise.all([application.ready(), application.progress?.(responds)]);
+      if (isReady) return progress;
+      const problem = `${this.#self} does not take part yet: it is waiting for its peers, or recovering`;
+      return { ...progress, hasMajority: false, problem };
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      return { hasMajority: false, problem: reason.replace(/; nothing was done$/, '') };
+    }
+  }
+}
