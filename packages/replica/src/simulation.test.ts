@@ -16,6 +16,7 @@ test(
 
 test.each([
   [1338, 'a change of membership is relayed'],
+  [9959, 'a late request to join follows the removal of its sender'],
   [6089, 'a joining server takes a replaced one for the leader'],
 ])('seed %i is clean, in which %s', (seed) => {
   expect(violationOf(replicaSystem, replicaSystem.plan(seed))).toBeUndefined();

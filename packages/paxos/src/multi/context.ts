@@ -34,6 +34,8 @@ export class Context {
   readonly linked = new Set<NodeId>();
   /** A peer is forgotten when its link goes down. */
   readonly peers = new Map<NodeId, Peer>();
+  /** Disks that this process saw leave. A request to join that was already on its way must not bring one back. */
+  readonly formerDisks = new Set<string>();
   now: Time;
   effects = new MultiOutput();
   /** The election timeout. */

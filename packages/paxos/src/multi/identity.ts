@@ -141,7 +141,10 @@ export class Identity {
     if (this.since === undefined && !this.selfIn(config)) {
       const { self } = this.#context;
       if (memberOf(config, self)) throw new SynodError('disk_lost', this.#lost(from));
-      throw new SynodError('removed', `${self} is not a member of the cluster: start it with \`join\` to add it`);
+      throw new SynodError(
+        'removed',
+        `${self} is not a member of the cluster. To add it, start it with \`join\` and an empty data directory`,
+      );
     }
     if (config.height > (this.reported?.height ?? 0)) this.reported = config;
     this.review(config, true);

@@ -305,9 +305,12 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   }
 
   #advanced(): void {
-    const { log, identity, peers } = this.context;
+    const { log, identity, peers, formerDisks } = this.context;
     const { head } = log;
     if (head.config !== this.#head.config) {
+      for (const { id, disk } of this.#head.config.members) {
+        if (memberOf(head.config, id)?.disk !== disk) formerDisks.add(disk);
+      }
       // What was heard from one disk must not be taken for its successor's.
       for (const id of peers.keys()) {
         if (memberOf(head.config, id)?.since !== memberOf(this.#head.config, id)?.since) peers.delete(id);

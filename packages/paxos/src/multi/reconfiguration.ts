@@ -41,7 +41,8 @@ export class Reconfiguration {
   join(id: NodeId, { address, learner, sender: { disk } }: Message<'join'>): void {
     const { config } = this.#context.log.head;
     const member = memberOf(config, id);
-    if (member && !isAwaited(member)) this.#context.send(id, { type: 'members', disk, config });
+    const isDecided = (member && !isAwaited(member)) || this.#context.formerDisks.has(disk);
+    if (isDecided) this.#context.send(id, { type: 'members', disk, config });
     else this.#join = { type: 'join', id, address, disk, learner };
   }
 
