@@ -44,6 +44,7 @@ export function exitCodeOfRequest(error: SynodError): ExitCode {
     case 'unknown_key':
     case 'unknown_token':
     case 'unauthorised':
+    case 'permission_denied':
     case 'exists':
     case 'dropped':
     case 'never_written':

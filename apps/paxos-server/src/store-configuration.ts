@@ -8,7 +8,7 @@ const format = 'ledger-2';
 export function storeConfiguration(cluster: Cluster): StoreConfiguration {
   return {
     format,
-    configuration: writeCluster(withoutTls(cluster)),
+    configuration: writeCluster({ ...withoutTls(cluster), access: undefined }),
     difference: (text, location) => {
       const before = readCluster(text, { file: location });
       return fingerprint(before) === fingerprint(cluster) ? undefined : difference(before, cluster);

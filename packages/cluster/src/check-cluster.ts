@@ -1,11 +1,14 @@
 import { dirname, resolve } from 'node:path';
 import { compareNatural, type NodeId } from '@synod/kernel';
-import type { AccountConfig, Cluster, RegisterConfig } from './cluster.js';
+import type { z } from 'zod';
+import { checkRoles } from './check-access.js';
+import type { AccessConfig, AccountConfig, Cluster, RegisterConfig } from './cluster.js';
 import { configError, quote, type FieldPath } from './config-error.js';
 import { genesis } from './fingerprint.js';
-import { clusterSchema, maxBalance, type WrittenCluster } from './schema.js';
+import { accessSchema, clusterSchema, maxBalance, type WrittenCluster } from './schema.js';
 
 const defaultInitial = 100n;
+const needsTls = 'needs tls, because callers are known by their certificates';
 
 /** Words that stand where names stand, in commands and in `writer: any`. */
 const reservedNames = new Set(['all', 'any']);
@@ -15,21 +18,17 @@ const reservedNames = new Set(['all', 'any']);
  * wrong; `file` begins its message.
  */
 export function checkCluster(written: unknown, file: string): Cluster {
-  const parsed = clusterSchema.safeParse(written);
-  if (!parsed.success) {
-    // A misspelt key is also a missing one: the misspelling says more.
-    const { issues } = parsed.error;
-    const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]!;
-    throw configError(file, issue.path, issue.message);
-  }
   const refuse = (path: FieldPath, what: string) => configError(file, path, what);
-  const { cluster: id, servers, ledger = {}, registers = [], tokens } = parsed.data;
+  const parsed = parse(clusterSchema, written, refuse);
+  const { cluster: id, servers, ledger = {}, registers = [], tokens, access } = parsed;
 
   checkNames(servers, ['servers'], refuse);
   checkAddresses(servers, refuse);
-  const tls = readTls(parsed.data, file, refuse);
+  const tls = readTls(parsed, file, refuse);
   const ids = new Set(servers.map((server) => server.id));
   const accounts = readAccounts(ledger, ids, refuse);
+  if (access && !tls) throw refuse(['access'], needsTls);
+  if (access) checkRoles(access, { servers, accounts }, refuse);
   return {
     id,
     servers: servers
@@ -39,7 +38,29 @@ export function checkCluster(written: unknown, file: string): Cluster {
     registers: readRegisters(registers, ids, refuse),
     tokens,
     ...(tls && { tls }),
+    ...(access && { access }),
   };
+}
+
+/** Checks the `access` option of a server. Throws `SynodError` `config`, in one line that names the field. */
+export function checkAccess(
+  written: unknown,
+  { servers, hasTls }: Pick<Cluster, 'servers'> & { readonly hasTls: boolean },
+): AccessConfig {
+  const refuse: Refuse = (path, what) => configError('options of the server', path, what);
+  const access = parse(accessSchema, written, (path, what) => refuse(['access', ...path], what));
+  if (!hasTls) throw refuse(['access'], needsTls);
+  checkRoles(access, { servers }, refuse);
+  return access;
+}
+
+function parse<S extends z.ZodType>(schema: S, written: unknown, refuse: Refuse): z.output<S> {
+  const parsed = schema.safeParse(written);
+  if (parsed.success) return parsed.data;
+  // A misspelt key is also a missing one: the misspelling says more.
+  const { issues } = parsed.error;
+  const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]!;
+  throw refuse(issue.path, issue.message);
 }
 
 type Refuse = (path: FieldPath, what: string) => Error;

@@ -12,6 +12,31 @@ export interface Cluster {
   readonly tokens: string | undefined;
   /** Absent: connections are in plain text. */
   readonly tls?: ClusterTls;
+  /** Absent if every caller may do everything. */
+  readonly access?: AccessConfig | undefined;
+}
+
+/** Who may do what, by the common name of a certificate. Everything else is denied. */
+export interface AccessConfig {
+  /** May do everything but act as a server. */
+  readonly admins?: readonly string[] | undefined;
+  /** Replicas that may join although no admin has added them. The cluster's servers need not be listed. */
+  readonly peers?: readonly string[] | undefined;
+  readonly clients?: Readonly<Record<string, ClientAccess>> | undefined;
+}
+
+/** The rights of one client. Each list holds names, or prefixes followed by `*`. */
+export interface ClientAccess {
+  /** Accounts that it may transfer from, and whose balances it may read. */
+  readonly debit?: readonly string[] | undefined;
+  /** More accounts whose balances it may read. */
+  readonly balance?: readonly string[] | undefined;
+  /** Keys that it may read and watch. */
+  readonly read?: readonly string[] | undefined;
+  /** Keys that it may write, delete and read. */
+  readonly write?: readonly string[] | undefined;
+  /** Ids of tokens. `write` includes creating, dropping and reading. */
+  readonly tokens?: Pick<ClientAccess, 'read' | 'write'> | undefined;
 }
 
 /** The PEM files of a cluster, as absolute paths. `{id}` in `cert` and `key` stands for a server's id. */

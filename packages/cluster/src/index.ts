@@ -6,7 +6,7 @@
 
 // The stable front.
 export { checkCluster } from './check-cluster.js';
-export type { Cluster, ClusterServer } from './cluster.js';
+export type { AccessConfig, ClientAccess, Cluster, ClusterServer } from './cluster.js';
 export { loadCluster, readCluster } from './read-cluster.js';
 
 // Building blocks for other Synod packages.

@@ -141,8 +141,8 @@ describe('refuses', () => {
   const aBalance = 'a whole number from 0 to 18446744073709551615';
 
   test.each([
-    ['no text', '', 'is not a mapping: known keys are cluster, servers, ledger, registers, tokens, tls'],
-    ['a list', '- a', 'is not a mapping: known keys are cluster, servers, ledger, registers, tokens, tls'],
+    ['no text', '', 'is not a mapping: known keys are cluster, servers, ledger, registers, tokens, tls, access'],
+    ['a list', '- a', 'is not a mapping: known keys are cluster, servers, ledger, registers, tokens, tls, access'],
     ['no cluster id', 'servers: [{ id: S1, address: a:1 }]', 'cluster: is missing, for example bank'],
     ['a mapping for a name', '{ cluster: {}, servers: [] }', `cluster: is not ${aName}, for example bank`],
     ['no servers', 'cluster: c', 'servers: is missing, for example [{id: S1, address: 127.0.0.1:7001}]'],
@@ -175,7 +175,7 @@ describe('refuses', () => {
     [
       'an unknown key at the top',
       one('legder: { initial: 5 }'),
-      'unknown key "legder": known keys are cluster, servers, ledger, registers, tokens, tls',
+      'unknown key "legder": known keys are cluster, servers, ledger, registers, tokens, tls, access',
     ],
     [
       'an unknown key in the ledger',
@@ -185,7 +185,7 @@ describe('refuses', () => {
     [
       'a key of every object',
       one('__proto__: { a: b }'),
-      'unknown key "__proto__": known keys are cluster, servers, ledger, registers, tokens, tls',
+      'unknown key "__proto__": known keys are cluster, servers, ledger, registers, tokens, tls, access',
     ],
     ...[
       '"127.0.0.1"',

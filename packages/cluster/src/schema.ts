@@ -105,6 +105,38 @@ const register = mapping({
   readers: list(name('S2'), '[S1, S2, S3]').describe('The servers that read'),
 });
 
+/** A list of names, or of prefixes followed by `*`. */
+function rules(what: string, example: string) {
+  const rule = text(/^[^\p{C}*]{1,512}\*?$|^\*$/u, `${what}, or a prefix followed by *`, example);
+  return list(
+    rule.meta({ type: ['string', 'number'], pattern: '^[^*]{1,512}\\*?$|^\\*$' }),
+    `["${example}"]`,
+  ).optional();
+}
+
+const client = mapping({
+  debit: rules('an account', 'alice').describe('Accounts that it may transfer from'),
+  balance: rules('an account', 'alice').describe('More accounts whose balances it may read'),
+  read: rules('a key', 'config/*').describe('Keys that it may read'),
+  write: rules('a key', 'config/*').describe('Keys that it may write, delete and read'),
+  tokens: mapping({
+    read: rules('a token id', '1020').describe('Tokens that it may read'),
+    write: rules('a token id', '1020').describe('Tokens that it may create, write, drop and read'),
+  }).optional(),
+});
+
+export const accessSchema = mapping({
+  admins: list(name('ops'), '[ops]').optional().describe('Certificate names that may do everything'),
+  peers: list(name('S4'), '[S4]').optional().describe('Replicas that may join although no admin has added them'),
+  clients: z
+    .record(text(namePattern, 'a name', 'alice').meta({ pattern: '^[^/\\\\]{1,64}$' }), client, {
+      error: (issue) =>
+        issue.code === 'invalid_key' ? issue.issues[0]?.message : 'is not a mapping, for example {alice: {debit: [A]}}',
+    })
+    .optional()
+    .describe('The rights of each client, by certificate name'),
+});
+
 /**
  * The schema of `cluster.yaml`, over scalars that are still their source text: `id: 007` is the name 007, and no
  * number passes through a double. What concerns several fields at once is checked in `check-cluster.ts`.
@@ -118,6 +150,7 @@ export const clusterSchema = mapping({
   registers: list(register, '[{key: "config/*", writer: S1, readers: [S1, S2, S3]}]').optional(),
   tokens: path('tokens.yaml').optional().describe('Path of a token replication scheme'),
   tls: tls.optional().describe('Turns on TLS. Paths of PEM files, relative to this file'),
+  access: accessSchema.optional().describe('Who may do what; everything else is denied. Needs tls'),
 });
 
 /** What the schema lets through: the fields as written, balances as numbers. */

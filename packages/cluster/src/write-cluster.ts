@@ -2,7 +2,7 @@ import { stringify } from 'yaml';
 import type { Cluster } from './cluster.js';
 
 /** The text of a `cluster.yaml` that `readCluster` reads back as an equal cluster. */
-export function writeCluster({ id, servers, ledger, registers, tokens, tls }: Cluster): string {
+export function writeCluster({ id, servers, ledger, registers, tokens, tls, access }: Cluster): string {
   const accounts = ledger.accounts.map(({ id, home, initial }) => ({
     id,
     home,
@@ -16,6 +16,7 @@ export function writeCluster({ id, servers, ledger, registers, tokens, tls }: Cl
       registers: registers.length === 0 ? undefined : registers,
       tokens,
       tls,
+      access,
     },
     { lineWidth: 0 },
   );

@@ -6,6 +6,7 @@
  * - `unknown_server`, `unknown_account`, `unknown_key`, `unknown_token`: nothing of that name is configured.
  * - `wrong_home`: another server owns this account; the message names it.
  * - `unauthorised`: this node may not perform the operation; the message names those that may.
+ * - `permission_denied`: the caller's certificate lacks a right or role; the message names both.
  * - `exists`: the token to create was not dropped.
  * - `dropped`: the token was dropped and has not been created again.
  * - `never_written`: the token has no name and domain yet.
@@ -34,6 +35,7 @@ export type ErrorCode =
   | 'unknown_key'
   | 'unknown_token'
   | 'unauthorised'
+  | 'permission_denied'
   | 'exists'
   | 'dropped'
   | 'never_written'

@@ -98,6 +98,8 @@ export interface BalanceMap {
   readonly server: NodeId;
   readonly height: number;
   readonly balances: readonly AccountBalance[];
+  /** True if accounts were left out, because the caller may not read their balances. */
+  readonly partial?: boolean | undefined;
 }
 
 /** What one server holds that no block does. */

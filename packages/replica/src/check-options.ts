@@ -31,6 +31,7 @@ const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
   dataDirectory: true,
   listen: true,
   admin: true,
+  access: true,
   allowFaults: true,
   failpoints: true,
   links: true,

@@ -6,6 +6,7 @@
  */
 
 // The stable front.
+export type { AccessConfig, ClientAccess } from '@synod/cluster';
 export { SynodError, type ErrorCode } from '@synod/kernel';
 export { DataDirectoryError, type Logger, type ServerCertificates, type ServerTlsOptions } from '@synod/server/embed';
 export { structuredCodec } from './commands.js';

@@ -60,6 +60,7 @@ export interface ReplicaOptions<Command, Result> extends Pick<
   | 'logger'
   | 'diskIo'
   | 'tls'
+  | 'access'
 > {
   /** The name of the cluster. Servers with a different cluster name are refused. */
   readonly cluster: string;

@@ -1,3 +1,5 @@
+export type { AccessControl, Audit, Role } from './access/authoriser.js';
+export type { Right } from './access/rights.js';
 export type {
   AdminBackend,
   Failpoint,

@@ -6,10 +6,13 @@ import {
   RefusalLog,
   Silences,
   wholeServer,
+  type AccessControl,
   type NodeDescription,
   type ServerTls,
   type Topic,
 } from '@synod/rpc/server';
+import { AuditLog } from './access/audit-log.js';
+import { rolesFor } from './access/roles.js';
 import type { Application, Build } from './application.js';
 import { AdminHandler } from './handlers/admin-handler.js';
 import { NodeHandler } from './handlers/node-handler.js';
@@ -36,6 +39,8 @@ export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly monitor: Monitor;
   readonly node: NodeHandler;
   readonly admin: AdminHandler<P>;
+  readonly audit: AuditLog;
+  readonly roleOf: AccessControl['roleOf'];
   readonly security: Security;
 }
 
@@ -71,19 +76,21 @@ export function assemble<P extends ServedProtocol>(
   const security = { tls, refusals: new RefusalLog((...event) => events.add(...event)) };
   const silence: Silences = opened.keep(new Silences(systemClock, () => application.door.changes.tell('state')));
   const members = new Members(options, events);
+  const roleOf = rolesFor(options, () => members.ids);
+  const audit = new AuditLog(events);
   const instruments = { server, metrics, events, members, silence, backlog: new Backlog() };
   const application = build(instruments);
   opened.keep({ close: () => application.close?.() });
   checkJoin(options, application.dynamic?.join ?? []);
   const failpoints = new Failpoints<P>(application.failpointTypes, () => process.kill(process.pid, 'SIGKILL'));
   for (const text of options.failpoints ?? []) failpoints.arm(text);
-  const links = linksOf(options, application, instruments, ends.replaced, security);
+  const links = linksOf(options, application, instruments, ends.replaced, security, roleOf);
   members.linkedBy(links);
   const admin = new AdminHandler({ links, failpoints, silence, application, members, stop: ends.stop });
   const trace = new MessageTrace<P>(server, (message) => application.subjectOf(message));
   const monitor = new Monitor(server, application, links.health);
   const node = new NodeHandler(() => describe(options, application, members), trace.listeners, instruments, monitor);
-  return { ...instruments, application, links, failpoints, trace, monitor, node, admin, security };
+  return { ...instruments, application, links, failpoints, trace, monitor, node, admin, security, audit, roleOf };
 }
 
 function linksOf<P extends ServedProtocol>(
@@ -92,6 +99,7 @@ function linksOf<P extends ServedProtocol>(
   { events, silence, members }: Instruments,
   replaced: Ends['replaced'],
   security: Security,
+  roleOf: AccessControl['roleOf'],
 ): PeerLinks<P['message']> {
   const { fingerprint, dynamic, codec, audiblePart = unlessSilent } = application;
   const links = new PeerLinks<P['message']>({
@@ -99,7 +107,10 @@ function linksOf<P extends ServedProtocol>(
     cluster: cluster.id,
     fingerprint,
     explainFingerprint: application.explainFingerprint?.bind(application),
-    dynamic: dynamic && { address: () => members.ownAddress },
+    dynamic: dynamic && {
+      address: () => members.ownAddress,
+      admits: (peer) => !roleOf || roleOf({ name: peer, serverNames: [] })?.type === 'peer',
+    },
     peers: new Map(cluster.servers.map((server) => [server.id, server.address])),
     codec,
     audible: (message) => (silence.isEmpty ? message : audiblePart(message, (topic) => silence.mutes(topic))),

@@ -103,7 +103,8 @@ export class Discovery {
       return { ...description, servers: description.servers.filter((member) => addressPattern.test(member.address)) };
     } catch (error) {
       const isAboutTls = error instanceof SynodError && /\bTLS\b|certificate/.test(error.message);
-      return isAboutTls ? error.message : 'no Synod server answers there';
+      const isDenied = error instanceof SynodError && error.code === 'permission_denied';
+      return isAboutTls || isDenied ? error.message : 'no Synod server answers there';
     } finally {
       connection.close();
     }

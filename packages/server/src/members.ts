@@ -52,6 +52,12 @@ export class Members {
     });
   }
 
+  /** The members, and the servers that a join address named. */
+  get ids(): NodeId[] {
+    const discovered = [...this.#discovered.values()].flat().map(({ id }) => id);
+    return [...(this.#membership ?? this.#configured).keys(), ...discovered];
+  }
+
   /** Where peers reach this server: at its configured address, unless it binds another one and replaced a server there. */
   get ownAddress(): string {
     const member = this.#replaced.get(this.#self);
@@ -123,9 +129,7 @@ export class Members {
   }
 
   #updateLinks(): void {
-    const discovered = [...this.#discovered.values()].flat().map(({ id }) => id);
-    const ids = [...(this.#membership ?? this.#configured).keys(), ...discovered];
-    this.#links?.setPeers?.(new Map(ids.map((id) => [id, this.#addressesOf(id)])));
+    this.#links?.setPeers?.(new Map(this.ids.map((id) => [id, this.#addressesOf(id)])));
   }
 
   /** Where a configured, listed or discovered server may be, the most likely address first. */

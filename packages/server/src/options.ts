@@ -1,4 +1,4 @@
-import type { Cluster, ClusterServer } from '@synod/cluster';
+import type { AccessConfig, Cluster, ClusterServer } from '@synod/cluster';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { ServerTlsOptions } from '@synod/rpc/server';
@@ -13,6 +13,11 @@ export interface RunOptions {
   readonly listen?: string;
   /** `host:port` to bind for health and metrics. Default: the server's admin address in `cluster`, if it has one. */
   readonly admin?: string;
+  /**
+   * Who may do what, by certificate name; everything else is denied. Needs `tls`. Default: the cluster's `access` section,
+   * and without one every caller may do everything.
+   */
+  readonly access?: AccessConfig | undefined;
   /** Lets clients of the admin service lose messages and kill the process at a failpoint. Default false. */
   readonly allowFaults?: boolean;
   /** Failpoints armed from the start, `name` or `name:hits`. Needs `allowFaults`. */
@@ -44,7 +49,7 @@ export interface RunOptions {
 
 export interface ServerOptions extends RunOptions {
   /** Whose member the server is. */
-  readonly cluster: Pick<Cluster, 'id' | 'servers' | 'tls'>;
+  readonly cluster: Pick<Cluster, 'id' | 'servers' | 'tls' | 'access'>;
   /** Which of its servers this one is. */
   readonly id: NodeId;
 }

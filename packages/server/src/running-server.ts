@@ -20,6 +20,7 @@ export interface ServerParts extends Instruments {
   };
   readonly loop: Pick<NodeLoop<ServedProtocol>, 'stop'>;
   readonly storage: LevelStorage;
+  readonly audit?: { flush(): void };
   readonly discovery?: { close(): void };
 }
 
@@ -88,6 +89,7 @@ export class RunningServer {
       await storage.close();
       metrics.close();
       silence.close();
+      this.#parts.audit?.flush();
       events.add('info', 'server-stopped', 'stopped');
       events.end();
       this.#resolveEnded(undefined);

@@ -94,7 +94,7 @@ async function open<P extends ServedProtocol>(
 async function listen<P extends ServedProtocol>(
   { cluster, listen, allowFaults = false }: ServerOptions,
   own: ClusterServer,
-  { links, application, node, admin, metrics, backlog, security, events }: Assembly<P>,
+  { links, application, node, admin, metrics, backlog, security, events, audit, roleOf }: Assembly<P>,
 ): Promise<GrpcHost> {
   const host = await GrpcHost.listen({
     address: listen ?? own.address,
@@ -104,6 +104,7 @@ async function listen<P extends ServedProtocol>(
     calls: metrics,
     backlog,
     ...security,
+    access: { roleOf, audit },
   });
   if (!security.tls && !host.isLoopback) {
     const risk = 'anybody who can reach this port can read and change all data; see synod init and the tls option';

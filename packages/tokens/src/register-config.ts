@@ -1,6 +1,14 @@
 import { hash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
-import { checkCluster, configError, loadText, readYaml, type Cluster, type ClusterServer } from '@synod/cluster';
+import {
+  checkCluster,
+  configError,
+  loadText,
+  readYaml,
+  type AccessConfig,
+  type Cluster,
+  type ClusterServer,
+} from '@synod/cluster';
 import { ByteWriter, compareNatural, type NodeId } from '@synod/kernel';
 import { replicationByPattern, type KeyPattern, type Replication } from '@synod/register';
 import { checkScheme, loadScheme, maxDocuments } from './read-scheme.js';
@@ -16,6 +24,8 @@ export interface RegisterConfig {
   readonly registers: readonly KeyPattern[];
   /** Its nodes are ids of servers. */
   readonly tokens: readonly TokenConfig[];
+  /** Who may do what; absent if every caller may do everything. */
+  readonly access?: AccessConfig | undefined;
   /** What the file holds that was ignored, one line each; absent if nothing was. */
   readonly notes?: readonly string[];
   /** Absent: connections are in plain text. */
@@ -83,12 +93,12 @@ function ofScheme({ tokens, nodes, notes }: TokenScheme): RegisterConfig {
   return { id: schemeCluster, servers, registers: [], tokens, ...(notes && { notes }) };
 }
 
-function ofCluster({ id, servers, registers, tls }: Cluster, tokens: readonly TokenConfig[]): RegisterConfig {
+function ofCluster({ id, servers, registers, tls, access }: Cluster, tokens: readonly TokenConfig[]): RegisterConfig {
   const patterns = registers.map(({ key, writer, readers }) => {
     const replicas = [...new Set(writer === 'any' ? readers : [writer, ...readers])].sort(compareNatural);
     return { key, writer, replicas };
   });
-  return { id, servers, registers: patterns, tokens, ...(tls && { tls }) };
+  return { id, servers, registers: patterns, tokens, ...(tls && { tls }), ...(access && { access }) };
 }
 
 /** Schemes name access points, clusters give them ids. */

@@ -10,7 +10,7 @@ export class StatusBoard<Report> {
   /** Those whose stream stands. */
   readonly #answering = new Set<NodeId>();
   readonly #watches = new Map<NodeId, AbortController>();
-  readonly #waiting = new Set<{ check(): void; giveUp(): void }>();
+  readonly #waiting = new Set<{ check(): void; giveUp(error?: SynodError): void }>();
 
   /** `watch`: the reports of one server as they change; ends with the signal. */
   constructor(watch: (server: NodeId, signal: AbortSignal) => AsyncIterable<Report>) {
@@ -44,7 +44,7 @@ export class StatusBoard<Report> {
 
   /**
    * Waits until every one of `servers` that is followed has given a report that satisfies `holds`. Rejects with
-   * `SynodError` `unavailable` naming those that have not, after `withinMs`.
+   * `SynodError` `unavailable` naming those that have not, after `withinMs`, and with `permission_denied` if a server denies its reports.
    */
   async until(
     servers: readonly NodeId[],
@@ -73,7 +73,7 @@ export class StatusBoard<Report> {
         check: () => {
           if (missing().length === 0) finish();
         },
-        giveUp: () => finish(new SynodError('cancelled', 'the cluster is being stopped')),
+        giveUp: (error = new SynodError('cancelled', 'the cluster is being stopped')) => finish(error),
       };
       this.#waiting.add(waiting);
     });
@@ -100,6 +100,11 @@ export class StatusBoard<Report> {
       } catch (error) {
         // The server is starting, or gone: the stream is asked for again until somebody stops following it.
         if (!(error instanceof SynodError)) throw error;
+        if (error.code === 'permission_denied') {
+          this.#answering.delete(server);
+          for (const waiting of [...this.#waiting]) waiting.giveUp(error);
+          return;
+        }
       }
       if (signal.aborted) return;
       this.#answering.delete(server);

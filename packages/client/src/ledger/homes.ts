@@ -29,15 +29,20 @@ export class Homes {
     return home === undefined ? undefined : this.#servers.at(home);
   }
 
-  /** The home of an account. Many may ask at once; the servers are asked once. */
+  /**
+   * The home of an account. Many may ask at once; the servers are asked once. For an account that may be hidden from this
+   * client it returns the server that answered, which will refuse the request and log that.
+   */
   async of(account: AccountId): Promise<ServerLink> {
+    let home: NodeId | undefined;
     if (!this.#homes.has(account)) {
       this.#learning ??= this.#patience
         .within((options) => this.anyBalanceMap(options))
         .finally(() => (this.#learning = undefined));
-      await this.#learning;
+      const { partial, server } = await this.#learning;
+      if (partial) home = server;
     }
-    const home = this.#homes.get(account);
+    home = this.#homes.get(account) ?? home;
     if (home === undefined) throw new SynodError('unknown_account', `there is no account '${account}'`);
     return this.#servers.at(home) ?? this.#find(home);
   }

@@ -22,6 +22,7 @@ describe('a SynodError', () => {
     unknown_key: status.NOT_FOUND,
     unknown_token: status.NOT_FOUND,
     unauthorised: status.PERMISSION_DENIED,
+    permission_denied: status.PERMISSION_DENIED,
     exists: status.ALREADY_EXISTS,
     dropped: status.NOT_FOUND,
     never_written: status.FAILED_PRECONDITION,

@@ -14,6 +14,7 @@ const statusOf: Readonly<Record<ErrorCode, status>> = {
   unknown_key: status.NOT_FOUND,
   unknown_token: status.NOT_FOUND,
   unauthorised: status.PERMISSION_DENIED,
+  permission_denied: status.PERMISSION_DENIED,
   exists: status.ALREADY_EXISTS,
   dropped: status.NOT_FOUND,
   never_written: status.FAILED_PRECONDITION,

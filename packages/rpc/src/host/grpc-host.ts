@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import type { Http2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import { Server, ServerCredentials, type handleBidiStreamingCall } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
+import { Authoriser, type AccessControl } from '../access/authoriser.js';
 import type { Backlog } from '../session/backlog.js';
 import { readFast } from '../stream/fast-path.js';
 import { RefusalLog } from '../tls/refusal-log.js';
@@ -36,6 +37,8 @@ export interface GrpcHostOptions {
   readonly tls?: ServerTls;
   /** Receives the connections that fail because of TLS, or the lack of it. */
   readonly refusals?: RefusalLog;
+  /** Who may call what, and where denials and admin calls are logged. Default: everybody may, and nothing is logged. */
+  readonly access?: AccessControl;
 }
 
 /** So long clients have to hear that their connections end. */
@@ -54,15 +57,15 @@ export class GrpcHost {
   #acceptors: readonly TlsAcceptor[] = [];
   #connections: Connections | undefined;
 
-  private constructor(
-    { address, services, cluster, server, calls, backlog, tls }: GrpcHostOptions,
-    limits: GrpcLimits,
-  ) {
+  private constructor(options: GrpcHostOptions, limits: GrpcLimits) {
+    const { address, services, cluster, server, calls, backlog, tls, access } = options;
     this.#services = services;
     this.#hostname = splitAddress(address);
     this.#guard = new CallGuard(limits, { backlog, essential: services.filter(({ essential }) => essential) });
     const watchers = [this.#guard.watcher];
     if (tls) watchers.push(refusePlainText);
+    const authoriser = access && new Authoriser(access);
+    if (authoriser) watchers.push(authoriser.watcher);
     const wide = services.filter(({ windowBytes }) => windowBytes !== undefined);
     if (wide.length > 0) watchers.push(widenWindows(wide));
     if (calls) watchers.push(countCalls(calls, new Set(services.flatMap(countedByItself))));
@@ -71,7 +74,7 @@ export class GrpcHost {
     this.#server = new Server({ ...channelOptions(limits), interceptors: [watchCalls(watchers)] });
     const served = [...services, this.#health.service];
     for (const service of served) {
-      this.#server.addService(readable(service.definition), withFastPath(service, limits));
+      this.#server.addService(readable(service.definition), handlersOf(service, limits, authoriser));
     }
     addReflection(
       this.#server,
@@ -158,19 +161,24 @@ export class GrpcHost {
   }
 }
 
-/** Its implementation, with the fast path for calls that stream both ways. */
-function withFastPath({ definition, implementation }: GrpcService, limits: GrpcLimits): GrpcService['implementation'] {
+type Handler = (call: ServerDuplexStream<unknown, unknown>, callback?: unknown) => void;
+
+/** Its implementation, with the authoriser's preludes, and the fast path for calls that stream both ways. */
+function handlersOf(
+  { definition, implementation }: GrpcService,
+  limits: GrpcLimits,
+  authoriser: Authoriser | undefined,
+): GrpcService['implementation'] {
   const fast = Object.create(implementation) as GrpcService['implementation'];
-  for (const [name, { requestStream, responseStream, requestDeserialize }] of Object.entries(definition)) {
-    const handle = implementation[name]?.bind(implementation) as handleBidiStreamingCall<unknown, unknown> | undefined;
+  for (const [name, { path, requestStream, responseStream, requestDeserialize }] of Object.entries(definition)) {
+    const handle = implementation[name]?.bind(implementation) as Handler | undefined;
     if (!handle) continue;
-    fast[name] =
-      !requestStream || !responseStream
-        ? handle
-        : (call: Parameters<typeof handle>[0]) => {
-            readFast(call, requestDeserialize, limits.maxReceiveBytes);
-            handle(call);
-          };
+    const prelude = authoriser?.preludeOf(path);
+    fast[name] = (call: Parameters<Handler>[0], callback?: unknown) => {
+      prelude?.(call);
+      if (requestStream && responseStream) readFast(call, requestDeserialize, limits.maxReceiveBytes);
+      handle(call, callback);
+    };
   }
   return fast;
 }

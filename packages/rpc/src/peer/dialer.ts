@@ -242,7 +242,8 @@ export class Dialer {
     if (welcome === undefined) this.#failure = distrust ?? failureReason(code, details);
     this.#abandon(attempt);
     if (code === status.FAILED_PRECONDITION) this.#events.refused(details, codeIn(metadata));
-    else if (code === status.UNAUTHENTICATED) this.#events.refused(details, undefined);
+    else if (code === status.UNAUTHENTICATED || code === status.PERMISSION_DENIED)
+      this.#events.refused(details, undefined);
     else if (welcome === undefined && distrust !== undefined) this.#events.unreachable(distrust, true);
     else if (welcome === undefined) this.#events.unreachable(failureReason(code, details));
     this.#tried();

@@ -67,6 +67,19 @@ describe('a guest', () => {
     expect([S1.events, S1.links.missing]).toEqual([[], []]);
   });
 
+  test('that is no longer admitted is dismissed, and cannot come back', async () => {
+    let isAdmitted = true;
+    const dynamic = { address: (): string => S1.address, admits: () => isAdmitted };
+    const S1 = await start('S1', {}, { dynamic, limits: { handshakeMs: 500 } });
+    const S2 = await start('S2', { S1: S1.address });
+    await S1.station.linkedTo(['S2']);
+    isAdmitted = false;
+    S1.list({});
+    await S1.station.linkedTo([]);
+    const isRefused = () => S2.events.some(({ message }) => message.includes("S1 knows no node 'S2'"));
+    while (!isRefused()) await new Promise(setImmediate);
+  });
+
   test('beyond the limit waits for a free place', async () => {
     const S1 = await start('S1', {}, { limits: { guests: 1 } });
     const S2 = await start('S2', { S1: S1.address });

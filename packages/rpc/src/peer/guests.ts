@@ -4,23 +4,36 @@ import type { PeerLink } from './peer-link.js';
 
 /**
  * The links to nodes that are not listed as peers, such as one that asks to join or one that was removed. A guest is forgotten
- * when its stream ends, or when it cannot be dialled back in time.
+ * when its stream ends, or when it cannot be dialled back in time. One that is no longer admitted has the same time to
+ * learn of its removal.
  */
 export class Guests {
   readonly #self: NodeId;
   readonly #timeoutMs: number;
   readonly #forget: (link: PeerLink) => void;
+  readonly #admits: (peer: NodeId) => boolean;
   /** Each guest, with its time limit while its link is down. */
   readonly #links = new Map<PeerLink, NodeJS.Timeout | undefined>();
 
-  constructor(self: NodeId, timeoutMs: number, forget: (link: PeerLink) => void) {
+  constructor(
+    self: NodeId,
+    timeoutMs: number,
+    forget: (link: PeerLink) => void,
+    admits: (peer: NodeId) => boolean = () => true,
+  ) {
     this.#self = self;
     this.#timeoutMs = timeoutMs;
     this.#forget = forget;
+    this.#admits = admits;
   }
 
   get size(): number {
     return this.#links.size;
+  }
+
+  /** Whether a node of this name may be a guest. */
+  admits(peer: NodeId): boolean {
+    return peer !== this.#self && peer !== '' && this.#admits(peer);
   }
 
   has(link: PeerLink): boolean {
@@ -44,7 +57,7 @@ export class Guests {
     if (!link.receives) {
       this.delete(link);
       this.#forget(link);
-    } else if (link.up) {
+    } else if (link.up && this.#admits(link.peer)) {
       clearTimeout(timer);
       this.#links.set(link, undefined);
     } else if (timer === undefined) {
@@ -57,6 +70,9 @@ export class Guests {
 
   #dismiss(link: PeerLink): void {
     const { peer, address, failure = 'timed out' } = link;
-    link.dismiss(status.FAILED_PRECONDITION, `${this.#self} cannot reach ${peer} at ${address}: ${failure}`);
+    const reason = this.#admits(peer)
+      ? `${this.#self} cannot reach ${peer} at ${address}: ${failure}`
+      : `${peer} is no longer a server of this cluster`;
+    link.dismiss(status.FAILED_PRECONDITION, reason);
   }
 }

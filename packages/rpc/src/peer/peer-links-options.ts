@@ -11,8 +11,9 @@ export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
   /**
    * Lets the peers change: see `setPeers`. A node that is not listed may then link as a guest, and a peer that cannot be reached is
    * dialled where its hello says. `address` returns this node's own `host:port`, for its hellos.
+   * A node for which `admits` returns false cannot become a guest, and a former peer is soon dismissed.
    */
-  readonly dynamic?: { readonly address: () => string };
+  readonly dynamic?: { readonly address: () => string; readonly admits?: (peer: NodeId) => boolean };
   readonly codec: MessageCodec<M>;
   readonly limits?: Partial<LinkLimits>;
   /**

@@ -83,7 +83,7 @@ export class PeerLinks<M> implements Transport<M> {
     const others = [...peers].filter(([peer]) => peer !== own.self);
     this.#links = new Map(others.map(([peer, address]) => [peer, this.#link(peer, address)]));
     this.#outbox = new Outbox({ links: this.#links, codec, audible, limits: this.#limits, log: this.#log });
-    this.#guests = new Guests(own.self, 2 * this.#limits.handshakeMs, (link) => this.#forget(link));
+    this.#guests = new Guests(own.self, 2 * this.#limits.handshakeMs, (link) => this.#forget(link), dynamic?.admits);
     this.health = new LinkHealth(options, {
       links: this.#links,
       log: this.#log,
@@ -284,7 +284,7 @@ export class PeerLinks<M> implements Transport<M> {
     if (problem !== undefined) return refuse(status.FAILED_PRECONDITION, problem);
     const known = this.#links.get(hello.from);
     const hasAddress = this.#dynamic !== undefined && isDialable(hello.address);
-    if (!known && !(hasAddress && hello.from !== self && hello.from !== '')) {
+    if (!known && !(hasAddress && this.#guests.admits(hello.from))) {
       return refuse(status.FAILED_PRECONDITION, `${self} knows no node '${hello.from}'`);
     }
     if (!this.#keeps(hello.from)) return refuse(status.UNAVAILABLE, closedForNow);

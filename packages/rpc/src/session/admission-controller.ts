@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { rightsOf, type Rights } from '../access/rights.js';
 import { asSynodError } from '../errors/wire-errors.js';
 import { never, wholeServer, type Muting, type Topic } from '../silence/topic.js';
 import { Backlog, tooMuchUnread } from './backlog.js';
@@ -16,7 +17,7 @@ export interface AdmissionOptions {
 }
 
 /**
- * Through here every operation of every client enters, by whichever method: it is checked, and admitted as long as less
+ * Through here every operation of every client enters, by whichever method: it is authorised, checked, and admitted as long as less
  * than a bounded number are under way, and they hold a bounded number of bytes, so that a flood of clients costs bounded
  * memory.
  */
@@ -40,16 +41,18 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
    */
   decide(
     request: Request | undefined,
+    rights: Rights,
     done: (result: Result | SynodError | undefined) => void,
   ): (() => void) | undefined {
-    return this.#admit(request, (result) => done(this.#leave(request, result)));
+    return this.#admit(request, rights, (result) => done(this.#leave(request, result)));
   }
 
   enter(
     request: Request | undefined,
+    rights: Rights,
     done: (answer: Answer | undefined, ok: boolean) => void,
   ): (() => void) | undefined {
-    return this.#admit(request, (ended) => {
+    return this.#admit(request, rights, (ended) => {
       const result = this.#leave(request, ended);
       done(result === undefined ? undefined : this.write(result), !(result instanceof SynodError));
     });
@@ -74,7 +77,7 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
     return new Promise((resolve, reject) => {
       const { backlog } = this;
       let unread = 0;
-      const stop = this.decide(request, (result) => {
+      const stop = this.decide(request, rightsOf(call), (result) => {
         unread = result === undefined || call.cancelled ? 0 : this.sizeOf(this.write(result));
         backlog.answered(weight, unread);
         if (result instanceof SynodError) reject(result);
@@ -102,11 +105,16 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
   }
 
   /** `ended` is called once, and must have it leave. */
-  #admit(request: Request | undefined, ended: (result: Result | SynodError) => void): (() => void) | undefined {
+  #admit(
+    request: Request | undefined,
+    rights: Rights,
+    ended: (result: Result | SynodError) => void,
+  ): (() => void) | undefined {
     try {
       if (this.#inFlight++ >= this.#limit)
         throw new SynodError('resource_exhausted', `too many operations in flight (limit ${this.#limit}); retry later`);
       if (!request) throw new SynodError('invalid_argument', `${this.asked} is missing`);
+      this.authorise(request, rights);
       return this.begin(request, ended);
     } catch (error) {
       ended(asSynodError(error));
@@ -135,6 +143,8 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
    * done nothing, for what makes no sense.
    */
   protected abstract begin(request: Request, done: (result: Result | SynodError) => void): (() => void) | undefined;
+  /** Demands every right that the operation needs. */
+  protected abstract authorise(request: Request, rights: Rights): void;
   protected abstract write(result: Result | SynodError): Answer;
   protected abstract topicOf(request: Request): Topic;
 }

@@ -1,5 +1,6 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
 import { PassingMap, SynodError, thisMoment, type CallObserver } from '@synod/kernel';
+import { rightsOf, type Rights } from '../access/rights.js';
 import { inPages } from '../encoding/pages.js';
 import { fail } from '../host/handlers.js';
 import { Agenda, type Item } from './agenda.js';
@@ -24,6 +25,7 @@ export class SessionServer<Request, Answer> {
   readonly #call: SessionCall<Request, Answer>;
   readonly #admission: SessionAdmission<Request, Answer>;
   readonly #calls: CallObserver | undefined;
+  readonly #rights: Rights;
   readonly #method: string;
   readonly #agenda: Agenda<Request>;
   #unanswered = 0;
@@ -47,6 +49,7 @@ export class SessionServer<Request, Answer> {
     this.#call = call;
     this.#admission = admission;
     this.#calls = calls;
+    this.#rights = rightsOf(call);
     this.#method = call.getPath().slice(1);
     this.#agenda = new Agenda(admission);
     readNothingAhead(call);
@@ -111,7 +114,7 @@ export class SessionServer<Request, Answer> {
     this.#unanswered++;
     this.#held += weight;
     this.#admission.backlog.begin(weight);
-    const stop = this.#admission.enter(request, (answer, ok) => {
+    const stop = this.#admission.enter(request, this.#rights, (answer, ok) => {
       open = false;
       this.#unanswered--;
       this.#stops.delete(number);

@@ -1,5 +1,6 @@
 import type { MethodDefinition } from '@grpc/grpc-js';
 import type { SynodError } from '@synod/kernel';
+import type { Rights } from '../access/rights.js';
 import type { Backlog } from './backlog.js';
 
 /** What one turn of a client's event loop asks for. `withdrawn`: nobody waits for these any more; not all services listen. */
@@ -37,6 +38,7 @@ export interface SessionAdmission<Request, Answer> {
    */
   enter(
     request: Request | undefined,
+    rights: Rights,
     done: (answer: Answer | undefined, ok: boolean) => void,
   ): (() => void) | undefined;
   /** Refuses what arrived and can not even wait; `done` as of `enter`. */

@@ -1,5 +1,6 @@
 import { SynodError, type CallObserver } from '@synod/kernel';
 import type { ServerReport } from '@synod/ledger';
+import { rightsOf } from '@synod/rpc/internal/access/rights';
 import {
   LedgerServiceService,
   protobufPackage,
@@ -57,30 +58,33 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
   const mutes = (): boolean => silence.mutes(wholeServer);
   const pages = { mutes, backlog, pageBytes };
   const large = new LargeAnswers(backlog);
-  const batched = (request: TransferRequest): Promise<TransferResult> => {
-    return new Promise((resolve) => admission.enter(request, (result) => result && resolve(result)));
+  const batched = (request: TransferRequest, call: OpenCall): Promise<TransferResult> => {
+    return new Promise((resolve) => admission.enter(request, rightsOf(call), (result) => result && resolve(result)));
   };
 
   const implementation: LedgerServiceServer = {
     transfer: unary(async (request, call) => ({ outcome: writeOutcome(await admission.answer(request, call)) })),
-    transferBatch: unary(async ({ transfers }) => {
+    transferBatch: unary(async ({ transfers }, call) => {
       if (transfers.length > maxBatch)
         throw new SynodError('invalid_argument', `too many transfers in one batch (limit ${maxBatch})`);
-      return { results: await Promise.all(transfers.map(batched)) };
+      return { results: await Promise.all(transfers.map((request) => batched(request, call))) };
     }, mutes),
     session: (call) => sessions.add(call),
-    attemptQueue: unary(async ({ account, gatherFrom }) => {
+    attemptQueue: unary(async ({ account, gatherFrom }, call) => {
+      rightsOf(call).demand('debit', account);
       const gather = readGather(gatherFrom);
       const command = { type: 'attempt-queue', account: checkName(account, 'account'), gather } as const;
       const { executed, height } = await ask(backend, command, 'queue');
       return { executed: [...executed], height };
     }, mutes),
-    withdraw: unary(async ({ account, id }) => {
+    withdraw: unary(async ({ account, id }, call) => {
+      rightsOf(call).demand('debit', account);
       const command = { type: 'withdraw', account: checkName(account, 'account'), id } as const;
       const { outcome } = await ask(backend, command, 'outcome');
       return { outcome: writeOutcome(outcome) };
     }, mutes),
-    balance: unary(async ({ account }) => {
+    balance: unary(async ({ account }, call) => {
+      rightsOf(call).demand('balance', account);
       const command = { type: 'balance', account: checkName(account, 'account') } as const;
       const { balance } = await ask(backend, command, 'balance');
       return { balance };
@@ -93,7 +97,10 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
       );
       if (call.cancelled) release();
       else call.once('cancelled', release);
-      return writeBalanceMap(answer.map);
+      const { map } = answer;
+      const rights = rightsOf(call);
+      const balances = map.balances.filter(({ account }) => rights.allows('balance', account));
+      return writeBalanceMap(balances.length === map.balances.length ? map : { ...map, balances, partial: true });
     }, mutes),
     log: paged((request, call) => log(backend, large, request, call), pages),
     blocks: paged((request, call) => blocks(backend, large, request, call), pages),

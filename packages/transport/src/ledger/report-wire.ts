@@ -26,8 +26,8 @@ export function readBalance(from: wire.AccountBalance | undefined): AccountBalan
   return required(from, 'balance');
 }
 
-export function writeBalanceMap({ server, height, balances }: BalanceMap): BalanceMapResponse {
-  return { server, height, balances: [...balances] };
+export function writeBalanceMap({ server, height, balances, partial }: BalanceMap): BalanceMapResponse {
+  return { server, height, balances: [...balances], ...(partial && { partial }) };
 }
 
 function writeStatus({ round, hash, connected, ...rest }: LedgerStatus): wire.LedgerStatus {

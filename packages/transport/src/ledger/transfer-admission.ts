@@ -1,5 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import type { TransferOutcome } from '@synod/ledger';
+import type { Rights } from '@synod/rpc/internal/access/rights';
 import type {
   TransferRequest,
   TransferResult as WireResult,
@@ -26,6 +27,10 @@ export class TransferAdmission extends AdmissionController<TransferRequest, Tran
 
   askedBytes(): number {
     return 0;
+  }
+
+  protected authorise({ transfer }: TransferRequest, rights: Rights): void {
+    rights.demand('debit', transfer?.from ?? '');
   }
 
   protected begin(request: TransferRequest, done: (result: TransferOutcome | SynodError) => void): undefined {

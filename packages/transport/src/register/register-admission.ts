@@ -1,7 +1,9 @@
 import { invariant, SynodError } from '@synod/kernel';
 import { defaultLimits, type ConsultCommand, type RegisterResult } from '@synod/register';
+import type { Rights } from '@synod/rpc/internal/access/rights';
 import { AdmissionController, type AdmissionOptions } from '@synod/rpc/internal/session/admission-controller';
 import type { Topic } from '@synod/rpc/internal/silence/topic';
+import { demandKey } from './key-rights.js';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
 import type { RegisterBackend } from './register-backend.js';
 import { checkOperation } from './register-checks.js';
@@ -40,6 +42,11 @@ export class RegisterAdmission extends AdmissionController<RegisterOperation, Op
     if (operation?.type === 'read') return operationBytes + this.#backend.sizeOf(operation.key);
     if (operation?.type === 'consult') return operationBytes + this.#weighReplies(operation);
     return operationBytes + this.askedBytes(operation);
+  }
+
+  protected authorise(operation: RegisterOperation, rights: Rights): void {
+    if (operation.type === 'consult') for (const key of operation.keys) demandKey(rights, 'read', key);
+    else demandKey(rights, operation.type === 'read' ? 'read' : 'write', operation.key);
   }
 
   protected begin(operation: RegisterOperation, done: (answer: OperationAnswer) => void): undefined {

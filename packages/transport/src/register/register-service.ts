@@ -1,5 +1,6 @@
 import { invariant, type CallObserver } from '@synod/kernel';
 import type { RegisterResult } from '@synod/register';
+import { rightsOf } from '@synod/rpc/internal/access/rights';
 import { inPages } from '@synod/rpc/internal/encoding/pages';
 import {
   protobufPackage,
@@ -16,6 +17,7 @@ import type { SessionCall } from '@synod/rpc/internal/session/session-server';
 import { Sessions } from '@synod/rpc/internal/session/sessions';
 import { never, type Muting } from '@synod/rpc/internal/silence/topic';
 import { checkKey } from '@synod/rpc/internal/encoding/name-checks';
+import { demandKey } from './key-rights.js';
 import { registerSession } from './register-session-frames.js';
 import { writeCell, writeKeyedCell } from './register-types.js';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
@@ -74,6 +76,7 @@ export function registerService(backend: RegisterBackend, options: RegisterServi
     session: (call) => sessions.add(call),
     watch: (call) => {
       try {
+        demandKey(rightsOf(call), 'read', call.request.key);
         values.add(checkKey(call.request.key), call);
       } catch (error) {
         fail(call, error);
@@ -85,6 +88,7 @@ export function registerService(backend: RegisterBackend, options: RegisterServi
     ),
     inspect: unary(
       async ({ key }, call) => {
+        demandKey(rightsOf(call), 'read', key);
         call.once('cancelled', backlog.lend(backend.sizeOf(key)));
         const { cell } = await ask(backend, { type: 'inspect', key: checkKey(key) }, 'cell');
         return { cell: cell && writeCell(cell) };

@@ -1,4 +1,5 @@
 import type { SynodError } from '@synod/kernel';
+import type { Rights } from '@synod/rpc/internal/access/rights';
 import { asSynodError } from '@synod/rpc/internal/errors/wire-errors';
 import type { Operation, OperationResult } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
 import { AdmissionController, type AdmissionOptions } from '@synod/rpc/internal/session/admission-controller';
@@ -23,6 +24,10 @@ export class TokenAdmission extends AdmissionController<Operation, TokenOutcome,
 
   askedBytes(): number {
     return 0;
+  }
+
+  protected authorise({ operation }: Operation, rights: Rights): void {
+    rights.demand(operation?.$case === 'read' ? 'readToken' : 'writeToken', operation?.value.id ?? '');
   }
 
   protected begin(request: Operation, done: (result: TokenOutcome | SynodError) => void): () => void {

@@ -33,6 +33,8 @@ export async function findClusters(
   timeoutMs = waitLimitMs,
 ): Promise<readonly FoundCluster[]> {
   const answers = await Promise.allSettled(addresses.map((address) => describe(address, timeoutMs)));
+  const denial = answers.find((answer) => answer.status === 'rejected' && isDenial(answer.reason));
+  if (denial?.status === 'rejected') throw denial.reason;
   const found = new Map<string, FoundCluster>();
   for (const [i, answer] of answers.entries()) {
     if (answer.status === 'rejected') continue;
@@ -53,6 +55,10 @@ export async function findClusters(
   }
   if (found.size === 0) throw new SynodError('unavailable', `no server is responding at ${addresses.join(', ')}`);
   return [...found.values()];
+}
+
+function isDenial(error: unknown): boolean {
+  return error instanceof SynodError && error.code === 'permission_denied';
 }
 
 /** Returns the only cluster found. Throws `SynodError` `config` if there are several. */

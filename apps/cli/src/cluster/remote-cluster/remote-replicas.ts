@@ -63,7 +63,7 @@ export class RemoteReplicas {
       // A server that waits to join, or to replace a member of the same id, knows no members.
       return status.members.length > 0 ? [{ connection, status }] : [];
     } catch (error) {
-      if (error instanceof SynodError) return [];
+      if (error instanceof SynodError && error.code !== 'permission_denied') return [];
       throw error;
     }
   }

@@ -1,0 +1,35 @@
+import { expect, test } from '@jest/globals';
+import { fingerprint, readCluster, writeCluster } from './index.js';
+
+const plain = 'cluster: bank\nservers: [{ id: S1, address: 127.0.0.1:7001 }]\n';
+const secure = `${plain}tls: { ca: ca.pem, cert: S1.pem, key: S1.key }\n`;
+const read = (text: string) => readCluster(text, { file: 'cluster.yaml' });
+
+test('an access section is read and written as it is, and is no part of the fingerprint', () => {
+  const cluster = read(
+    `${secure}access: { admins: [ops], clients: { alice: { debit: [S1], tokens: { read: [007] } } } }`,
+  );
+  expect(cluster.access).toEqual({ admins: ['ops'], clients: { alice: { debit: ['S1'], tokens: { read: ['007'] } } } });
+  expect(read(writeCluster(cluster)).access).toEqual(cluster.access);
+  expect(fingerprint(cluster)).toBe(fingerprint(read(plain)));
+});
+
+test('an access section needs tls', () => {
+  expect(() => read(`${plain}access: { admins: [ops] }`)).toThrow('cluster.yaml: access: needs tls');
+});
+
+test.each([
+  ['', 'access: is not a mapping: known keys are admins, peers, clients'],
+  ['{ admins: ops }', 'access.admins: is not a list, for example [ops]'],
+  ['{ admins: [S1] }', 'access.admins[0]: "S1" is a server already: a name has one role'],
+  ['{ peers: [a], clients: { a: {} } }', 'access.clients.a: "a" is a server already'],
+  ['{ admins: [a], clients: { a: {} } }', 'access.clients.a: "a" is an admin already'],
+  ['{ clients: [a] }', 'access.clients: is not a mapping, for example'],
+  ['{ clients: { "*": {} } }', '"*" is not a name, for example alice'],
+  ['{ clients: { a: { debits: [S1] } } }', 'access.clients.a: unknown key "debits"'],
+  ['{ clients: { a: { debit: [S1, B] } } }', 'access.clients.a.debit[1]: "B" is not an account'],
+  ['{ clients: { a: { read: ["a*b"] } } }', 'access.clients.a.read[0]: "a*b" is not a key, or a prefix followed by *'],
+  ['{ clients: { a: { write: [token/1] } } }', '"token/1" is a key of tokens: list their ids in tokens.write'],
+])('access: %s is refused', (section, message) => {
+  expect(() => read(`${secure}access: ${section}`)).toThrow(message);
+});

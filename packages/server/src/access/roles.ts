@@ -1,0 +1,47 @@
+import type { ClientAccess } from '@synod/cluster';
+import { checkAccess } from '@synod/cluster/check';
+import { namesServer, type AccessControl, type Right, type Role } from '@synod/rpc/server';
+import type { ServerOptions } from '../options.js';
+
+const admin: Role = { type: 'admin' };
+const peer: Role = { type: 'peer' };
+
+/**
+ * Returns the role of each certificate, or undefined for a server without roles. `servers` is asked at every call,
+ * because the membership may change. Throws `SynodError` `config`.
+ */
+export function rolesFor(
+  { cluster, tls, access = cluster.access }: ServerOptions,
+  servers: () => readonly string[],
+): AccessControl['roleOf'] {
+  if (access === undefined) return undefined;
+  const hasTls = (tls ?? cluster.tls) !== undefined;
+  const { admins = [], peers = [], clients = {} } = checkAccess(access, { servers: cluster.servers, hasTls });
+  const named = new Map<string | undefined, Role>([
+    ...admins.map((name) => [name, admin] as const),
+    ...Object.entries(clients).map(([name, access]) => [name, clientRole(access)] as const),
+  ]);
+  return (holder) =>
+    named.get(holder.name) ?? ([...servers(), ...peers].some((id) => namesServer(holder, id)) ? peer : undefined);
+}
+
+/** The right to change something includes the right to read it. */
+function clientRole({ debit = [], balance = [], read = [], write = [], tokens = {} }: ClientAccess): Role {
+  const { read: readTokens = [], write: writeTokens = [] } = tokens;
+  const matchers: Record<Right, (subject: string) => boolean> = {
+    debit: matcher(debit),
+    balance: matcher([...balance, ...debit]),
+    read: matcher([...read, ...write]),
+    write: matcher(write),
+    readToken: matcher([...readTokens, ...writeTokens]),
+    writeToken: matcher(writeTokens),
+  };
+  return { type: 'client', allows: (right, subject) => matchers[right](subject) };
+}
+
+/** Each pattern is a name, or a prefix followed by `*`. */
+function matcher(patterns: readonly string[]): (subject: string) => boolean {
+  const exact = new Set(patterns);
+  const prefixes = patterns.filter((pattern) => pattern.endsWith('*')).map((pattern) => pattern.slice(0, -1));
+  return (subject) => prefixes.some((prefix) => subject.startsWith(prefix)) || exact.has(subject);
+}
