@@ -108,3 +108,16 @@ test('the empty disk of a sole founder is refused by the servers that joined', (
   s.until(() => !s.simulation.isUp('S1'), 1_000);
   s.submit('S2');
 });
+
+test('the empty disk of a founder is refused after the other founders were removed', () => {
+  const s = new Scenario(4, { founders: ['S1', 'S2'] });
+  s.simulation.start(['S3', 'S4']);
+  s.until(() => roles(s, 'S4').filter((role) => role.endsWith('voter')).length === 4);
+  expect(s.change('S3', { type: 'remove', id: 'S2' })).toBeUndefined();
+  s.until(() => !s.simulation.isUp('S2'));
+  s.simulation.crash('S1');
+  s.simulation.loseDisk('S1');
+  s.simulation.restart('S1');
+  s.until(() => !s.simulation.isUp('S1'), 1_000);
+  s.submit('S3');
+});

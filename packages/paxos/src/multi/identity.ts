@@ -97,8 +97,9 @@ export class Identity {
       return;
     }
     if (!this.isNew && this.selfIn(log.head.config)?.disk !== '') return;
+    // A new disk also asks servers that joined: if no other founder is left, only they can refuse it.
     const strangers = [...linked].filter(
-      (id) => !this.#acquainted.has(id) && memberOf(log.head.config, id)?.since === 0,
+      (id) => !this.#acquainted.has(id) && (this.isNew || memberOf(log.head.config, id)?.since === 0),
     );
     if (strangers.length > 0) this.#context.send(strangers, { type: 'introduce', founders: this.founders });
   }
