@@ -1,10 +1,11 @@
 // Stored data opens: today's build starts on clusters that earlier builds wrote (tools/compatibility/make-stores.mjs).
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from '@jest/globals';
-import { ids, startCluster, unpack } from './cluster.mjs';
+import { ids, pack, startCluster, unpack } from './cluster.mjs';
 import { plain, systems } from './systems.mjs';
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
@@ -65,4 +66,33 @@ test.each(fixtures)('%s opens, holds everything, and takes new writes', async (n
   for (const [key, { value }] of Object.entries(contents.registers ?? {}))
     expect(found.registers[key].value).toBe(value);
   await continueWith[system](cluster, contents);
+});
+
+test.each(fixtures.filter((name) => name.endsWith('-replaced')))('%s can be verified and recovered', async (name) => {
+  const { system, contents } = JSON.parse(readFileSync(join(stores, `${name}.json`), 'utf8'));
+  const { files, observe } = systems[system];
+  directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
+  unpack(readFileSync(join(stores, `${name}.data.gz`)), join(directory, 'old'));
+  const before = pack(join(directory, 'old'));
+  const members = ids.map((id, i) => ({ id, address: `127.0.0.1:${i + 1}` }));
+  const configuration = { 'cluster.yaml': { cluster: 'fixture', servers: members }, ...files(members) };
+  for (const [file, content] of Object.entries(configuration)) {
+    writeFileSync(join(directory, file), JSON.stringify(content));
+  }
+  const synod = (...args) =>
+    execFileSync(process.execPath, [join(checkout, 'apps/cli/bin/synod.js'), ...args], {
+      cwd: directory,
+      stdio: 'pipe',
+    });
+  expect(String(synod('verify', 'old/S3'))).toMatch(/^old\/S3 is sound/);
+  synod('recover', 'old/S1', 'old/S2', 'old/S3', '--config', 'cluster.yaml', '--out', 'data', '--yes');
+  expect(pack(join(directory, 'old')).equals(before)).toBe(true);
+
+  cluster = await startCluster({ checkout, directory, system, files });
+  if (system !== 'ledger') return expect(plain(await observe(cluster))).toMatchObject(contents);
+  const restored = [];
+  for await (const block of cluster.client.ledger.blocks('S3')) restored.push(block);
+  expect(restored.filter(({ change }) => change)).toEqual([]);
+  const transfersIn = (parts) => parts.flatMap(({ entries }) => entries.map(({ owner, value }) => owner + value.id));
+  expect(transfersIn(restored)).toEqual(transfersIn([...contents.blocks, ...Object.values(contents.logs)]));
 });

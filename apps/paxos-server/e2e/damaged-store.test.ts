@@ -21,7 +21,7 @@ test('a damaged store is refused with what to do, the others go on, and its remo
   expect(await damaged.exit).toEqual({ code: 3, signal: null });
   expect(damaged.log).toEqual([]);
   expect(damaged.stderr.replace(workspace.directory, '…')).toMatch(
-    /^synod-paxos-server: the store in …\/data\/S3\/store is damaged: journal-\d: .*\. Restore the data directory as it was when .*\n$/,
+    /^synod-paxos-server: the store in …\/data\/S3\/store is damaged: journal-\d: .*\. Replace the server: start it with an empty data directory .*\n$/,
   );
   expect(brief(await workspace.transfer('S1', 'S2', 150n))).toBe('S1-S2-150 pending 0'); // after a round of S1 and S2
 
@@ -29,6 +29,6 @@ test('a damaged store is refused with what to do, the others go on, and its remo
   const empty = workspace.spawn('S3');
   expect(await empty.exit).toEqual({ code: 4, signal: null });
   expect(empty.stderr).toMatch(
-    /^synod-paxos-server: S3 starts with a disk that S[12] does not know .* replace the server\.\n$/,
+    /^synod-paxos-server: S3 starts with a disk that S[12] does not know .* replace the server \(synod cluster replace\)\. .*synod recover.*\n$/,
   );
 });

@@ -10,5 +10,8 @@ export { DataDirectoryError, exitCodeOf, exitCodes, type LogLevel } from '@synod
 export type { PaxosServerOptions } from './options.js';
 export { startPaxosServer, type PaxosServer } from './start.js';
 
+// Building blocks for other Synod packages.
+export { storeConfiguration } from './store-configuration.js';
+
 /** `accept:after-write` and so on, in natural order. */
 export const failpointNames: readonly string[] = namesOf(failpointTypes);

@@ -52,6 +52,13 @@ export function ledgerApplication(
       const { height, sequence } = await door.ask({ type: 'replace', change }, 'replaced');
       return { type: 'block', height, sequence };
     },
+    backup: {
+      replicaSets: [names],
+      async isEmpty() {
+        const { ready, height } = await door.status();
+        return !ready && height === 0;
+      },
+    },
     ready: async () => (await door.status()).ready,
     async progress() {
       const { height } = await door.status();

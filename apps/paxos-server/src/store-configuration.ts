@@ -14,8 +14,8 @@ export function storeConfiguration(cluster: Cluster): StoreConfiguration {
       return fingerprint(before) === fingerprint(cluster) ? undefined : difference(before, cluster);
     },
     whenDamaged:
-      'Restore the data directory as it was when the server last ran, or replace the server: it cannot start with ' +
-      'an empty one.',
+      'Replace the server: start it with an empty data directory and --replacement, then run `synod cluster replace`. ' +
+      'If a majority of the disks is lost, use `synod recover` or `synod restore`.',
   };
 }
 

@@ -87,6 +87,13 @@ export function registerApplication(
       const { replacement } = await door.ask({ type: 'replace', node, disk, address }, 'replaced');
       return { type: 'configuration', version: replacement.version };
     },
+    backup: {
+      replicaSets: [...new Map([...config.registers, ...config.tokens].map(replicasByName)).values()],
+      async isEmpty() {
+        const report = await door.report();
+        return !report.ready && report.cells === 0;
+      },
+    },
     ready,
     progress: (responds) => ({
       hasMajority: replicaSetsOf(self, config).every((set) => set.filter(responds).length >= quorumSize(set.length)),
@@ -111,6 +118,10 @@ function replicaSetsOf(self: NodeId, { registers, tokens }: RegisterConfig): (re
   return [...registers, ...tokens].map(({ replicas }) => replicas).filter((set) => set.includes(self));
 }
 
+function replicasByName({ replicas }: { readonly replicas: readonly NodeId[] }): [string, readonly NodeId[]] {
+  return [JSON.stringify(replicas), replicas];
+}
+
 /** Every node that shares a register with this one, itself included, in natural order. */
 function peersOf(self: NodeId, config: RegisterConfig): NodeId[] {
   return [...new Set([self, ...replicaSetsOf(self, config).flat()])].sort(compareNatural);
@@ -123,7 +134,8 @@ function storeConfiguration({ servers }: RegisterConfig): StoreConfiguration {
     configuration: servers.map(({ id }) => id).join('\n'),
     difference: () => undefined,
     whenDamaged:
-      'Remove the data directory and start the node again: it copies its registers from its peers, which must all be running.',
+      'Remove the data directory and start the node again: it copies its registers from its peers, which must all be running. ' +
+      'If one is lost too, use `synod cluster replace`; if a majority is, `synod recover` or `synod restore`.',
   };
 }
 

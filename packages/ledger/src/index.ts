@@ -26,7 +26,15 @@ export type {
   TransferCommand,
   TransferStatus,
 } from './protocol.js';
-export { ledgerRecordCodec, type LedgerRecord, type OutcomeRecord, type PendingRecord } from './encoding/records.js';
+export { Accounts } from './state/accounts.js';
+export { Outcomes } from './state/outcomes.js';
+export {
+  ledgerKeys,
+  ledgerRecordCodec,
+  type LedgerRecord,
+  type OutcomeRecord,
+  type PendingRecord,
+} from './encoding/records.js';
 export {
   sameTransfer,
   showTransfer,

@@ -79,8 +79,8 @@ export function logApplication<Command, Result>(
         events.add('info', 'store-upgraded', message, { format, height: String(height) });
       }),
       whenDamaged:
-        'Restore the data directory as it was when the server last ran, or remove the server and let it join again ' +
-        'with an empty one.',
+        'Remove the server (`synod cluster remove`) and start it with `join` and an empty data directory. ' +
+        'If a majority of the disks is lost, use `synod recover` or `synod restore`.',
     },
     definition: node.definition,
     observer: { released: node.released },
@@ -105,6 +105,12 @@ export function logApplication<Command, Result>(
         node.change({ type: 'replace', id, disk, address }, {}, { resolve, reject });
       });
       return { type: 'block', height, sequence: 0 };
+    },
+    backup: {
+      replicaSets: [],
+      // The last block may be stored only as accepted. A restore keeps that block too.
+      barrier: () => started().sync(),
+      isEmpty: async () => !door.refusal && !node.isAdmitted && node.status().height === 0,
     },
     ready: async () => !door.refusal && node.isAdmitted,
     progress(responds) {

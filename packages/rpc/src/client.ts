@@ -1,4 +1,5 @@
 export type {
+  BackupPage,
   Failpoint,
   FailpointState,
   LinkFaults,
@@ -6,6 +7,7 @@ export type {
   Replacement,
   SilenceOrder,
   SilenceSubject,
+  StoreDescription,
 } from './admin/admin-backend.js';
 export { AdminConnection } from './admin/admin-connection.js';
 export { setDefaultTls, usesProxy, type CallOptions, type ConnectionOptions } from './connection/call-options.js';

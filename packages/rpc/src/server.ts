@@ -2,6 +2,7 @@ export type { AccessControl, Audit, Role } from './access/authoriser.js';
 export type { Right } from './access/rights.js';
 export type {
   AdminBackend,
+  BackupPage,
   Failpoint,
   FailpointState,
   LinkFaults,
@@ -9,6 +10,7 @@ export type {
   Replacement,
   SilenceOrder,
   SilenceSubject,
+  StoreDescription,
 } from './admin/admin-backend.js';
 export { adminService, type AdminServiceOptions } from './admin/admin-service.js';
 export { callerOf, type Caller } from './host/caller.js';
@@ -17,6 +19,7 @@ export { silenceGrpcLog } from './host/grpc-internals.js';
 export type { GrpcService } from './host/grpc-service.js';
 export { defaultLimits, type GrpcLimits } from './host/limits.js';
 export type { MessageCodec } from './encoding/message-codec.js';
+export { Generation } from './peer/generation.js';
 export type { DiskIdentity, LinkIdentity } from './peer/handshake.js';
 export type { LinkEvent, MissingPeer, PeerState } from './peer/link-event.js';
 export { defaultLinkLimits, type LinkLimits } from './peer/link-limits.js';

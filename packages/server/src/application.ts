@@ -41,6 +41,15 @@ export interface Application<P extends ServedProtocol> {
   readonly observer?: Pick<Observer<P>, 'released'>;
   /** Gives another server another disk and address, for good. Without it no server of this kind can be replaced. */
   replace?(replacement: Replacement): Promise<Replaced>;
+  /** Without it a server of this kind has no backups. */
+  readonly backup?: {
+    /** A backup needs the stores of a majority of each of these. Empty if one store is enough after the `barrier`. */
+    readonly replicaSets: readonly (readonly NodeId[])[];
+    /** Resolves when the store holds all that was acknowledged before the call. */
+    barrier?(): Promise<void>;
+    /** Whether the disk is not admitted and holds no data. It then takes the generation of a restored cluster. */
+    isEmpty(): Promise<boolean>;
+  };
   /** Whether the server takes part, for `GET /health`. May reject: then it does not. */
   ready(): Promise<boolean>;
   /**

@@ -2,6 +2,7 @@ import { systemClock, thisMoment } from '@synod/kernel';
 import { Metrics } from '@synod/metrics';
 import {
   Backlog,
+  Generation,
   PeerLinks,
   RefusalLog,
   Silences,
@@ -14,6 +15,7 @@ import {
 import { AuditLog } from './access/audit-log.js';
 import { rolesFor } from './access/roles.js';
 import type { Application, Build } from './application.js';
+import { Backups } from './backups.js';
 import { AdminHandler } from './handlers/admin-handler.js';
 import { NodeHandler } from './handlers/node-handler.js';
 import { Failpoints } from './failpoints.js';
@@ -39,6 +41,7 @@ export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly monitor: Monitor;
   readonly node: NodeHandler;
   readonly admin: AdminHandler<P>;
+  readonly backups: Backups<P>;
   readonly audit: AuditLog;
   readonly roleOf: AccessControl['roleOf'];
   readonly security: Security;
@@ -84,13 +87,28 @@ export function assemble<P extends ServedProtocol>(
   checkJoin(options, application.dynamic?.join ?? []);
   const failpoints = new Failpoints<P>(application.failpointTypes, () => process.kill(process.pid, 'SIGKILL'));
   for (const text of options.failpoints ?? []) failpoints.arm(text);
-  const links = linksOf(options, application, instruments, ends.replaced, security, roleOf);
+  const generation = new Generation();
+  const links = linksOf(options, application, instruments, ends.replaced, security, roleOf, generation);
   members.linkedBy(links);
-  const admin = new AdminHandler({ links, failpoints, silence, application, members, stop: ends.stop });
+  const backups = new Backups(application, links, generation, events);
+  const admin = new AdminHandler({ backups, links, failpoints, silence, application, members, stop: ends.stop });
   const trace = new MessageTrace<P>(server, (message) => application.subjectOf(message));
   const monitor = new Monitor(server, application, links.health);
   const node = new NodeHandler(() => describe(options, application, members), trace.listeners, instruments, monitor);
-  return { ...instruments, application, links, failpoints, trace, monitor, node, admin, security, audit, roleOf };
+  return {
+    ...instruments,
+    application,
+    backups,
+    links,
+    failpoints,
+    trace,
+    monitor,
+    node,
+    admin,
+    security,
+    audit,
+    roleOf,
+  };
 }
 
 function linksOf<P extends ServedProtocol>(
@@ -100,12 +118,14 @@ function linksOf<P extends ServedProtocol>(
   replaced: Ends['replaced'],
   security: Security,
   roleOf: AccessControl['roleOf'],
+  generation: Generation,
 ): PeerLinks<P['message']> {
   const { fingerprint, dynamic, codec, audiblePart = unlessSilent } = application;
   const links = new PeerLinks<P['message']>({
     self: id,
     cluster: cluster.id,
     fingerprint,
+    generation,
     explainFingerprint: application.explainFingerprint?.bind(application),
     dynamic: dynamic && {
       address: () => members.ownAddress,

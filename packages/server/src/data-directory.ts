@@ -4,11 +4,16 @@ import { RollbackDetector, rollbackDetectorKey, SynodError, type Storage } from 
 import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
 import { ensureWritable } from './writable.js';
 
-const storeIn = (directory: string): string => join(directory, 'store');
+/** The store in a data directory. */
+export const storeIn = (directory: string): string => join(directory, 'store');
+/** Where a restore builds the store. It becomes the store by a rename, when it is complete. */
+export const unfinishedStoreIn = (directory: string): string => join(directory, 'store.restoring');
 export const logIn = (directory: string): string => join(directory, 'server.log');
 
 /** The configuration that the store was made with, outside the keys of the machine. */
-const configurationKey = 'server/configuration';
+export const configurationKey = 'server/configuration';
+/** Names the backup that the cluster was restored from. Absent if it never was. */
+export const generationKey = 'server/generation';
 
 /** What a store was made with, and may not change: servers that began otherwise can not agree any more. */
 export interface StoreConfiguration {
@@ -57,6 +62,10 @@ export async function openStore(
 ): Promise<LevelStorage> {
   const location = storeIn(directory);
   try {
+    if (existsSync(unfinishedStoreIn(directory))) {
+      const advice = 'empty the directory and run `synod restore` again';
+      throw new SynodError('config', `the restore into ${directory} has not finished: ${advice}`);
+    }
     if (!existsSync(directory)) await ensureWritable('the data directory', directory);
     const identity = { ...owner, format: made.format };
     const olderFormats = made.upgrade ? [made.upgrade.from, halfUpgraded(made.upgrade, made.format)] : [];

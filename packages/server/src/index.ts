@@ -23,6 +23,7 @@ export {
 } from './embed.js';
 
 // Building blocks for other Synod packages.
+export { configurationKey, generationKey, storeIn, unfinishedStoreIn } from './data-directory.js';
 export { exitCodeOf } from './process/exit-codes.js';
 export { parseFlags, runOptions, type ServerCommand, type ServerFlags } from './process/flags.js';
 export {

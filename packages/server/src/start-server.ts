@@ -70,6 +70,7 @@ async function open<P extends ServedProtocol>(
   const log = opened.keep(
     openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto', ...rotation }),
   );
+  assembly.backups.open(storage);
   links.hold(true);
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
   const discovery =

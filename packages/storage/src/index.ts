@@ -15,4 +15,6 @@ export { LevelStorage, type DiskIo, type LevelStorageOptions } from './level-sto
 // Building blocks for other Synod packages.
 export { tablesInUse } from './files/check-files.js';
 export { Inspection } from './inspection.js';
+export { isLocked } from './lock.js';
+export { syncPath } from './sync-path.js';
 export { diskIoModes, type CheckpointLimits } from './level-storage.js';

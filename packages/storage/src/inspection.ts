@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import type { KeyRange } from '@synod/kernel';
+import type { KeyRange, Storage } from '@synod/kernel';
 import { closingOnError, openDatabase, requireStore } from './database.js';
 import type { StoreIdentity } from './identity.js';
 import { LevelStorage } from './level-storage.js';
@@ -47,6 +47,11 @@ export class Inspection {
 
   get identity(): StoreIdentity {
     return this.#storage.identity;
+  }
+
+  /** The temporary copy, which may be written to, for example by a migration. */
+  get copy(): Storage {
+    return this.#storage;
   }
 
   /** The number of the last journal entry. */

@@ -1,6 +1,6 @@
 // eslint-disable-next-line @typescript-eslint/triple-slash-reference -- other packages compile this file from source
 /// <reference path="./fs-native-extensions.d.ts" />
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** An empty file beside LevelDB's `LOCK`. It stays when the lock is released. */
@@ -45,4 +45,12 @@ export async function lockDirectory(directory: string): Promise<(() => void) | u
   }
   closeSync(descriptor);
   return undefined;
+}
+
+/** Whether a running process has the store of a directory open. Changes nothing; false if the lock cannot be tested. */
+export async function isLocked(directory: string): Promise<boolean> {
+  if (!existsSync(join(directory, LOCK_FILE))) return false;
+  const unlock = await lockDirectory(directory).catch(() => () => {});
+  unlock?.();
+  return unlock === undefined;
 }

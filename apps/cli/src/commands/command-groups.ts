@@ -27,4 +27,5 @@ export const commandGroups: readonly {
   { names: ['silence', 'unsilence'], load: async () => (await import('./silence.js')).addSilence },
   { names: ['status'], load: async () => (await import('./status.js')).addStatus },
   { names: ['cluster'], load: async () => (await import('./cluster.js')).addCluster },
+  { names: ['backup', 'restore', 'recover', 'verify'], load: async () => (await import('./backup.js')).addBackup },
 ];

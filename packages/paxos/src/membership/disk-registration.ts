@@ -171,7 +171,7 @@ export class DiskRegistration<T> {
       throw new SynodError(
         'disk_lost',
         `${this.#self} starts with a disk that ${from} does not know (${from} remembers another one): ` +
-          `its promises and sequence numbers are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older backup), or replace the server.`,
+          `its promises and sequence numbers are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older backup), or replace the server (synod cluster replace). If a majority of the disks is lost, use synod recover or synod restore.`,
       );
     }
     this.#acquainted.add(from);

@@ -181,7 +181,8 @@ export class Identity {
     return (
       `${this.#context.self} starts with a disk that ${peer} does not know (it remembers another one): its promises ` +
       'are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older ' +
-      'backup), replace the server, or remove it and let it join again.'
+      'backup), replace the server, or remove it and let it join again. If a majority of the disks is lost, use ' +
+      '`synod recover` or `synod restore`.'
     );
   }
 

@@ -22,8 +22,27 @@ export interface AdminBackend {
   unsilence(subject: SilenceSubject): void | Promise<void>;
   /** Gives another server another disk and address, for good. */
   replace(replacement: Replacement): Promise<Replaced>;
+  /** Describes the store, then reads its records from a key on, as of one moment. */
+  backup?(fromKey: string): AsyncIterable<BackupPage>;
   /** Begins a graceful stop. Called after the request has been answered. */
   shutdown(): void;
+}
+
+/** A part of a server's store. Only the first page has `store`. */
+export interface BackupPage {
+  readonly store: StoreDescription | undefined;
+  readonly records: { readonly key: string; readonly value: Uint8Array }[];
+}
+
+/** Whose store a backup reads. */
+export interface StoreDescription {
+  readonly cluster: string;
+  readonly server: NodeId;
+  readonly format: string;
+  /** Equal on all servers that work together. */
+  readonly fingerprint: string;
+  /** A backup is complete if it has the stores of a majority of each of these. Empty if this store is enough. */
+  readonly replicaSets: { readonly servers: NodeId[] }[];
 }
 
 /** Who takes a server's place. */

@@ -3,6 +3,7 @@ import type { CallOptions } from '../connection/call-options.js';
 import { ServiceConnection } from '../connection/service-connection.js';
 import { AdminServiceService as methods, FailpointAction } from '../gen/synod/admin/v1/admin_service.js';
 import type {
+  BackupPage,
   Failpoint,
   FailpointState,
   LinkFaults,
@@ -61,6 +62,11 @@ export class AdminConnection extends ServiceConnection {
   /** Gives another server of the cluster another disk and address, for good. Done already, it is answered as before. */
   async replace(replacement: Replacement, options?: CallOptions): Promise<Replaced> {
     return this.connection.change(methods.replace, { ...replacement }, readReplaced, options);
+  }
+
+  /** A description of the server's store, then its records from a key on, as of one moment. */
+  backup(fromKey = '', options: CallOptions = {}): AsyncGenerator<BackupPage> {
+    return this.connection.pages(methods.backup, { fromKey }, options);
   }
 
   /** Answered before the stop begins. */

@@ -7,7 +7,8 @@ import {
   type AdminServiceServer,
 } from '../gen/synod/admin/v1/admin_service.js';
 import type { GrpcService } from '../host/grpc-service.js';
-import { unary } from '../host/handlers.js';
+import { paged, unary } from '../host/handlers.js';
+import { Backlog } from '../session/backlog.js';
 import { checkName } from '../encoding/name-checks.js';
 import type { AdminBackend, Failpoint } from './admin-backend.js';
 import { writeReplaced } from './replaced-wire.js';
@@ -72,6 +73,14 @@ export function adminService(backend: AdminBackend, { allowFaults }: AdminServic
       const names = { server: checkName(server, 'server'), disk: checkName(disk, 'disk') };
       return writeReplaced(await backend.replace({ ...names, address: checkName(address, 'address') }));
     }),
+    backup: paged(
+      async function* ({ fromKey }) {
+        if (!backend.backup) throw new SynodError('invalid_argument', 'this kind of server has no backups');
+        yield* backend.backup(fromKey);
+      },
+      // A backlog of its own bounds the backups that run at once, and takes no memory from clients.
+      { mutes: () => false, backlog: new Backlog(), pageBytes: 4 << 20 },
+    ),
     shutdown: (_call, callback) => {
       callback(null, {});
       // The answer leaves before the end begins.

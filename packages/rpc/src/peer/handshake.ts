@@ -1,4 +1,5 @@
 import type { NodeId, DiskState } from '@synod/kernel';
+import { Generation, splitGeneration } from './generation.js';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import { agreedVersion, linkVersions, showVersions, versionsIn, type VersionRange } from './link-versions.js';
 
@@ -9,6 +10,8 @@ export interface LinkIdentity {
   readonly cluster: string;
   /** Hash of the configuration that must be the same on all nodes. */
   readonly fingerprint: string;
+  /** Default: that of a cluster that was never restored. */
+  readonly generation?: Generation;
   /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. */
   readonly explainFingerprint?: (theirs: string, peer: NodeId) => string;
   /** The link versions that it speaks. Default: all that this release knows. */
@@ -35,7 +38,8 @@ export function helloTo(
   place: DiskIdentity = nameless,
   address = '',
 ): Hello {
-  const { self, cluster, fingerprint } = own;
+  const { self, cluster } = own;
+  const fingerprint = own.generation?.appendTo(own.fingerprint) ?? own.fingerprint;
   const { disk, incarnation, recovered, earlier, admission } = standing;
   const { min: version, max: maxVersion } = own.versions ?? linkVersions;
   return {
@@ -63,8 +67,9 @@ export function whyNot(hello: Hello, own: LinkIdentity): string | undefined {
   }
   if (hello.cluster !== cluster) return `${self} belongs to cluster '${cluster}', not to '${hello.cluster}'`;
   if (hello.to !== self) return `this is ${self}, not '${hello.to}'`;
-  if (hello.fingerprint === fingerprint) return undefined;
-  const explanation = own.explainFingerprint?.(hello.fingerprint, hello.from);
+  const { fingerprint: theirs, generation } = splitGeneration(hello.fingerprint);
+  if (theirs === fingerprint) return (own.generation ?? new Generation()).validate(self, hello.from, generation);
+  const explanation = own.explainFingerprint?.(theirs, hello.from);
   return explanation ?? `${self} runs with a different configuration than ${hello.from}`;
 }
 

@@ -358,6 +358,7 @@ export class PeerLinks<M> implements Transport<M> {
 
   #refused({ peer, address }: PeerLink, reason: string, code: ErrorCode | undefined): void {
     this.#log.refused(peer, address, reason);
+    this.#own.generation?.refused(reason);
     if (code === 'disk_cut') this.#events?.refused(reason);
     if (code === 'replaced') this.#replaced(reason);
   }

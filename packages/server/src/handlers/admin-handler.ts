@@ -2,6 +2,7 @@ import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type {
   AdminBackend,
+  BackupPage,
   Failpoint,
   FailpointState,
   LinkFaults,
@@ -13,6 +14,7 @@ import type {
   SilenceSubject,
 } from '@synod/rpc/server';
 import type { Application } from '../application.js';
+import type { Backups } from '../backups.js';
 import type { Members } from '../members.js';
 import type { Failpoints } from '../failpoints.js';
 import type { ServedProtocol } from '../served-protocol.js';
@@ -25,6 +27,7 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
   readonly #silenceKey: Application<P>['silenceKey'];
   readonly #replace: Application<P>['replace'];
   readonly #members: Members;
+  readonly #backups: Backups<P>;
   readonly #stop: () => void;
 
   constructor(options: {
@@ -33,6 +36,7 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
     silence: Silences;
     application: Pick<Application<P>, 'silenceKey' | 'replace'>;
     members: Members;
+    backups: Backups<P>;
     stop: () => void;
   }) {
     this.#links = options.links;
@@ -41,6 +45,7 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
     this.#silenceKey = options.application.silenceKey;
     this.#replace = options.application.replace;
     this.#members = options.members;
+    this.#backups = options.backups;
     this.#stop = options.stop;
   }
 
@@ -95,6 +100,10 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
     const running = this.#links.diskOf(server);
     if (running === undefined || running === disk) return;
     throw new SynodError('unavailable', `${server} is still running on disk ${running}: stop it permanently first`);
+  }
+
+  backup(fromKey: string): AsyncIterable<BackupPage> {
+    return this.#backups.pages(fromKey);
   }
 
   shutdown(): void {

@@ -1,0 +1,73 @@
+// Runs the commands of the pages on backups and lost disks, in one folder, as an operator would.
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { afterEach, expect, test } from '@jest/globals';
+import { freeAddresses } from '@synod/cluster';
+import { RegisterConnection } from '@synod/transport/client';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), 'synod-pages-'));
+const servers = new Map<string, { child: ChildProcess; closed: Promise<unknown>; address: string; waits: boolean }>();
+
+afterEach(async () => {
+  await Promise.all([...servers.keys()].map(kill));
+  rmSync(folder, { recursive: true });
+});
+
+test('the commands of the pages on backups, a damaged store, a lost server and a lost majority work', async () => {
+  const addresses = await freeAddresses(3);
+  const pages = ['backups', 'damaged-store', 'lost-server', 'lost-majority']
+    .map((name) => readFileSync(join(root, `docs/operating/${name}.md`), 'utf8'))
+    .join('')
+    .replace(/127\.0\.0\.1:700(\d)/g, (_, n: string) => addresses[Number(n) - 1]!);
+  writeFileSync(join(folder, 'cluster.yaml'), /^```yaml\n(.*?)^```/ms.exec(pages)![1]!);
+  const steps = [...pages.matchAll(/^\$ (.*)\n((?:[^$`].*\n)*)/gm)];
+  expect(steps.length).toBeGreaterThan(30);
+  const withoutIds = (text: string) => text.replace(/[0-9a-f]{16}|@S\d/, '');
+  for (const [, command = '', shown = ''] of steps) {
+    const start = /^synod-register-server (.*) & S(\d)=\$!$/.exec(command);
+    if (start) {
+      const args = [join(root, 'apps/register-server/bin/synod-register-server.js'), ...start[1]!.split(' ')];
+      const child = spawn(process.execPath, args, { cwd: folder, stdio: 'ignore' });
+      const [address, waits] = [addresses[Number(start[2]) - 1]!, args.includes('--replacement')];
+      servers.set(`$S${start[2]}`, { child, closed: once(child, 'close'), address, waits });
+      continue;
+    }
+    await Promise.all([...servers.values()].map(untilUp));
+    if (command.startsWith('kill ')) {
+      await Promise.all(command.split(' ').slice(1).map(kill));
+      continue;
+    }
+    const line = command.replace(/^synod /, '"$NODE" "$SYNOD" ');
+    const env = { ...process.env, NODE: process.execPath, SYNOD: join(root, 'apps/cli/bin/synod.js') };
+    const { status, stdout, stderr } = spawnSync('sh', ['-c', line], { cwd: folder, env, encoding: 'utf8' });
+    expect({ command, status, stderr }).toMatchObject({ status: shown.startsWith('synod: ') ? 1 : 0 });
+    if (shown !== '') expect(withoutIds(stdout || stderr).trimEnd()).toBe(withoutIds(shown).trimEnd());
+  }
+}, 300_000);
+
+/** Until the server is ready; a replacement, until it answers. */
+async function untilUp({ child, address, waits }: { child: ChildProcess; address: string; waits: boolean }) {
+  const connection = new RegisterConnection(address);
+  try {
+    for (; child.exitCode === null && !child.killed; await sleep(50)) {
+      const report = await connection.status().catch(() => undefined);
+      if (report && (report.ready || waits)) return;
+    }
+    throw new Error(`the server at ${address} exited with ${child.exitCode}`);
+  } finally {
+    connection.close();
+  }
+}
+
+async function kill(variable: string) {
+  const { child, closed } = servers.get(variable)!;
+  servers.delete(variable);
+  child.kill('SIGKILL');
+  await closed;
+}

@@ -1,0 +1,163 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { ByteReader, ByteWriter, SynodError, type KeyRange } from '@synod/kernel';
+import { syncPath } from '@synod/storage';
+import { corrupt, type Image } from './image.js';
+
+// The format is described in docs/reference/formats.md.
+const version = 1;
+const magic = Buffer.from(`synod backup ${version}\n`);
+const frameHeadBytes = 5;
+const checksumBytes = 32;
+const frameTypes = { time: 0x54, store: 0x53, records: 0x52 } as const;
+/** A frame of records ends after this many bytes. */
+const frameBytes = 512 << 10;
+
+/** A backup file whose checksum is right. */
+export interface Backup {
+  /** The start of its checksum. A cluster that is restored from it has this generation. */
+  readonly id: string;
+  /** When it was begun, in ISO 8601. */
+  readonly time: string;
+  readonly images: readonly Image[];
+}
+
+/** Appends one store to a backup file. */
+export type AddImage = (
+  store: Omit<Image, 'scan'>,
+  records: AsyncIterable<readonly [key: string, value: Uint8Array]>,
+) => Promise<void>;
+
+/**
+ * Writes a backup file that only its owner can read. It appears under `path`, in place of any file there, only when it is
+ * durable and `check` has accepted what was read back from it.
+ */
+export async function writeBackup<T>(
+  path: string,
+  fill: (add: AddImage) => Promise<void>,
+  check: (backup: Backup) => Promise<T>,
+): Promise<T> {
+  const partial = `${path}.${randomBytes(4).toString('hex')}.partial`;
+  const file = await open(partial, 'wx', 0o600);
+  try {
+    const hash = createHash('sha256');
+    const append = (bytes: Uint8Array): Promise<void> => {
+      hash.update(bytes);
+      return file.appendFile(bytes);
+    };
+    const appendFrame = (type: number, content: ByteWriter): Promise<void> => {
+      const head = Buffer.alloc(frameHeadBytes, type);
+      head.writeUInt32BE(content.length, 1);
+      return append(Buffer.concat([head, content.finish()]));
+    };
+    await append(magic);
+    await appendFrame(frameTypes.time, new ByteWriter().text(new Date().toISOString()));
+    await fill(async ({ cluster, server, format }, records) => {
+      await appendFrame(frameTypes.store, new ByteWriter().text(cluster).text(server).text(format));
+      let frame = new ByteWriter();
+      for await (const [key, value] of records) {
+        if (frame.text(key).bytes(value).length < frameBytes) continue;
+        await appendFrame(frameTypes.records, frame);
+        frame = new ByteWriter();
+      }
+      await appendFrame(frameTypes.records, frame);
+    });
+    await file.appendFile(hash.digest());
+    await file.sync();
+    const result = await readBackup(partial, check);
+    await file.close();
+    await rename(partial, path);
+    await syncPath(dirname(path));
+    return result;
+  } finally {
+    await file.close();
+    await rm(partial, { force: true });
+  }
+}
+
+/**
+ * Verifies the checksum of a backup file and passes the backup to `use`. Rejects with `SynodError`: `corrupt` if the file is
+ * damaged or cut short, `config` if it is no backup of this version.
+ */
+export async function readBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
+  const file = await open(path, 'r');
+  try {
+    const stats = await file.stat();
+    const start = stats.isFile() ? (await read(file, 0, 32)).toString('latin1') : '';
+    const found = /^synod backup (\d+)\n/.exec(start)?.[1];
+    if (found === undefined) throw new SynodError('config', `${path} is not a Synod backup file`);
+    if (found !== String(version)) {
+      throw new SynodError('config', `${path} has backup format ${found}, but this version reads ${version}`);
+    }
+    const end = Math.max(stats.size - checksumBytes, 1);
+    const hash = createHash('sha256');
+    for await (const chunk of createReadStream(path, { end: end - 1 })) hash.update(chunk as Buffer);
+    const checksum = await read(file, end, checksumBytes);
+    if (!hash.digest().equals(checksum)) {
+      throw corrupt(`the backup ${path} is damaged or cut short: its checksum does not match. Use another copy`);
+    }
+    return await use({ id: checksum.toString('hex', 0, 8), ...(await readFrames(file, end)) });
+  } finally {
+    await file.close();
+  }
+}
+
+async function readFrames(file: FileHandle, end: number): Promise<Omit<Backup, 'id'>> {
+  const images: Image[] = [];
+  let time = '';
+  let frames: Frame[] = [];
+  for (let at = magic.length; at < end;) {
+    const head = await read(file, at, frameHeadBytes);
+    const frame = { at: at + frameHeadBytes, length: head.readUInt32BE(1) };
+    at = frame.at + frame.length;
+    if (at > end) throw corrupt('the backup ends inside a frame');
+    if (head[0] === frameTypes.records) {
+      frames.push(frame);
+      continue;
+    }
+    const reader = new ByteReader(await read(file, frame.at, frame.length));
+    if (head[0] === frameTypes.time) time = reader.text();
+    else if (head[0] === frameTypes.store) {
+      const own: Frame[] = (frames = []);
+      const [cluster, server, format] = [reader.text(), reader.text(), reader.text()];
+      images.push({ cluster, server, format, scan: (range) => scan(file, own, range) });
+    } else throw corrupt(`the backup has a frame of the unknown type ${head[0]}`);
+  }
+  return { time, images };
+}
+
+interface Frame {
+  readonly at: number;
+  readonly length: number;
+  /** Known once the frame was read, so that later scans can skip it. */
+  lastKey?: string;
+}
+
+async function* scan(file: FileHandle, frames: Frame[], { from, to }: KeyRange): AsyncGenerator<[string, Uint8Array]> {
+  for (const frame of frames) {
+    if (frame.lastKey !== undefined && frame.lastKey < from) continue;
+    const reader = new ByteReader(await read(file, frame.at, frame.length));
+    let key = '';
+    while (reader.hasMore) {
+      key = reader.text();
+      if (key >= to) return;
+      const value = reader.bytes();
+      if (key >= from) yield [key, value];
+    }
+    frame.lastKey = key;
+  }
+}
+
+/** Shorter than `length` only at the end of the file. */
+async function read(file: FileHandle, at: number, length: number): Promise<Buffer> {
+  const buffer = Buffer.alloc(length);
+  let filled = 0;
+  while (filled < length) {
+    const { bytesRead } = await file.read(buffer, filled, length - filled, at + filled);
+    if (bytesRead === 0) break;
+    filled += bytesRead;
+  }
+  return buffer.subarray(0, filled);
+}

@@ -1,0 +1,73 @@
+import { SynodError, type KeyRange, type NodeId, type RecordCodec } from '@synod/kernel';
+
+/** The records of one server's store as of one moment, in a backup file or in a data directory. */
+export interface Image {
+  readonly cluster: string;
+  readonly server: NodeId;
+  /** Names the records and their version, such as `ledger-2`. */
+  readonly format: string;
+  /** In key order. */
+  scan(range: KeyRange): AsyncIterable<readonly [key: string, value: Uint8Array]>;
+}
+
+/** The store that a restore fills. */
+export interface NewStore<R> {
+  get(key: string): R | undefined;
+  put(key: string, record: R): void;
+  /** Must be awaited now and then: it writes what was put, once that is enough. */
+  pace(): Promise<void>;
+}
+
+/** The cluster that a backup is restored into. */
+export interface NewCluster<R> {
+  readonly id: string;
+  readonly servers: readonly NodeId[];
+  /** What its stores record as their configuration. */
+  readonly configuration: string;
+  /** Turns the images into the records of one of its servers. They include no disk identity and no peer. */
+  fill(server: NodeId, store: NewStore<R>): Promise<void>;
+}
+
+/** What a backup or a data directory holds. */
+export interface Contents {
+  /** In a few words, such as `12 blocks`. */
+  readonly summary: string;
+  /** What a restore from it leaves out, one line each. */
+  readonly omissions: readonly string[];
+}
+
+/** What backups need to know about the ledger, the registers or the replica. */
+export interface System<R = unknown> {
+  readonly name: 'ledger' | 'registers' | 'replica';
+  readonly format: string;
+  readonly codec: RecordCodec<R>;
+  /** What may be lost if fewer than a majority of the disks is recovered. */
+  readonly risk: string;
+  /**
+   * Checks that the records fit together. Rejects with `SynodError` `corrupt`.
+   *
+   * @param mayLackHistory - Accepts a store that is sound, but has yet to fetch old blocks from its peers.
+   */
+  check(images: readonly Image[], mayLackHistory: boolean): Promise<Contents>;
+  /** Reads the configuration file. Rejects with `SynodError` `config` if it is invalid or does not suit the images. */
+  plan(images: readonly Image[], configFile: string): Promise<NewCluster<R>>;
+}
+
+export const allKeys: KeyRange = { from: '', to: '\x7f' };
+
+/** The decoded records whose keys begin with `prefix`. */
+export async function* recordsIn<R>(image: Image, prefix: string, codec: RecordCodec<R>): AsyncGenerator<[string, R]> {
+  for await (const [key, bytes] of image.scan({ from: prefix, to: `${prefix}\x7f` })) {
+    yield [key, codec.decode(key, bytes)];
+  }
+}
+
+/** The error for records that contradict each other. */
+export function corrupt(message: string): SynodError {
+  return new SynodError('corrupt', message);
+}
+
+/** `1 block`, `2 blocks`. */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}

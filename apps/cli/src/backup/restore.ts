@@ -1,0 +1,164 @@
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ByteWriter, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
+import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
+import { LevelStorage, syncPath } from '@synod/storage';
+import { readBackup, writeBackup, type Backup } from './backup-file.js';
+import { allKeys, type Image, type NewCluster, type NewStore } from './image.js';
+import { checkBackup, checkImages, readDisks, systemOf, type BackupReport, type Report } from './verify.js';
+
+/** One write of a restore holds about this many bytes. */
+const writeBytes = 1 << 20;
+
+/** The result of `synod restore` and `synod recover`. */
+export interface Restored extends BackupReport {
+  /** The new data directories, by server. */
+  readonly directories: Readonly<Record<NodeId, string>>;
+}
+
+/**
+ * Makes the data directory of one server of a new cluster from a backup file. Rejects with `SynodError`: `corrupt` if the
+ * file is damaged, `config` if the configuration does not suit it or the directory is not empty.
+ */
+export async function restore(file: string, configFile: string, server: NodeId, directory: string): Promise<Restored> {
+  await requireEmpty(directory);
+  return readBackup(file, async (backup) => {
+    const report = await checkBackup(backup);
+    const cluster = await plan(backup.images, configFile);
+    if (!cluster.servers.includes(server)) {
+      throw new SynodError(
+        'config',
+        `--id: ${configFile} has no server "${server}", only ${cluster.servers.join(', ')}`,
+      );
+    }
+    await createStore(backup, cluster, server, directory);
+    return { ...report, directories: { [server]: directory } };
+  });
+}
+
+/**
+ * Makes the data directories of all servers of a new cluster, under `out`, from the surviving ones of an old cluster. Those
+ * stay unchanged. Rejects like {@link restore}.
+ *
+ * @param confirm - Receives what survived and what may be lost, before anything is written. It rejects to stop the recovery.
+ */
+export async function recover(
+  survivors: readonly string[],
+  configFile: string,
+  out: string,
+  confirm: (report: Report) => Promise<void>,
+): Promise<Restored> {
+  await requireEmpty(out);
+  return readDisks(survivors, async (disks) => {
+    const origins = disks.map(({ cluster, format, generation }) => JSON.stringify([cluster, format, generation]));
+    if (new Set(origins).size > 1) throw new SynodError('config', 'the directories belong to different clusters');
+    if (new Set(disks.map(({ server }) => server)).size < disks.length) {
+      throw new SynodError('config', 'two of the directories belong to the same server: name only the newer one');
+    }
+    const found = await checkImages(disks, false);
+    await plan(disks, configFile);
+    const omissions = [systemOf(disks).risk, ...found.omissions];
+    await confirm({ ...found, omissions });
+    await mkdir(out, { recursive: true });
+    // The new cluster takes its generation from this file, which also lets `restore` make a directory on another machine.
+    return writeBackup(
+      join(out, 'recovered.backup'),
+      async (add) => {
+        for (const disk of disks) await add(disk, disk.scan(allKeys));
+      },
+      async (backup) => {
+        const cluster = await plan(backup.images, configFile);
+        const directories = cluster.servers.map(
+          (id) => [id, join(out, id.replace(/[^\p{L}\p{N}.-]|^\./gu, '_'))] as const,
+        );
+        for (const [server, directory] of directories) await createStore(backup, cluster, server, directory);
+        return { id: backup.id, time: backup.time, ...found, omissions, directories: Object.fromEntries(directories) };
+      },
+    );
+  });
+}
+
+async function plan(images: readonly Image[], configFile: string): Promise<NewCluster<unknown>> {
+  const cluster = await systemOf(images).plan(images, configFile);
+  const name = images[0]!.cluster;
+  if (cluster.id === name) return cluster;
+  throw new SynodError('config', `${configFile} describes cluster "${cluster.id}", but the data belongs to "${name}"`);
+}
+
+/** A new volume has a `lost+found`. */
+async function requireEmpty(directory: string): Promise<void> {
+  if (!existsSync(directory) || (await readdir(directory)).every((name) => name === 'lost+found')) return;
+  throw new SynodError('config', `${directory} is not empty: move it aside, or name a new directory`);
+}
+
+async function createStore(
+  { id, images }: Backup,
+  cluster: NewCluster<unknown>,
+  server: NodeId,
+  directory: string,
+): Promise<void> {
+  const { format, codec } = systemOf(images);
+  const unfinished = unfinishedStoreIn(directory);
+  await requireEmpty(directory);
+  await mkdir(directory, { recursive: true });
+  await mkdir(unfinished); // fails if another restore was quicker
+  try {
+    const identity = { cluster: cluster.id, node: server, format };
+    const storage = await LevelStorage.open({ directory: unfinished, identity });
+    try {
+      const writer = new StoreWriter(storage, codec);
+      writer.putBytes(configurationKey, Buffer.from(cluster.configuration));
+      writer.putBytes(generationKey, Buffer.from(id));
+      await cluster.fill(server, writer);
+      await writer.flush();
+      await storage.checkpoint();
+    } finally {
+      await storage.close();
+    }
+    await rename(unfinished, storeIn(directory));
+    await syncPath(directory);
+  } finally {
+    await rm(unfinished, { recursive: true, force: true });
+  }
+}
+
+/** Gathers records into large writes. */
+class StoreWriter<R> implements NewStore<R> {
+  readonly #storage: LevelStorage;
+  readonly #codec: RecordCodec<R>;
+  readonly #unwritten = new Map<string, Uint8Array>();
+  #bytes = 0;
+
+  constructor(storage: LevelStorage, codec: RecordCodec<R>) {
+    this.#storage = storage;
+    this.#codec = codec;
+  }
+
+  get(key: string): R | undefined {
+    const bytes = this.#unwritten.get(key) ?? this.#storage.get(key);
+    return bytes && this.#codec.decode(key, bytes);
+  }
+
+  put(key: string, record: R): void {
+    const writer = new ByteWriter();
+    this.#codec.encode(key, record, writer);
+    this.putBytes(key, writer.finish());
+  }
+
+  putBytes(key: string, value: Uint8Array): void {
+    this.#unwritten.set(key, value);
+    this.#bytes += key.length + value.length;
+  }
+
+  async pace(): Promise<void> {
+    if (this.#bytes >= writeBytes) await this.flush();
+  }
+
+  flush(): Promise<void> {
+    const batch = Array.from(this.#unwritten, ([key, value]) => ({ key, value }));
+    this.#unwritten.clear();
+    this.#bytes = 0;
+    return new Promise((resolve, reject) => this.#storage.write(batch, (error) => (error ? reject(error) : resolve())));
+  }
+}

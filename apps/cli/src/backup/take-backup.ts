@@ -1,0 +1,118 @@
+import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
+import { paxosKeys } from '@synod/paxos';
+import type { BackupPage, ServerConnection, StoreDescription } from '@synod/transport/client';
+import { reachServer } from '../commands/target.js';
+import { writeBackup, type AddImage } from './backup-file.js';
+import { checkBackup, type BackupReport } from './verify.js';
+
+/** The result of `synod backup`. */
+export interface TakenBackup extends BackupReport {
+  /** Why servers that were asked are not in the backup, one line each. */
+  readonly skipped: readonly string[];
+}
+
+/**
+ * Copies the stores of a running cluster into a backup file: one of a replica, and all reachable ones otherwise. Rejects with
+ * `SynodError`, and writes no file, unless they hold all that a majority had acknowledged before the call.
+ *
+ * @param timeoutMs - How long a server may be silent.
+ */
+export function takeBackup(addresses: readonly string[], path: string, timeoutMs: number): Promise<TakenBackup> {
+  const copier = new Copier(timeoutMs);
+  return writeBackup(
+    path,
+    (add) => copier.copyCluster(addresses, add),
+    async (backup) => ({ ...(await checkBackup(backup)), skipped: copier.skipped }),
+  );
+}
+
+class Copier {
+  readonly #timeoutMs: number;
+  readonly #copied = new Set<NodeId>();
+  readonly #failures: SynodError[] = [];
+  #first: StoreDescription | undefined;
+  /** Ledger servers have the same blocks, so those up to this height are not copied again. Their keys sort first. */
+  #height = 0;
+  /** A store was begun and not finished. */
+  #isCopying = false;
+
+  constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
+  }
+
+  get skipped(): string[] {
+    return this.#failures.map(({ message }) => message);
+  }
+
+  async copyCluster(given: readonly string[], add: AddImage): Promise<void> {
+    const addresses = new Set(given);
+    let cluster: string | undefined;
+    for (const address of addresses) {
+      if (this.#first?.replicaSets.length === 0) return;
+      await reachServer({ address, timeoutMs: this.#timeoutMs }, async (calls, options) => {
+        const { cluster: name, server, servers } = await calls.node.describe(options);
+        if (name !== (cluster ??= name)) throw new SynodError('refused', `it belongs to cluster '${name}'`);
+        for (const peer of servers) if (peer.id !== server && !this.#copied.has(peer.id)) addresses.add(peer.address);
+        if (!this.#copied.has(server)) await this.#copy(calls, add);
+      }).catch((error: unknown) => {
+        if (!(error instanceof SynodError) || this.#isCopying) throw error;
+        const message = error.message.includes(address) ? error.message : `${address}: ${error.message}`;
+        this.#failures.push(new SynodError(error.code, message));
+      });
+    }
+    const reasons = this.skipped.join('; ');
+    if (!this.#first) throw new SynodError(this.#failures[0]!.code, `no backup was written: ${reasons}`);
+    for (const { servers } of this.#first.replicaSets) {
+      if (servers.filter((server) => this.#copied.has(server)).length >= quorumSize(servers.length)) continue;
+      throw new SynodError(
+        'no_quorum',
+        `no backup was written: it needs a majority of ${servers.join(', ')}: ${reasons}`,
+      );
+    }
+  }
+
+  async #copy(calls: ServerConnection, add: AddImage): Promise<void> {
+    const pages = this.#pages(calls);
+    try {
+      const opening = await pages.next();
+      const store = opening.done ? undefined : opening.value.store;
+      if (!store) throw new SynodError('internal', 'it did not describe its store');
+      if (store.fingerprint !== (this.#first ??= store).fingerprint) {
+        throw new SynodError('refused', `it has another configuration or generation than ${this.#first.server}`);
+      }
+      this.#isCopying = true;
+      await add(store, this.#records(pages));
+      this.#isCopying = false;
+      this.#copied.add(store.server);
+    } finally {
+      await pages.return(undefined);
+    }
+  }
+
+  async *#pages(calls: ServerConnection): AsyncGenerator<BackupPage> {
+    const silence = new AbortController();
+    const wait = (): NodeJS.Timeout => setTimeout(() => silence.abort(), this.#timeoutMs);
+    let timer = wait();
+    try {
+      const fromKey = this.#height > 0 ? paxosKeys.block(this.#height + 1) : '';
+      for await (const page of calls.admin.backup(fromKey, { signal: silence.signal })) {
+        clearTimeout(timer);
+        yield page;
+        timer = wait();
+      }
+    } catch (error) {
+      throw silence.signal.aborted ? new SynodError('deadline', 'the server fell silent') : error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  async *#records(pages: AsyncIterable<BackupPage>): AsyncGenerator<[string, Uint8Array]> {
+    for await (const { records } of pages) {
+      for (const { key, value } of records) {
+        if (key === paxosKeys.block(this.#height + 1)) this.#height++;
+        yield [key, value];
+      }
+    }
+  }
+}

@@ -1,0 +1,93 @@
+import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { RollbackDetector, rollbackDetectorKey, SynodError, type NodeId } from '@synod/kernel';
+import { fromReplica1 } from '@synod/replica/migration';
+import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
+import { Inspection, isLocked } from '@synod/storage';
+import { readBackup, type Backup } from './backup-file.js';
+import { allKeys, corrupt, type Contents, type Image, type System } from './image.js';
+import { ledger } from './ledger.js';
+import { registers } from './registers.js';
+import { replica } from './replica.js';
+
+/** What a sound backup or data directory holds. */
+export interface Report extends Contents {
+  readonly cluster: string;
+  readonly system: System['name'];
+  /** Whose stores it holds. */
+  readonly servers: readonly NodeId[];
+}
+
+/** The report on a backup file. */
+export type BackupReport = Report & Pick<Backup, 'id' | 'time'>;
+
+/** The store in a data directory. */
+interface Disk extends Image {
+  readonly generation: string | undefined;
+}
+
+/** Checks a backup file or a data directory, and changes nothing. Rejects with `SynodError` `corrupt` if it is damaged. */
+export async function verify(path: string): Promise<Report> {
+  if (!(await stat(path)).isDirectory()) return readBackup(path, checkBackup);
+  return readDisks([path], (disks) => checkImages(disks, true));
+}
+
+/** Checks that a backup can be restored. Rejects with `SynodError` `corrupt`. */
+export async function checkBackup({ id, time, images }: Backup): Promise<BackupReport> {
+  return { id, time, ...(await checkImages(images, false)) };
+}
+
+/** Decodes every record, and checks that they fit together. Rejects with `SynodError` `corrupt`. */
+export async function checkImages(images: readonly Image[], mayLackHistory: boolean): Promise<Report> {
+  const system = systemOf(images);
+  for (const image of images) {
+    for await (const [key, bytes] of image.scan(allKeys)) {
+      if (key === rollbackDetectorKey) new RollbackDetector({ disk: '', incarnation: 0n, recovered: 0 }, bytes);
+      else if (key !== configurationKey && key !== generationKey) system.codec.decode(key, bytes);
+    }
+  }
+  const servers = images.map(({ server }) => server);
+  return { cluster: images[0]!.cluster, system: system.name, servers, ...(await system.check(images, mayLackHistory)) };
+}
+
+/** Throws `SynodError` if this version does not know the format of the images. */
+export function systemOf([image]: readonly Image[]): System {
+  if (!image) throw corrupt('the backup holds no store');
+  const system = [ledger, registers, replica].find(({ format }) => format === image.format);
+  if (system) return system;
+  throw new SynodError('config', `the store of ${image.server} has the unknown format "${image.format}"`);
+}
+
+/** Opens temporary copies of the stores in data directories, whose servers must be stopped, and passes them to `use`. */
+export async function readDisks<T>(directories: readonly string[], use: (disks: Disk[]) => Promise<T>): Promise<T> {
+  const opened: Inspection[] = [];
+  try {
+    const disks: Disk[] = [];
+    for (const directory of directories) {
+      if (existsSync(unfinishedStoreIn(directory))) throw corrupt(`the restore into ${directory} has not finished`);
+      if (await isLocked(storeIn(directory))) {
+        throw new SynodError('config', `the store in ${storeIn(directory)} is in use: stop its server first`);
+      }
+      const store = await Inspection.open(storeIn(directory));
+      opened.push(store);
+      disks.push(await diskOf(store));
+    }
+    return await use(disks);
+  } finally {
+    for (const store of opened) await store.close();
+  }
+}
+
+async function diskOf(store: Inspection): Promise<Disk> {
+  const { cluster, node: server, format } = store.identity;
+  const [configuration = '', generation] = [configurationKey, generationKey].map((key) => {
+    const bytes = store.get(key);
+    return bytes && new TextDecoder().decode(bytes);
+  });
+  const disk = { cluster, server, format, generation, scan: store.scan.bind(store) };
+  // An unfinished upgrade names the old format too.
+  if (!format.includes('replica-1')) return disk;
+  const founders = configuration.split(' ').map((id) => ({ id, address: '' }));
+  await fromReplica1(server, founders, () => {}).run(store.copy);
+  return { ...disk, format: replica.format };
+}

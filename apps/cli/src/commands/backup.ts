@@ -1,0 +1,99 @@
+import { createInterface } from 'node:readline/promises';
+import { Option, type Command } from 'commander';
+import { SynodError } from '@synod/kernel';
+import { recover, restore, type Restored } from '../backup/restore.js';
+import { takeBackup, type TakenBackup } from '../backup/take-backup.js';
+import { verify, type Report } from '../backup/verify.js';
+import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
+import { milliseconds } from './arguments.js';
+import { request } from './request.js';
+import { addressesIn } from './target-options.js';
+import { writeErr, writeFound } from './write-out.js';
+
+type Choices<Names extends string> = Readonly<Record<Names, string> & { json: boolean }>;
+
+/** `synod backup`, `restore`, `recover` and `verify`. */
+export function addBackup(program: Command, end: (code: ExitCode) => void): void {
+  const backup = program
+    .command('backup')
+    .description('write a backup of a running cluster to a file')
+    .requiredOption('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered')
+    .requiredOption('--out <file>', 'file to write; an existing one is replaced once the backup is complete')
+    .addOption(
+      new Option('--timeout <seconds>', 'how long a server may be silent')
+        .argParser(milliseconds({ least: 0.1, most: 3_600 }))
+        .default(10_000, '10'),
+    );
+  withJson(backup).action(({ connect, out, timeout, json }: Choices<'connect' | 'out'> & { timeout: number }) => {
+    const render = (taken: TakenBackup): string[] => [
+      `wrote backup ${taken.id} to ${out}: ${describe(taken)}`,
+      ...taken.skipped.map((reason) => `skipped ${reason}`),
+      ...taken.omissions.map((omission) => `not in the backup: ${omission}`),
+    ];
+    const take = async (): Promise<void> =>
+      writeFound(await takeBackup(addressesIn(connect), out, timeout), { json, render });
+    return request(take, { json, end });
+  });
+
+  const restoring = program
+    .command('restore')
+    .description('make the data directory of one server of a new cluster from a backup')
+    .argument('<file>', 'backup file; use the same one for every server')
+    .requiredOption('--config <file>', 'cluster.yaml or token scheme of the new cluster')
+    .requiredOption('--id <server>', 'server whose directory to make')
+    .requiredOption('--data <dir>', 'data directory to make; must be empty or absent');
+  withJson(restoring).action(async (file: string, { config, id, data, json }: Choices<'config' | 'id' | 'data'>) => {
+    const render = (restored: Restored): string[] => [
+      `restored ${id} in ${data} from backup ${restored.id} of ${restored.time}: ${describe(restored)}`,
+      ...restored.omissions.map((omission) => `not in the backup: ${omission}`),
+    ];
+    await writeFound(await restore(file, config, id, data), { json, render });
+  });
+
+  const recovering = program
+    .command('recover')
+    .description('make a new cluster from the surviving disks of one that has lost its majority')
+    .argument('<dir...>', 'surviving data directories, whose servers are stopped; they are not changed')
+    .requiredOption('--config <file>', 'cluster.yaml or token scheme of the new cluster')
+    .requiredOption('--out <dir>', 'where to make a data directory for each server; must be empty or absent')
+    .option('--yes', 'accept the possible loss of data without being asked', false);
+  withJson(recovering).action(async (survivors: string[], choices: Choices<'config' | 'out'> & { yes: boolean }) => {
+    const { config, out, yes, json } = choices;
+    const render = ({ directories }: Restored): string[] => [
+      'recovered; start each server with its new data directory:',
+      ...Object.entries(directories).map(([server, directory]) => `  ${server}  ${directory}`),
+    ];
+    await writeFound(await recover(survivors, config, out, (report) => confirm(report, yes)), { json, render });
+  });
+
+  const verifying = program
+    .command('verify')
+    .description('check the data directory of a stopped server, or a backup file, without changing it')
+    .argument('<path>', 'data directory or backup file');
+  withJson(verifying).action(async (path: string, { json }: Choices<never>) => {
+    await writeFound(await verify(path), { json, render: (report) => [`${path} is sound: ${describe(report)}`] });
+  });
+}
+
+function withJson(command: Command): Command {
+  return command
+    .option('--json', 'print the result or the error as one JSON object', false)
+    .addHelpText('after', exitCodeHelp);
+}
+
+function describe({ system, cluster, summary, servers }: Report): string {
+  return `${system} of cluster ${cluster}, ${summary}, from ${servers.join(', ')}`;
+}
+
+async function confirm(report: Report, yes: boolean): Promise<void> {
+  writeErr(`found: ${describe(report)}\n${report.omissions.map((loss) => `may be lost: ${loss}\n`).join('')}`);
+  if (yes) return;
+  if (!process.stdin.isTTY)
+    throw new SynodError('invalid_argument', 'nothing was done: pass --yes to accept this loss');
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  const closed = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
+  const question = terminal.question('Are all old servers stopped, and do you accept this loss? [y/N] ');
+  const answer = await Promise.race([question.catch(() => ''), closed]);
+  terminal.close();
+  if (!/^y(es)?$/i.test(answer.trim())) throw new SynodError('cancelled', 'nothing was done');
+}
