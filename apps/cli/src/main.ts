@@ -5,6 +5,7 @@ import { commandGroups } from './commands/command-groups.js';
 import { exitCodeHelp, exitCodeOf, exitCodes, type ExitCode } from './exit-codes.js';
 import { isFailure, tellFailure, writeFailure } from './failure.js';
 import { usualArguments } from './commands/one-dash.js';
+import { addTlsFlags } from './commands/tls-flags.js';
 import { writeErr, writeOut } from './commands/write-out.js';
 
 /** Runs the `synod` command. Returns its exit code; errors stand on stderr, without stack traces. */
@@ -26,6 +27,7 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
     const add = await load();
     add(program, (ending) => (code = ending));
   }
+  addTlsFlags(program);
   try {
     await program.parseAsync(usualArguments(program, args), { from: 'user' });
     return code;

@@ -18,4 +18,5 @@ export type { NewMember, ReplicaMember, ReplicaStatus } from './replica/replica-
 export { ReplicaConnection } from './replica/replica-connection.js';
 export type { SilenceReport } from './silence/topic.js';
 export type { Session, SessionOptions, Submission } from './session/session-stream.js';
-export type { TlsCertificates, TlsOptions } from './tls/tls-source.js';
+export { checkTls, type TlsCertificates, type TlsOptions } from './tls/tls-source.js';
+export { serverUnit } from './tls/certificate.js';

@@ -34,6 +34,6 @@ export { replicaService } from './replica/replica-service.js';
 export { Backlog } from './session/backlog.js';
 export { Silences, type NewSilence } from './silence/silences.js';
 export { wholeServer, type Muting, type Topic } from './silence/topic.js';
-export { namesServer, serverUnit } from './tls/certificate.js';
+export { namesServer } from './tls/certificate.js';
 export { RefusalLog } from './tls/refusal-log.js';
 export { ServerTls, type ServerCertificates, type ServerTlsOptions } from './tls/server-tls.js';

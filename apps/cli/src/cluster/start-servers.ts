@@ -7,6 +7,7 @@ import type { RegisterConfig } from '@synod/tokens';
 import { LocalCluster } from './local-cluster/local-cluster.js';
 import { LocalRegisters } from './local-cluster/local-registers.js';
 import { refuseTaken } from './local-cluster/refuse-taken.js';
+import { useLocalTls } from '../tls/client-tls.js';
 import type { Place } from '../commands/with-servers.js';
 
 /** Registers, and the file that says so: `cluster.yaml`, or a replication scheme. */
@@ -27,6 +28,7 @@ export interface Started {
  * Rejects with `SynodError` `config` if an address can not be had.
  */
 export async function startLedger(cluster: Cluster, { directory, interrupted }: Place): Promise<LocalCluster> {
+  useLocalTls(cluster);
   await refuseTaken(cluster.servers);
   const configFile = join(directory, 'cluster.yaml');
   const restore = await keepConfig(configFile, cluster);
@@ -63,6 +65,7 @@ export async function startAll(
   { cluster, registers: setup }: { readonly cluster?: Cluster; readonly registers?: RegisterSetup },
   place: Place,
 ): Promise<Started> {
+  if (setup) useLocalTls(setup.config);
   if (setup) await refuseTaken(setup.config.servers);
   const ledger = cluster && (await startLedger(cluster, place));
   try {

@@ -28,4 +28,5 @@ export const commandGroups: readonly {
   { names: ['status'], load: async () => (await import('./status.js')).addStatus },
   { names: ['cluster'], load: async () => (await import('./cluster.js')).addCluster },
   { names: ['backup', 'restore', 'recover', 'verify'], load: async () => (await import('./backup.js')).addBackup },
+  { names: ['init', 'certs'], load: async () => (await import('./certs.js')).addCerts },
 ];

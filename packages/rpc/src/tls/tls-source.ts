@@ -78,6 +78,11 @@ export function sourceOf(options: TlsOptions | TlsSource): TlsSource {
   return source;
 }
 
+/** Throws `SynodError` `config` if a client cannot connect with these certificates. */
+export function checkTls(options: TlsOptions): void {
+  sourceOf(options);
+}
+
 function isSource(options: unknown): options is TlsSource {
   return typeof options === 'object' && options !== null && 'current' in options;
 }

@@ -1,8 +1,10 @@
 export {
   AdminConnection,
   checkKey,
+  checkTls,
   NodeConnection,
   ReplicaConnection,
+  serverUnit,
   setDefaultTls,
   usesProxy,
   type BackupPage,

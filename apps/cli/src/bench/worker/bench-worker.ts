@@ -1,3 +1,4 @@
+import { useTls, type TlsFiles } from '../../tls/client-tls.js';
 import { Load } from '../load.js';
 import type { Subject } from '../subject.js';
 import { openSubject, type BenchAnswer, type BenchOrder } from './task.js';
@@ -29,6 +30,8 @@ class BenchWorker {
     }
   }
 }
+
+useTls(JSON.parse(process.argv[2] ?? '{}') as TlsFiles, true);
 
 const done = { type: 'done' } as const;
 const worker = new BenchWorker();

@@ -1,6 +1,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { SynodError } from '@synod/kernel';
+import { remoteTls } from '../../tls/client-tls.js';
 import type { BenchAnswer, BenchOrder, BenchTask } from './task.js';
 
 /** The compiled worker, also when the sources run by themselves. */
@@ -28,7 +29,7 @@ export class WorkerProcess {
 
   private constructor(name: string) {
     this.name = name;
-    this.#child = fork(workerFile, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    this.#child = fork(workerFile, [JSON.stringify(remoteTls())], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     this.#child.on('message', (answer: BenchAnswer) => this.#answer(answer));
     this.#exited = new Promise((resolve) => {
       this.#child.once('exit', (code, signal) => {

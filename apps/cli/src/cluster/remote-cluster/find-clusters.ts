@@ -53,8 +53,11 @@ export async function findClusters(
       hasReplica: services.includes('synod.replica.v1.ReplicaService'),
     });
   }
-  if (found.size === 0) throw new SynodError('unavailable', `no server is responding at ${addresses.join(', ')}`);
-  return [...found.values()];
+  if (found.size > 0) return [...found.values()];
+  const errors = answers.map((answer): unknown => answer.status === 'rejected' && answer.reason);
+  const refusal = errors.find((error) => error instanceof SynodError && /\bTLS\b|certificate/.test(error.message));
+  if (refusal instanceof SynodError) throw refusal;
+  throw new SynodError('unavailable', `no server is responding at ${addresses.join(', ')}`);
 }
 
 function isDenial(error: unknown): boolean {

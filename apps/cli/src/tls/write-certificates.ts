@@ -1,0 +1,129 @@
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { checkCluster, quote } from '@synod/cluster';
+import { SynodError } from '@synod/kernel';
+import { Authority, hostsIn, newCa, newKey, type Subject } from './authority.js';
+
+/** What `writeCertificates` is to issue. */
+export interface CertificateOrder {
+  readonly directory: string;
+  readonly subjects: readonly Subject[];
+  readonly days: number;
+  /** Replaces certificates that exist, and keeps their keys and hosts. */
+  readonly renew?: boolean;
+}
+
+interface PlannedFile {
+  readonly path: string;
+  readonly text: string;
+  readonly kind: 'key' | 'certificate' | 'renewal';
+}
+
+const dnsName = /^(?=.{1,253}$)(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/;
+const loopback = ['localhost', '127.0.0.1', '::1'];
+
+/**
+ * Writes `NAME.pem` and `NAME.key` for each subject, signed by the directory's CA, which is created if there is none.
+ * Returns one line for each certificate. A key is never overwritten. Rejects with `SynodError` `invalid_argument` or
+ * `config` before it has written anything.
+ */
+export async function writeCertificates({ directory, subjects, days, renew }: CertificateOrder): Promise<string[]> {
+  checkSubjects(subjects);
+  const files: PlannedFile[] = [];
+  const lines: string[] = [];
+  const pathsOf = (name: string) => [join(directory, `${name}.pem`), join(directory, `${name}.key`)] as const;
+
+  const [caPath, caKeyPath] = pathsOf('ca');
+  let [ca, caKey] = [await readIfPresent(caPath), await readIfPresent(caKeyPath)];
+  if (ca === undefined && caKey === undefined && !renew) {
+    caKey = newKey();
+    ca = await newCa(caKey);
+    files.push({ path: caKeyPath, text: caKey, kind: 'key' }, { path: caPath, text: ca, kind: 'certificate' });
+    lines.push(`${caPath}: new CA; keep ca.key off the servers`);
+  }
+  if (ca === undefined || caKey === undefined) {
+    const missing = ca === undefined ? caPath : caKeyPath;
+    throw new SynodError('config', `${missing} is missing: signing needs both files of the CA`);
+  }
+  const authority = await parsing(`${caPath} or its key`, () => new Authority(ca, caKey));
+
+  for (const subject of subjects) {
+    const [path, keyPath] = pathsOf(subject.name);
+    const [old, oldKey] = [await readIfPresent(path), await readIfPresent(keyPath)];
+    if (!renew && (old ?? oldKey) !== undefined) {
+      throw new SynodError(
+        'config',
+        `${old === undefined ? keyPath : path} exists already; synod certs --renew renews it`,
+      );
+    }
+    const oldHosts = old === undefined ? undefined : await parsing(path, () => hostsIn(old));
+    const role = subject.hosts ? 'server' : 'client';
+    if (old !== undefined && !oldHosts !== !subject.hosts) {
+      throw new SynodError(
+        'config',
+        `${path} is not the certificate of a ${role}; remove it and its key to change that`,
+      );
+    }
+    const key = oldKey ?? newKey();
+    const hosts = hostsOf(subject, subjects, oldHosts);
+    const { pem, notAfter } = await parsing(keyPath, () => authority.issue({ ...subject, hosts }, key, days));
+    if (oldKey === undefined) files.push({ path: keyPath, text: key, kind: 'key' });
+    files.push({ path, text: pem, kind: old === undefined ? 'certificate' : 'renewal' });
+    lines.push(`${path}: ${role} ${subject.name}, valid until ${notAfter.toISOString().slice(0, 10)}`);
+  }
+
+  await mkdir(directory, { recursive: true });
+  for (const { path, text, kind } of files) {
+    // A running server must never see half of a renewed certificate.
+    const target = kind === 'renewal' ? `${path}.${process.pid}.new` : path;
+    await writeFile(target, text, { flag: 'wx', mode: kind === 'key' ? 0o600 : 0o644, flush: true });
+    if (target !== path) await rename(target, path);
+  }
+  return lines;
+}
+
+/** A DNS name in a certificate counts as a server id, so no server gets the id of another one as a host. */
+function hostsOf({ name, hosts }: Subject, all: readonly Subject[], old: readonly string[] = []): string[] | undefined {
+  if (!hosts) return undefined;
+  const others = all.filter((other) => other.hosts && other.name !== name).map((other) => other.name.toLowerCase());
+  const own = dnsName.test(name) && !name.startsWith('*') ? [name] : [];
+  const wanted = [...own, ...loopback, ...old, ...hosts];
+  return [...new Set(wanted.filter((host) => isIP(host) || !others.includes(host.toLowerCase())))];
+}
+
+function checkSubjects(subjects: readonly Subject[]): void {
+  const seen = new Set<string>();
+  for (const { name, hosts = [] } of subjects) {
+    try {
+      checkCluster({ cluster: 'any', servers: [{ id: name, address: 'localhost:1' }] }, 'names');
+    } catch (cause) {
+      throw new SynodError('invalid_argument', (cause as Error).message.replace(/^.*?\.id: /, ''), { cause });
+    }
+    // Some file systems ignore case, and so do DNS names.
+    const folded = name.toLowerCase();
+    if (folded === 'ca') throw new SynodError('invalid_argument', `${quote(name)} names the files of the CA`);
+    if (seen.has(folded)) throw new SynodError('invalid_argument', `${quote(name)} is given twice`);
+    seen.add(folded);
+    const bad = hosts.find((host) => host.includes('%') || (!isIP(host) && !dnsName.test(host)));
+    if (bad !== undefined) throw new SynodError('invalid_argument', `${quote(bad)} is not a DNS name or an IP address`);
+  }
+}
+
+async function readIfPresent(path: string): Promise<string | undefined> {
+  if (!existsSync(path)) return undefined;
+  const text = await readFile(path, 'utf8');
+  // OpenSSL would ask for the passphrase on the terminal.
+  if (text.includes('ENCRYPTED')) throw new SynodError('config', `${path} has a passphrase, which is not supported`);
+  return text;
+}
+
+async function parsing<T>(what: string, use: () => T | Promise<T>): Promise<T> {
+  try {
+    return await use();
+  } catch (cause) {
+    if (cause instanceof SynodError) throw cause;
+    throw new SynodError('config', `${what} is not valid PEM: ${(cause as Error).message}`, { cause });
+  }
+}
