@@ -1,7 +1,8 @@
+import { promises as dns } from 'node:dns';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { standingOf } from '@synod/kernel/testing';
 import { Dialer } from './dialer.js';
 import { helloTo } from './handshake.js';
@@ -54,6 +55,22 @@ test('gives up who accepts the connection and says nothing', async () => {
   dialer.close();
   silent.close();
   for (const socket of sockets) socket.destroy();
+});
+
+test('follows a name to its new IP address during an attempt that hangs at the old one', async () => {
+  const port = Number(peer.address.split(':')[1]);
+  let address = '127.0.0.2';
+  const lookup = jest.spyOn(dns, 'lookup').mockImplementation((async () => [{ address, family: 4 }]) as never);
+  const vanished = createServer().listen(port, address);
+  await once(vanished, 'listening');
+  dial({ ...patient, handshakeMs: 600_000 }, `peer.test:${port}`);
+  const [socket] = (await once(vanished, 'connection')) as [Socket];
+  socket.on('error', () => {});
+  address = '127.0.0.1';
+  await peer.next();
+  lookup.mockRestore();
+  socket.destroy();
+  vanished.close();
 });
 
 test('dials again at once if it hears, during an attempt that fails, that the peer is there', async () => {

@@ -7,6 +7,7 @@ import {
   type StatusObject,
 } from '@grpc/grpc-js';
 import type { ErrorCode } from '@synod/kernel';
+import { resolveAgain, resolveEveryMs } from '../connection/resolve-again.js';
 import { peerLink } from '../encoding/link-frames.js';
 import { codeIn } from '../errors/wire-errors.js';
 import type { Heartbeat, Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
@@ -35,6 +36,8 @@ interface Attempt {
   readonly tls: TlsCredentials | undefined;
   readonly stream: ClientDuplexStream<LinkRequest, LinkResponse>;
   patience: NodeJS.Timeout;
+  /** Looks up the peer's name again, until the welcome. */
+  readonly resolving: NodeJS.Timeout;
   readonly since: number;
   /** Of the peer, once it said welcome, and since when. */
   welcome: { readonly incarnation: bigint; readonly at: number } | undefined;
@@ -197,6 +200,7 @@ export class Dialer {
       tls,
       stream,
       patience: this.#cancelAfter(this.#timeoutMs(), stream),
+      resolving: setInterval(resolveAgain, resolveEveryMs, client),
       since: performance.now(),
       welcome: undefined,
       queued: 0,
@@ -227,6 +231,7 @@ export class Dialer {
   #welcomed(attempt: Attempt, { content }: LinkResponse): void {
     if (attempt !== this.#attempt || attempt.welcome !== undefined || content === undefined) return;
     clearTimeout(attempt.patience);
+    clearInterval(attempt.resolving);
     this.#failure = undefined;
     this.#timeouts = 0;
     writeFast(attempt.stream, peerLink.requestSerialize);
@@ -259,6 +264,7 @@ export class Dialer {
   #abandon(attempt: Attempt): void {
     this.#attempt = undefined;
     clearTimeout(attempt.patience);
+    clearInterval(attempt.resolving);
     attempt.stream.cancel();
     attempt.client.close();
     if (attempt.welcome !== undefined) this.#events.changed();
@@ -285,5 +291,6 @@ function channelOptions({ keepaliveMs, keepaliveTimeoutMs }: LinkLimits): Channe
     'grpc.enable_http_proxy': 0,
     'grpc.enable_channelz': 0, // nobody can ask for what it counts
     'grpc.service_config_disable_resolution': 1,
+    'grpc.dns_min_time_between_resolutions_ms': resolveEveryMs,
   };
 }
