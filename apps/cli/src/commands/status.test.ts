@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { connect as connectClient } from '@synod/client';
 import { defaultCluster, freeAddresses } from '@synod/cluster';
 import { startPaxosServer } from '@synod/paxos-server';
 import { startReplica } from '@synod/replica';
@@ -61,8 +62,15 @@ test(
     cleanUp.push(...servers.map((server) => () => server.stop()));
     const connect = ['--connect', servers[0]!.address];
     expect((await until(0, 'ready ready ready', ...connect)).health).toBe('healthy');
+    const client = connectClient({ servers: addresses });
+    cleanUp.push(() => client.close());
+    await client.ledger.transfer({ from: 'S1', to: 'S2', amount: 1n }, { durability: 'committed', timeoutMs });
     expect(await scrape(admin!)).toEqual(
-      expect.arrayContaining(['synod_height 0', 'synod_lag_blocks 0', 'synod_rounds_total 0']),
+      expect.arrayContaining([
+        'synod_height 1',
+        'synod_lag_blocks 0',
+        expect.stringMatching(/^synod_rounds_total [1-9]/),
+      ]),
     );
 
     await servers[2]!.stop();
@@ -79,7 +87,7 @@ test(
     expect(stdout.split('\n').map((line) => line.replace(/127\S+ +|address +/, '').replace(/; S2.*/, ''))).toEqual([
       `cluster ${cluster.id}: no majority`,
       '  server  state      height  lag  peers  problem',
-      '  S1      not-ready       0    0  0/2    no majority',
+      '  S1      not-ready       1    0  0/2    no majority',
       '  S2      down            -    -  -      -',
       '  S3      down            -    -  -      -',
       '',

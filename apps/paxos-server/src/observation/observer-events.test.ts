@@ -3,9 +3,10 @@ import { Effects, type Input } from '@synod/kernel';
 import type { LedgerBlock, LedgerProtocol, OutcomeRecord } from '@synod/ledger';
 import { paxosKeys } from '@synod/paxos';
 import { EventLog } from '@synod/server';
+import type { LedgerHandler } from '../ledger-handler.js';
 import { CatchUpEvents } from './catch-up-events.js';
 import { DecisionEvents } from './decision-events.js';
-import { changeIn } from './ledger-observer.js';
+import { changeIn, LedgerObserver } from './ledger-observer.js';
 import { RoundEvents } from './round-events.js';
 
 type Message = LedgerProtocol['message'];
@@ -37,6 +38,12 @@ beforeEach(() => {
   events = new EventLog('S1');
 });
 const told = (): string[] => events.last(100).map(({ level, message }) => `${level}: ${message}`);
+
+test('the lag is measured against the highest height that any peer has reported', () => {
+  const observer = new LedgerObserver(events, { changes: { isEmpty: true } } as LedgerHandler);
+  for (const height of [9, 4]) observer.released(sending(), deliver({ type: 'status', ballot, height, hash: 'h' }));
+  expect(observer.peerHeight).toBe(9);
+});
 
 describe('rounds', () => {
   const prepare: Message = { type: 'prepare', ballot, height: 8 };
