@@ -40,7 +40,7 @@ export async function writeBackup<T>(
   check: (backup: Backup) => Promise<T>,
 ): Promise<T> {
   const partial = `${path}.${randomBytes(4).toString('hex')}.partial`;
-  const file = await open(partial, 'wx', 0o600);
+  const file = await open(partial, 'wx', 0o600).catch(refusePath('write', path));
   try {
     const hash = createHash('sha256');
     const append = (bytes: Uint8Array): Promise<void> => {
@@ -82,7 +82,7 @@ export async function writeBackup<T>(
  * damaged or cut short, `config` if it is no backup of this version.
  */
 export async function readBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
-  const file = await open(path, 'r');
+  const file = await open(path, 'r').catch(refusePath('read', path));
   try {
     const stats = await file.stat();
     const start = stats.isFile() ? (await read(file, 0, 32)).toString('latin1') : '';
@@ -102,6 +102,13 @@ export async function readBackup<T>(path: string, use: (backup: Backup) => Promi
   } finally {
     await file.close();
   }
+}
+
+/** A path that cannot be opened is a mistake in the command, which must not be taken for a damaged backup. */
+function refusePath(verb: string, path: string): (cause: NodeJS.ErrnoException) => never {
+  return (cause) => {
+    throw new SynodError('config', `cannot ${verb} ${path}: ${cause.message.split(',')[0]}`, { cause });
+  };
 }
 
 async function readFrames(file: FileHandle, end: number): Promise<Omit<Backup, 'id'>> {

@@ -28,7 +28,7 @@ interface Disk extends Image {
 
 /** Checks a backup file or a data directory, and changes nothing. Rejects with `SynodError` `corrupt` if it is damaged. */
 export async function verify(path: string): Promise<Report> {
-  if (!(await stat(path)).isDirectory()) return readBackup(path, checkBackup);
+  if (!(await stat(path).catch(() => undefined))?.isDirectory()) return readBackup(path, checkBackup);
   return readDisks([path], (disks) => checkImages(disks, true));
 }
 

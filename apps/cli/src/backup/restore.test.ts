@@ -1,0 +1,103 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from '@jest/globals';
+import { readCluster } from '@synod/cluster';
+import { ByteWriter } from '@synod/kernel';
+import { transferCodec, type LedgerRecord } from '@synod/ledger';
+import { makeBlock, noBallot, paxosKeys } from '@synod/paxos';
+import { firstHead, multiKeys, type MultiRecord } from '@synod/paxos/multi';
+import { configurationKey } from '@synod/server';
+import { runMain } from '../../test/run-main.js';
+import type { Image, System } from './image.js';
+import { ledger } from './ledger.js';
+import { registers } from './registers.js';
+import { replica } from './replica.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'synod-restore-'));
+const file = join(folder, 'cluster.yaml');
+const ids = ['S1', 'S2', 'S3'];
+const configuration = JSON.stringify({
+  cluster: 'c',
+  servers: ids.map((id, i) => ({ id, address: `127.0.0.1:${i + 1}` })),
+  registers: [{ key: 'k', writer: 'any', readers: ids }],
+});
+writeFileSync(file, configuration);
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function imageOf<R>({ codec, format }: System<R>, server: string, records: Record<string, R>): Image {
+  const entries = Object.entries(records).map(([key, record]): [string, Uint8Array] => {
+    const writer = new ByteWriter();
+    codec.encode(key, record, writer);
+    return [key, writer.finish()];
+  });
+  entries.push([configurationKey, Buffer.from(configuration)]);
+  entries.sort(([a], [b]) => (a < b ? -1 : 1));
+  return {
+    cluster: 'c',
+    server,
+    format,
+    async *scan({ from, to }) {
+      yield* entries.filter(([key]) => key >= from && key < to);
+    },
+  };
+}
+
+async function restored<R>(system: System<R>, images: Image[]): Promise<Map<string, R>> {
+  const records = new Map<string, R>();
+  const store = { get: (key: string) => records.get(key), put: records.set.bind(records), pace: async () => {} };
+  await (await system.plan(images, file)).fill('S1', store);
+  return records;
+}
+
+test('a ledger keeps the accepted block with the highest ballot, then the rest of the local logs', async () => {
+  const { genesis } = readCluster(configuration, { file }).ledger;
+  const entry = (owner: string, sequence: number) => {
+    return { owner, sequence, value: { id: `${owner}-${sequence}`, from: owner, to: 'S2', amount: 1n } };
+  };
+  const vote = (round: number, entries: ReturnType<typeof entry>[]): LedgerRecord => {
+    const ballot = { round, server: 'S3' };
+    const block = makeBlock({ height: 1, previous: genesis, ballot, entries }, transferCodec);
+    return { kind: 'accepted', ballot, block };
+  };
+  const first = imageOf(ledger, 'S1', {
+    [paxosKeys.identity]: { kind: 'identity', identity: '1', standing: 'established' },
+    [paxosKeys.accepted]: vote(1, [entry('S1', 1)]),
+    [paxosKeys.entry(1)]: { kind: 'entry', entry: entry('S1', 1) },
+    [paxosKeys.entry(2)]: { kind: 'entry', entry: entry('S1', 2) },
+  });
+  const second = imageOf(ledger, 'S2', { [paxosKeys.accepted]: vote(2, [entry('S1', 1), entry('S3', 1)]) });
+  const records = [...(await restored(ledger, [first, second])).values()];
+  const blocks = records.flatMap((record) => (record.kind === 'block' ? [record.block] : []));
+  expect(blocks.map(({ entries }) => entries.map(({ value }) => value.id))).toEqual([['S1-1', 'S3-1'], ['S1-2']]);
+  expect(records).toContainEqual({ kind: 'account', account: 'S2', balance: 103n });
+});
+
+test('a replica commits the accepted block with the highest ballot', async () => {
+  const voter = (round: number) => {
+    const ballot = { round, server: 'S3' };
+    const batches = [{ origin: 'S3', session: 4, sequence: 1, count: round, hasIds: false, data: new Uint8Array(1) }];
+    const block = { height: 1, ballot, previous: noBallot, index: 0, time: 1, batches, members: undefined };
+    return imageOf<MultiRecord>(replica, `S${round}`, {
+      [multiKeys.block(1)]: { type: 'block', block },
+      [multiKeys.log]: { type: 'log', head: firstHead([]), promised: ballot, accepted: ballot, applied: 0 },
+    });
+  };
+  const log = (await restored(replica, [voter(1), voter(2)])).get(multiKeys.log);
+  expect(log).toMatchObject({ accepted: undefined, head: { height: 1, index: 2, watermarks: [{ session: 0 }] } });
+});
+
+test('a register gets its newest cell, also if that is a tombstone on another node', async () => {
+  const key = 'state/register/cell/k';
+  const holder = (counter: number, value?: Uint8Array) =>
+    imageOf(registers, `S${counter}`, {
+      [key]: { kind: 'cell', set: 7, counter, writer: 'S1', incarnation: '1', value },
+    });
+  const records = await restored(registers, [holder(1, new Uint8Array(1)), holder(3), holder(2, new Uint8Array(1))]);
+  expect(records.get(key)).toMatchObject({ counter: 3, value: undefined, set: 1 });
+});
+
+test('a missing file or one that is no backup is not reported as damage', async () => {
+  expect(await runMain('verify', join(folder, 'absent'))).toMatchObject({ code: 2 });
+  expect(await runMain('verify', file)).toMatchObject({ code: 2, stderr: expect.stringMatching(/not a Synod backup/) });
+});
