@@ -28,8 +28,8 @@ export const mutants = [
     name: 'writing on after a failed checkpoint',
     rule: 'the first failed write poisons the store for good',
     file: 'src/level-storage.ts',
-    find: 'throw this.#commits.fail(error)',
-    replace: 'throw error',
+    find: 'throw this.#commits.fail(error);\n    } finally',
+    replace: 'throw error;\n    } finally',
     killedBy: { file: commitQueue, test: 'a failed checkpoint poisons the store' },
   },
   {
