@@ -14,6 +14,7 @@ import { firstReport, TestCa } from '@synod/server/testing';
 import { loadRegisterConfig } from '@synod/tokens';
 import { ServerConnection } from '@synod/transport/client';
 import { StatusBoard } from '../src/cluster/status-board.js';
+import { runMain } from '../test/run-main.js';
 
 const ids = ['S1', 'S2', 'S3'];
 const patient = { timeoutMs: 60_000 };
@@ -32,6 +33,10 @@ const filesOf = (name: string) => ['ca.pem', `${name}.pem`, `${name}.key`].map((
 function tlsOf(name: string) {
   const [ca, cert, key] = filesOf(name).map((file) => readFileSync(file, 'utf8'));
   return { ca: ca!, cert: cert!, key: key! };
+}
+function synodAs(name: string, ...args: string[]) {
+  const [ca, cert, key] = filesOf(name);
+  return runMain(...args, '--ca', ca!, '--cert', cert!, '--key', key!);
 }
 
 /** The servers, connections and log lines of one `describe`. */
@@ -171,9 +176,19 @@ describe('a ledger with an access section', () => {
   });
 
   test('lets a command report the denial, and not an outage', async () => {
+    const { stderr } = await synodAs('mallory', 'cluster', 'list', '--connect', addressOf('S1'));
+    expect(stderr).toContain('"mallory" may not call NodeService/Describe');
     const board = new StatusBoard((id, signal) => at(id, 'alice').ledger.watchStatus({ signal }));
     board.follow('S1');
     await expect(board.until(['S1'], () => true, 'answer', 60_000)).rejects.toEqual(denial('lacks the role admin'));
+  });
+
+  test('lets only an admin take a backup, and logs it', async () => {
+    const backup = (name: string) =>
+      synodAs(name, 'backup', '--connect', addressOf('S1'), '--out', join(directory, `${name}.backup`));
+    expect(await backup('alice')).toMatchObject({ stderr: expect.stringContaining('"alice" may not call') });
+    expect(await backup('ops')).toMatchObject({ code: 0 });
+    expect(await logged('admin-call', '/Backup')).toMatchObject({ caller: 'ops' });
   });
 
   test("logs an admin's act, and takes other rules or none at a restart", async () => {
@@ -282,7 +297,10 @@ describe('registers and tokens with an access section', () => {
     expect(await new Promise((resolve) => registers.session().submit(consult, resolve))).toEqual(denied);
   });
 
-  test('log no value', () => {
+  test('end a denied command with exit code 3, and log no value', async () => {
+    const put = (key: string) => synodAs('alice', 'put', key, secret, '--connect', addressOf('S1'));
+    expect(await put('alice/3')).toMatchObject({ code: 0 });
+    expect(await put('private')).toMatchObject({ code: 3 });
     expect(JSON.stringify(lines)).not.toContain(secret);
   });
 });
@@ -311,6 +329,8 @@ describe('replicas with an access section', () => {
       admin.replace({ server: 'S3', disk: '0123456789abcdef', address: addressOf('S4') }),
     ]);
     expect(results).toEqual(Array(4).fill({ status: 'rejected', reason: denial('lacks the role admin') }));
+    const { stderr } = await synodAs(name, 'cluster', 'list', '--connect', addressOf('S1'));
+    expect(stderr).toContain('may not call ReplicaService/Status');
     expect(members()).toEqual(ids);
   });
 
