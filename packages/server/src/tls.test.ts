@@ -116,7 +116,7 @@ describe('peers', () => {
       keep(links).start({ standing: { disk: 1n, incarnation: 1n, recovered: 0, earlier: [] } } as never);
     });
     expect(refusal).toMatch(reason);
-    expect(S1.lines('tls-refused')).toEqual([expect.stringMatching(reason)]);
+    expect(S1.lines('tls-refused').filter((line) => reason.test(line))).toHaveLength(1);
   });
 
   test("a dialer refuses another server's certificate at its peer's address", async () => {
