@@ -9,12 +9,12 @@ import { ratioChart } from '../versus/chart.mjs';
 import { measure, whyMissing } from '../versus/contenders.mjs';
 import { firstSuccess } from '../versus/failover.mjs';
 import { page, pageWith, readReport, tables } from '../versus/publish.mjs';
-import { replicaRows, rows } from '../versus/rows.mjs';
+import { replicaRows, rows, tlsRows } from '../versus/rows.mjs';
 import { markdownTable, median, summarise } from '../versus/summary.mjs';
 import { inTurns, onClusters } from '../versus/turns.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const allRows = [...rows, ...replicaRows];
+const allRows = [...rows, ...replicaRows, ...tlsRows];
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
 
 describe('what is said of pairs of runs', () => {
@@ -160,6 +160,7 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['etcd', { system: 'etcd', work: 'read', servers: 1, inFlight: 8 }],
     ['etcd by h2load', { system: 'etcd', work: 'put', via: 'h2load', servers: 1, inFlight: 8 }],
     ['the replica, one follower busy', { system: 'replica', busy: 'follower', servers: 3, inFlight: 1 }],
+    ['the replica over TLS', { system: 'replica', tls: true, servers: 3, inFlight: 1 }],
     ['hashicorp/raft', { system: 'raft', servers: 1, inFlight: 8 }],
     ['Redis', { system: 'redis', servers: 2, inFlight: 32 }],
     ['the floor, puts', { system: 'floor', work: 'put', servers: 3, inFlight: 16 }],

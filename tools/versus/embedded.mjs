@@ -18,6 +18,7 @@ import { freePorts, run, Service, until } from './processes.mjs';
  * @property {number} [inFlight]
  * @property {'failover'} [work]
  * @property {'leader' | 'follower' | 'none'} [busy] Which member blocks its event loop. If set, a follower submits.
+ * @property {boolean} [tls] Whether the members use mutual TLS.
  * @property {string} [checkout] The build of Synod to measure.
  */
 
@@ -32,9 +33,12 @@ const handOverSeconds = 2;
 export const hasGoLibrary = (name) => existsSync(join(goPath, 'src', name));
 
 /** @type {(contender: Contender, directory: string, use: Use) => Promise<unknown>} */
-export function withReplica(contender, directory, use) {
+export async function withReplica(contender, directory, use) {
   const { servers, work, checkout = join(here, '../..') } = contender;
-  const program = [process.execPath, join(here, 'replica-member.mjs'), checkout];
+  const certs = contender.tls ? join(directory, 'certs') : '';
+  const ids = Array.from({ length: servers }, (_, i) => `S${i + 1}`);
+  if (certs) await run(process.execPath, [join(checkout, 'apps/cli/bin/synod.js'), 'certs', '--out', certs, ...ids]);
+  const program = [process.execPath, join(here, 'replica-member.mjs'), checkout, certs];
   if (work !== 'failover') return withLoad(program, contender, directory, use);
   return withFailover(directory, use, async (data) => {
     const { roles, stop } = await startMembers(program, servers, data);

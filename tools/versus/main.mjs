@@ -8,22 +8,24 @@ import { whyMissing } from './contenders.mjs';
 import { ratioChart } from './chart.mjs';
 import { curveTable, drawCurves } from './curves.mjs';
 import { publish } from './publish.mjs';
-import { replicaRows, rows, warmUpsOf } from './rows.mjs';
+import { replicaRows, rows, tlsRows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
 import { benchModule } from './synod.mjs';
 import { inTurns, onClusters } from './turns.mjs';
 
 const namesOf = (rows) => rows.map(({ name }) => name).join(' ');
-const help = `node tools/versus/main.mjs [--replica] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
+const help = `node tools/versus/main.mjs [--replica | --tls] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
                            [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--curves] [--publish]
 rows: ${namesOf(rows)}
-rows of --replica: ${namesOf(replicaRows)}`;
+rows of --replica: ${namesOf(replicaRows)}
+rows of --tls: ${namesOf(tlsRows)}`;
 
 const { values } = readFlags();
 if (values.help) {
   console.log(help);
   process.exit(0);
 }
+if (values.replica && values.tls) refuse('--replica and --tls are separate tables: choose one');
 if (values.publish && (values.rows ?? values.servers ?? values.against) !== undefined)
   refuse('--publish: of all rows only, as they stand');
 const chosen = beside(values.against, rowsNamed(values.rows, values.servers));
@@ -49,7 +51,7 @@ if (values.curves && report.curves.length === 0) report.curves = await drawCurve
 keep(report);
 if (report.results.length > 0) console.log(markdownTable(report.results).join('\n'));
 if (report.curves.length > 0) console.log(curveTable(report.curves).join('\n'));
-if (values.publish) await publish(report, values.replica ? 'versus-replica' : 'versus');
+if (values.publish) await publish(report, values.tls ? 'versus-tls' : values.replica ? 'versus-replica' : 'versus');
 
 function newReport() {
   const date = new Date().toISOString();
@@ -81,7 +83,7 @@ function command() {
     (name) => `--${name} ${values[name]}`,
   );
   const given = (name) => (values[name] ? [`--${name}`] : []);
-  return ['npm run versus --', ...given('replica'), ...flags, ...given('curves')].join(' ');
+  return ['npm run versus --', ...given('replica'), ...given('tls'), ...flags, ...given('curves')].join(' ');
 }
 
 /** After each row: it takes long, and what was measured is not to be lost. */
@@ -111,7 +113,7 @@ function readFlags() {
   const text = (value) => ({ type: 'string', ...(value === undefined ? {} : { default: value }) });
   const counts = { pairs: text('5'), seconds: text('5'), 'warm-up': text('15'), clusters: text('1') };
   const switches = Object.fromEntries(
-    ['replica', 'curves', 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
+    ['replica', 'tls', 'curves', 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
   );
   const outputs = { data: text(), json: text(), svg: text(), ...switches };
   try {
@@ -123,7 +125,7 @@ function readFlags() {
 
 /** `servers`: so many for all that is replicated, instead of what each row says. */
 function rowsNamed(names, servers) {
-  const wanted = names?.split(',').flatMap(rowNamed) ?? (values.replica ? replicaRows : rows);
+  const wanted = names?.split(',').flatMap(rowNamed) ?? (values.tls ? tlsRows : values.replica ? replicaRows : rows);
   if (servers === undefined) return wanted;
   const n = Number(servers);
   if (!Number.isInteger(n) || n < 1) refuse('--servers: a whole number is needed');
@@ -143,7 +145,9 @@ function beside(checkout, wanted) {
 
 function rowNamed(name) {
   if (name === '') return [];
-  return [...rows, ...replicaRows].find((row) => row.name === name) ?? refuse(`--rows: there is no ${name}`);
+  return (
+    [...rows, ...replicaRows, ...tlsRows].find((row) => row.name === name) ?? refuse(`--rows: there is no ${name}`)
+  );
 }
 
 /** @returns {string | undefined} The commit that is measured; undefined outside a git checkout. */
@@ -167,19 +171,24 @@ function machine() {
     memoryBytes: totalmem(),
     kernel: release(),
     node: process.version,
-    versions: [
-      { name: 'etcd', version: versionOf('etcd', ['--version']) },
-      ...(values.replica
-        ? [
-            { name: 'hashicorp/raft', version: versionOf('dpkg-query', ['-W', 'golang-github-hashicorp-raft-dev']) },
-            { name: 'Go', version: versionOf('go', ['version']) },
-          ]
-        : [
-            { name: 'Redis', version: versionOf('redis-server', ['--version']) },
-            { name: 'PostgreSQL', version: versionOf('psql', ['--version']) },
-            { name: 'h2load', version: versionOf('h2load', ['--version']) },
-          ]),
-    ].filter(({ version }) => version !== undefined),
+    versions: values.tls
+      ? [{ name: 'OpenSSL', version: process.versions.openssl }]
+      : [
+          { name: 'etcd', version: versionOf('etcd', ['--version']) },
+          ...(values.replica
+            ? [
+                {
+                  name: 'hashicorp/raft',
+                  version: versionOf('dpkg-query', ['-W', 'golang-github-hashicorp-raft-dev']),
+                },
+                { name: 'Go', version: versionOf('go', ['version']) },
+              ]
+            : [
+                { name: 'Redis', version: versionOf('redis-server', ['--version']) },
+                { name: 'PostgreSQL', version: versionOf('psql', ['--version']) },
+                { name: 'h2load', version: versionOf('h2load', ['--version']) },
+              ]),
+        ].filter(({ version }) => version !== undefined),
   };
 }
 

@@ -179,6 +179,15 @@ export const rows = [
 
 const embedded = (system, more) => ({ system, servers: 3, ...more });
 
+/** The table of `--tls`. */
+export const tlsRows = [1, 256].map((inFlight) => ({
+  ...row(`tls-${inFlight}`, `commands over mutual TLS, ${inFlight} in flight`, 'Synod in plain text', [
+    embedded('replica', { inFlight, tls: true }),
+    embedded('replica', { inFlight }),
+  ]),
+  warmUps: 1, // both sides run the same code
+}));
+
 /** The table of `--replica`. */
 export const replicaRows = [
   ...[1, 256].map((inFlight) =>
