@@ -1,29 +1,13 @@
-import { Effects, type NodeId, type OperationId, type RecordReader, type SynodError, type Time } from '@synod/kernel';
+import type { NodeId, OperationId, RecordReader, SynodError, Time } from '@synod/kernel';
 import { Identity } from './identity.js';
 import { Log } from './log.js';
-import type { Head } from './model.js';
-import { defaultTuning, type Body, type MultiOptions, type MultiProtocol, type Tuning } from './protocol.js';
+import { defaultTuning, type Body, type MultiOptions, type Tuning } from './protocol.js';
 import type { MultiRecord } from './records.js';
 import { Snapshots } from './snapshots.js';
-
-/** The effects of a step, and the head of the log after it. Once they are released, that head may be applied. */
-export class MultiOutput extends Effects<MultiProtocol> {
-  head!: Head;
-}
-
-/** What a server last heard from a peer. */
-export interface Peer {
-  heardAt: Time;
-  /** Its committed height. */
-  height: number;
-  /** The height of the snapshot that it was last offered. */
-  offered: number;
-  /** The identity of its disk, if it is a founder. */
-  founderDisk: string | undefined;
-}
+import { MultiOutput, type Peer, type Step } from './step.js';
 
 /** What the parts of one server share: its durable state, what it knows of its peers, and the current step. */
-export class Context {
+export class Context implements Step {
   readonly self: NodeId;
   readonly options: MultiOptions;
   readonly tuning: Tuning;
@@ -51,7 +35,7 @@ export class Context {
     this.reader = reader;
     this.now = now;
     this.identity = new Identity(this);
-    this.log = new Log(this);
+    this.log = new Log(this, this.identity.founders === '' ? [] : options.founders);
     this.snapshots = new Snapshots(this);
   }
 

@@ -1,9 +1,12 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { newIdentity } from '../membership/disk-registration.js';
-import type { Context } from './context.js';
+import type { Log } from './log.js';
 import { memberOf, type Config, type Member } from './model.js';
 import type { Message, Sender } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
+import type { Step } from './step.js';
+
+type Context = Step & { readonly log: Log };
 
 /**
  * What the sender of a message is, by this server's log. Only a `member` can vote. `newer`: it was admitted after the

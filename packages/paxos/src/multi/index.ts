@@ -5,10 +5,11 @@
  */
 
 // Building blocks for other Synod packages.
-export type { Context, MultiOutput } from './context.js';
+export type { Context } from './context.js';
 export { multiMessageCodec, multiMessageTypes, multiRecordCodec } from './encoding.js';
 export { multiPaxos, type MultiPaxos } from './machine.js';
 export { advance, firstHead, isMajority, memberOf } from './model.js';
 export type { Batch, Block, Config, Head, Manifest, Member, Role } from './model.js';
 export type { Change, Message, MultiOptions, MultiProtocol, Tuning } from './protocol.js';
 export { multiKeys, type MultiRecord } from './records.js';
+export type { MultiOutput } from './step.js';

@@ -1,9 +1,9 @@
 import { invariant } from '@synod/kernel';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
-import type { Context } from './context.js';
 import { advance, firstHead, type Block, type Head } from './model.js';
-import type { Vote } from './protocol.js';
+import type { MultiOptions, Vote } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
+import type { Step } from './step.js';
 
 /** How many of the last blocks stay in memory. */
 const cached = 8;
@@ -21,15 +21,15 @@ export class Log {
   accepted: Vote | undefined;
   /** The application has recorded the notes of all blocks up to this height. */
   applied = 0;
-  readonly #context: Context;
+  readonly #context: Step;
   readonly #recent: (Block | undefined)[] = [];
   readonly #notes = new Map<number, string | undefined>();
   /** `later`: with the next write or flush. `now`: in this step. */
   #write: 'later' | 'now' | undefined;
 
-  constructor(context: Context) {
+  constructor(context: Step, founders: MultiOptions['founders']) {
     this.#context = context;
-    this.head = firstHead(context.identity.founders === '' ? [] : context.options.founders);
+    this.head = firstHead(founders);
   }
 
   recover({ head, promised, accepted, applied }: MultiRecord<'log'>): void {

@@ -1,7 +1,7 @@
 import type { Input, Machine, MachineDefinition, NodeId, OperationId, Time } from '@synod/kernel';
 import { sameBallot } from '../ballot.js';
 import { CatchUp } from './catch-up.js';
-import { Context, MultiOutput } from './context.js';
+import { Context } from './context.js';
 import { Election, type Route } from './election.js';
 import { multiRecordCodec } from './encoding.js';
 import { isMajority, isSettled, memberOf, type Head } from './model.js';
@@ -9,6 +9,7 @@ import type { Body, Message, MultiOptions, MultiProtocol, Sender } from './proto
 import { multiKeys } from './records.js';
 import { Requests } from './requests.js';
 import type { Draft } from './snapshots.js';
+import { MultiOutput } from './step.js';
 
 /** The weight of one measurement in `Context.delayMs`, and the most that it counts for, so that one pause fades quickly. */
 const delaySample = { weight: 0.3, mostMs: 200 };

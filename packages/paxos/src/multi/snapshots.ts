@@ -1,8 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { Time } from '@synod/kernel';
-import type { Context } from './context.js';
+import type { Log } from './log.js';
 import type { Head, Manifest } from './model.js';
 import { multiKeys, type Garbage, type MultiRecord } from './records.js';
+import type { Step } from './step.js';
+
+type Context = Step & { readonly log: Log };
 
 /** How many blocks or chunks one tick deletes. */
 const sweptPerTick = 2_000;
