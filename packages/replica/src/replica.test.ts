@@ -203,6 +203,10 @@ test.each([
   expect(existsSync(cluster.dataOf('S1'))).toBe(false);
 });
 
+test.each(['INFO', 'trace', 30])('the log level %j of the first release is still accepted', async (logLevel) => {
+  expect((await cluster.start('S1', { logLevel: logLevel as never })).id).toBe('S1');
+});
+
 describe('after a restart', () => {
   test('all commands are applied again, from the one after those that the state holds', async () => {
     const [s1, s2, s3] = await cluster.startAll();

@@ -3,7 +3,7 @@ import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { ServerTlsOptions } from '@synod/rpc/server';
 import { diskIoModes, type DiskIo } from '@synod/storage';
-import { loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
+import { isLogLevel, loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
 
 /** How a server runs, whatever it serves. */
 export interface RunOptions {
@@ -68,8 +68,7 @@ export function checkOptions(options: ServerOptions): ClusterServer {
   if (!dataDirectory) throw wrong('data directory', 'is empty: write its path');
   if (typeof dataDirectory !== 'string') throw wrong('data directory', `must be a path, got ${typeof dataDirectory}`);
   const { diskIo = 'auto', logLevel = 'info' } = options;
-  // The logging library's own two further levels have always worked.
-  if (![...logLevels, 'trace', 'fatal'].includes(logLevel)) {
+  if (!isLogLevel(logLevel)) {
     throw wrong('logLevel', `must be one of ${logLevels.join(', ')}, got ${JSON.stringify(logLevel)}`);
   }
   if (!diskIoModes.includes(diskIo)) {

@@ -50,6 +50,16 @@ export function openLog({ level = 'info', console = false, ...options }: LogOpti
   return { logger, close: () => destination.close() };
 }
 
+/** Whether `openLog` accepts a level. The library decides, because programs also pass it `INFO`, `trace` or `30`. */
+export function isLogLevel(level: string): boolean {
+  try {
+    pino({ level }, { write: ignore });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** Passes an event to a program's logger, whose failure is no failure of the server. */
 export function forward({ server, level, kind, message, fields }: ServerEvent, logger: Logger): void {
   try {
