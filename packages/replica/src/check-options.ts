@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import type { Cluster } from '@synod/cluster';
 import { checkCluster } from '@synod/cluster/check';
+import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError, unknownOptionCheck, type OptionNames } from '@synod/kernel';
 import type { RunOptions } from '@synod/server/embed';
 import type { ReplicaOptions } from './options.js';
@@ -96,7 +97,7 @@ function founders({ cluster, servers, address, learner }: Place): CheckedOptions
 
 function joiner({ cluster, id, servers, address, join }: Place): CheckedOptions['cluster'] {
   if (servers !== undefined) throw wrong('join', 'cannot be combined with `servers`, which starts a new cluster');
-  const isAddress = (value: unknown): boolean => typeof value === 'string' && /^\S+:\d{1,5}$/.test(value);
+  const isAddress = (value: unknown): boolean => typeof value === 'string' && addressPattern.test(value);
   if (!Array.isArray(join) || join.length === 0 || !join.every(isAddress)) {
     throw wrong('join', `must be a list of addresses, for example ['127.0.0.1:7001'], got ${show(join)}`);
   }
