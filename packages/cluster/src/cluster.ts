@@ -16,7 +16,7 @@ export interface Cluster {
   readonly access?: AccessConfig | undefined;
 }
 
-/** Who may do what, by the common name of a certificate. Everything else is denied. */
+/** Roles and rights, by the common name of a certificate. Everything else is denied. */
 export interface AccessConfig {
   /** May do everything but act as a server. */
   readonly admins?: readonly string[] | undefined;

@@ -13,7 +13,7 @@ export interface Call {
   readonly deadline: Time;
   /** The caller's own time limit, if it gave one. */
   readonly timeoutMs: number | undefined;
-  /** Whether it has left this server, and so may take effect whatever the caller is told. */
+  /** Whether it has left this server, and so may take effect even if the call fails. */
   isSent: boolean;
   /** Called if it ends before its result. */
   onGiveUp: (() => void) | undefined;

@@ -51,7 +51,7 @@ const oldOutcomesKey = (height: number): string => `outcomes/${height.toString(1
  * A new block depends only on the old blocks up to its height, so servers that stopped at different heights still agree.
  * The exception is where the founders are: `replica-1` did not store that, so a change of members takes it from `founders`.
  *
- * @param founders - The servers in the options. Empty for a server that is told to join.
+ * @param founders - The servers in the options. Empty for a server that starts with `join`.
  * @param onDone - Receives the height of the migrated log.
  */
 export function fromReplica1(self: NodeId, founders: Founders, onDone: (height: number) => void): StoreUpgrade {

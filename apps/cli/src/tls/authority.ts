@@ -19,7 +19,7 @@ const caDays = 3650;
 const skewMs = 3_600_000;
 const curves: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' };
 
-/** Who gets a certificate. */
+/** The server or client that a certificate is issued to. */
 export interface Subject {
   readonly name: string;
   /** The DNS names and IP addresses of a server; absent for a client. */

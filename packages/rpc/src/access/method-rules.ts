@@ -1,5 +1,5 @@
 /**
- * Who may call a method.
+ * The roles that may call a method.
  *
  * - `known`: every name that has a role.
  * - `peer`: only the cluster's servers.

@@ -46,7 +46,7 @@ export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | '
   /** Servers whose disk is lost for good, and how many acknowledged transfers with them. */
   readonly lost?: { readonly servers: readonly NodeId[]; readonly transfers: number };
   readonly replica?: ReplicaCounts;
-  /** Of registers and of the replica. */
+  /** The linearizability verdict. Absent for the ledger. */
   readonly judgement?: Judgement;
   /** What else is wrong. */
   readonly problems: readonly string[];
