@@ -1,6 +1,7 @@
 import { compareNatural } from '@synod/kernel';
 import { checkBySearch } from './check-by-search.js';
 import { checkUniqueWrites, hasUniqueWrites } from './check-unique-writes.js';
+import { checkUpdates, matters } from './check-updates.js';
 import { explain, nameOf, type Counterexample } from './counterexample.js';
 import type { SearchLimits, Verdict } from './model.js';
 import { compareInstants, type History, type Operation, type Value } from './operation.js';
@@ -10,7 +11,7 @@ import { show } from './timeline.js';
 import { decisive, groupByValue, operationsOf, type ValueGroup } from './value-groups.js';
 
 export interface CheckOptions extends SearchLimits {
-  /** What every register holds before its first write; `null` by default. */
+  /** What every register holds before its first write. By default `null`, or `""` if the history has appends and never observes `null`. */
   readonly initial?: Value;
 }
 
@@ -38,15 +39,16 @@ export interface KeyResult {
  *
  * If every value of a key was written once at most, the answer is exact, takes n log n, and a counterexample is as
  * small as any. Otherwise an order is searched for, within the limits; a counterexample is then one of which no
- * operation can be left out.
+ * operation can be left out. A key with `cas` or `append` is always searched.
  *
  * Throws `SynodError` `invalid_argument` if an operation is not what `Operation` says.
  */
 export function checkHistory(history: History | PackedHistory, options: CheckOptions = {}): HistoryResult {
   const packed = PackedHistory.of(history);
-  const fastCheck = new FastCheck(packed, options.initial ?? null);
+  const { initial = packed.initial } = options;
+  const fastCheck = new FastCheck(packed, initial);
   const keys = packed.byKey.map(({ key, rows }): KeyResult => {
-    if (!fastCheck.passes(rows)) return checkKey(key, packed.operations(rows), options);
+    if (!fastCheck.passes(rows)) return checkKey(key, packed.operations(rows), { ...options, initial });
     return { key, verdict: 'linearizable', operations: rows.length, counterexample: undefined, explanation: '' };
   });
   keys.sort((a, b) => compareNatural(a.key, b.key));
@@ -68,7 +70,10 @@ function checkRegister(
   operations: readonly Operation[],
   { initial = null, ...limits }: CheckOptions,
 ): Pick<KeyResult, 'verdict' | 'counterexample'> {
-  const groups = [...groupByValue(operations).values()];
+  const isPlain = ({ f }: Operation) => f === 'read' || f === 'write';
+  if (operations.some((it) => !isPlain(it) && matters(it)))
+    return checkUpdates(operations.filter(matters), initial, limits);
+  const groups = [...groupByValue(operations.filter(isPlain)).values()];
   const unwritten = checkWritten(groups, initial);
   if (unwritten) return { verdict: 'violated', counterexample: unwritten };
   const remaining = decisive(groups);

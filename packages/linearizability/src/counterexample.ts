@@ -1,5 +1,5 @@
 import { endOf, type Operation } from './operation.js';
-import { drawTimeline, show } from './timeline.js';
+import { drawTimeline, show, showCall } from './timeline.js';
 import type { Zone } from './zones.js';
 
 /** A part of a history that no order explains; and so none explains the whole. */
@@ -16,8 +16,8 @@ export function explain({ operations, reasons }: Counterexample): string {
 }
 
 /** What an operation is called in reasons. */
-export function nameOf({ f, value, process }: Operation): string {
-  return `${f} ${show(value)} of process ${process}`;
+export function nameOf(operation: Operation): string {
+  return `${showCall(operation)} of process ${operation.process}`;
 }
 
 /** Why the value of `a` stood in the register before that of `b`. */

@@ -1,5 +1,14 @@
 import { SynodError } from '@synod/kernel';
-import { isValue, valueForms, type Instant, type Operation, type Outcome, type Tag, type Value } from './operation.js';
+import {
+  functions,
+  isValue,
+  valueForms,
+  type Instant,
+  type Operation,
+  type Outcome,
+  type Tag,
+  type Value,
+} from './operation.js';
 import type { Word, Words } from './words.js';
 
 /** One line of a history (docs/reference/formats.md). */
@@ -9,21 +18,40 @@ export interface Event {
   readonly f: Operation['f'];
   readonly key: string;
   readonly value: Value;
+  /** Of a `cas`; undefined if its completion does not repeat the pair. */
+  readonly expected?: Value | undefined;
+  readonly mismatch?: boolean;
   readonly time: Instant;
   readonly tag: Tag | undefined;
 }
 
 /** The same with words for its texts and values. `writer`: of its tag, `noWord` if it has none. */
-export interface PackedEvent extends Pick<Event, 'process' | 'type' | 'f' | 'time'> {
+export interface PackedEvent extends Pick<Event, 'process' | 'type' | 'f' | 'time' | 'mismatch'> {
   readonly key: Word;
   readonly value: Word;
+  readonly expected?: Word | undefined;
   readonly counter: Tag[0];
   readonly writer: Word;
 }
 
-export function packEvent({ process, type, f, key, value, time, tag }: Event, words: Words): PackedEvent {
+export function packEvent(
+  { process, type, f, key, value, expected, mismatch = false, time, tag }: Event,
+  words: Words,
+): PackedEvent {
   const [counter, writer] = tag ?? [0, null];
-  return { process, type, f, key: words.of(key), value: words.of(value), time, counter, writer: words.of(writer) };
+  const event = {
+    process,
+    type,
+    f,
+    key: words.of(key),
+    value: words.of(value),
+    time,
+    counter,
+    writer: words.of(writer),
+  };
+  return f === 'cas'
+    ? { ...event, expected: expected === undefined ? undefined : words.of(expected), mismatch }
+    : event;
 }
 
 /** Reads one line. Throws `SynodError` `invalid_argument`; `line` begins its message. Unknown fields are let pass. */
@@ -33,12 +61,16 @@ export function readEvent(text: string, line: number): Event {
   const { key, tag } = record;
   if (typeof key !== 'string') throw malformed(line, 'key', key, 'text');
   if (tag !== undefined && type !== 'ok') throw historyError(line, `tag: is only allowed on ok, not on ${type}`);
+  const process = readWhole(record.process, 'process', line);
+  const f = readWord(record, 'f', [...functions], line);
+  if (tag !== undefined && (f === 'cas' || f === 'append'))
+    throw historyError(line, `tag: is only allowed on read and write, not on ${f}`);
   return {
-    process: readWhole(record.process, 'process', line),
+    process,
     type,
-    f: readWord(record, 'f', ['read', 'write'], line),
+    f,
     key,
-    value: readValue(record.value, line),
+    ...readArguments(type, f, record, line),
     time: readWhole(record.time, 'time', line),
     tag: tag === undefined ? undefined : readTag(tag, line),
   };
@@ -76,6 +108,22 @@ function readWhole(value: unknown, field: string, line: number): number | bigint
   }
   const exact = BigInt(value);
   return exact <= Number.MAX_SAFE_INTEGER ? Number(exact) : exact;
+}
+
+function readArguments(
+  type: Event['type'],
+  f: Event['f'],
+  { value = null, mismatch = false }: Record<string, unknown>,
+  line: number,
+): Pick<Event, 'value' | 'expected' | 'mismatch'> {
+  const isOmitted = value === null && type !== 'invoke';
+  if (f === 'append' && typeof value !== 'string' && !isOmitted) throw malformed(line, 'value', value, 'text');
+  if (f !== 'cas') return { value: readValue(value, line) };
+  if (typeof mismatch !== 'boolean') throw malformed(line, 'mismatch', mismatch, 'true or false');
+  if (mismatch && type !== 'fail') throw historyError(line, `mismatch: is only allowed on fail, not on ${type}`);
+  if (isOmitted) return { value, mismatch };
+  if (!Array.isArray(value) || value.length !== 2) throw malformed(line, 'value', value, '[expected, new]');
+  return { expected: readValue(value[0], line), value: readValue(value[1], line), mismatch };
 }
 
 function readValue(value: unknown, line: number): Value {

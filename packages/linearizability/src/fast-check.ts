@@ -29,7 +29,7 @@ export class FastCheck {
     this.#zones = new ZoneEnds(size);
   }
 
-  /** True: the register of these operations is linearizable. False: it is not, a value was written twice, or numbers are rounded. */
+  /** True: the register of these operations is linearizable. False: it is not, a value was written twice, it has a `cas` or `append`, or numbers are rounded. */
   passes(rows: readonly Row[]): boolean {
     if (!this.#history.isExact) return false;
     const values = [this.#initial];
@@ -39,7 +39,7 @@ export class FastCheck {
   }
 
   /**
-   * Finds the zones, and adds their values to `values`; false if one is written twice. A write of unknown outcome never ends: unless it is
+   * Finds the zones, and adds their values to `values`; false if one is written twice, or by a `cas` or `append`. A write of unknown outcome never ends: unless it is
    * read, it need not stand before anything.
    */
   #meet(rows: readonly Row[], values: Word[]): boolean {
@@ -48,6 +48,7 @@ export class FastCheck {
     for (let i = 0; i < rows.length; i++) {
       const row = rows[i]!;
       const kind = numbers[row + field.kind]!;
+      if (kind >= kinds.cas) return false;
       if (kind & kinds.fail || kind === kinds.info) continue; // it did not happen, or is a read that tells nothing
       const value = numbers[row + field.value]! | 0;
       const start = numbers[row + field.start]!;

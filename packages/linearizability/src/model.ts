@@ -11,6 +11,13 @@ export interface Model<State, Input, Result> {
   step(state: State, input: Input, result: Result | undefined): { readonly state: State } | undefined;
   /** Text that is equal exactly for equal states. */
   identify(state: State): string;
+  /**
+   * Optional: true if a call that fits in this state is never better placed later, as with a read. The search then tries no alternative to
+   * it, which saves many steps.
+   */
+  isHarmless?(state: State, input: Input): boolean;
+  /** Optional: the inputs of the calls of unknown outcome that may fit in this state. By default the search tries them all. */
+  candidates?(state: State): Iterable<Input>;
 }
 
 /** One operation on an object, from its call to its return. */

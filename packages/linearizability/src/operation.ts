@@ -19,15 +19,23 @@ export type Tag = readonly [counter: number | bigint, writer: string];
 /** How an operation ended: it happened; it did not; nobody knows, and it may still happen at any time. */
 export type Outcome = 'ok' | 'fail' | 'info';
 
-/** One read or write of one register, from its invocation to its end. */
+/** What can be done to a register. */
+export const functions = ['read', 'write', 'cas', 'append'] as const;
+
+/** One operation on one register, from its invocation to its end. */
 export interface Operation {
   /** Who ran it: one operation at a time, and none after an unknown outcome. */
   readonly process: number | bigint;
-  readonly f: 'read' | 'write';
+  /** `cas` writes `value` if the register holds `expected`. `append` adds the text `value` to its end. */
+  readonly f: (typeof functions)[number];
   readonly key: string;
   /** What was to be written, or what a read that is `ok` returned. */
   readonly value: Value;
+  /** Only on `cas`: the value that it compares with. */
+  readonly expected?: Value | undefined;
   readonly outcome: Outcome;
+  /** Only on a `cas` that failed: the register certainly held another value than `expected`. Other failures only mean "no effect". */
+  readonly mismatch?: boolean | undefined;
   readonly start: Instant;
   /** Undefined if the outcome is unknown. */
   readonly end: Instant | undefined;
@@ -51,6 +59,11 @@ export function endOf({ end }: Operation): Instant {
  */
 export function precedes(a: Operation, b: Operation): boolean {
   return endOf(a) < b.start;
+}
+
+/** The value that an operation read or compared with; undefined for a write or an append. */
+export function observedBy({ f, value, expected }: Operation): Value | undefined {
+  return f === 'read' ? value : f === 'cas' ? expected : undefined;
 }
 
 /** Smaller first. */

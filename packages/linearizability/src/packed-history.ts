@@ -1,12 +1,13 @@
 import { grown } from '@synod/kernel';
-import type { History, Instant, Operation, Outcome } from './operation.js';
+import type { History, Instant, Operation, Outcome, Value } from './operation.js';
 import { demandValid, vouchFor } from './valid-history.js';
 import { noWord, Words, type Word } from './words.js';
 
 /** An `Operation` with words for its texts and values. `writer`: of its tag, `noWord` if it has none. */
-export interface PackedOperation extends Pick<Operation, 'process' | 'f' | 'outcome' | 'start' | 'end'> {
+export interface PackedOperation extends Pick<Operation, 'process' | 'f' | 'outcome' | 'start' | 'end' | 'mismatch'> {
   readonly key: Word;
   readonly value: Word;
+  /** Of its tag. A `cas` has no tag, and keeps the word of `expected` here. */
   readonly counter: number | bigint;
   readonly writer: Word;
 }
@@ -19,7 +20,7 @@ export const field = { process: 0, kind: 1, key: 2, value: 3, start: 4, end: 5, 
 const width = 8;
 
 /** `kind` is the sum of these: a read that is `ok` is 0. */
-export const kinds = { write: 1, fail: 2, info: 4 } as const;
+export const kinds = { write: 1, fail: 2, info: 4, cas: 8, append: 16, mismatch: 32 } as const;
 
 /**
  * A history as numbers, 64 bytes an operation and each word once. That is enough to pass a register; its operations become objects only
@@ -49,10 +50,21 @@ export class PackedHistory {
     const words = new Words();
     const packed = new PackedHistory(words);
     packed.#list = matters ? history.filter(matters) : history;
-    for (const { process, f, key, value, outcome, start, end, tag } of packed.#list) {
-      const counter = tag?.[0] ?? 0;
+    for (const { process, f, key, value, expected, outcome, mismatch, start, end, tag } of packed.#list) {
+      const counter = f === 'cas' ? words.of(expected!) : (tag?.[0] ?? 0);
       const writer = words.of(tag?.[1] ?? null);
-      packed.add({ process, f, key: words.of(key), value: words.of(value), outcome, start, end, counter, writer });
+      packed.add({
+        process,
+        f,
+        key: words.of(key),
+        value: words.of(value),
+        outcome,
+        mismatch,
+        start,
+        end,
+        counter,
+        writer,
+      });
     }
     return packed;
   }
@@ -82,12 +94,15 @@ export class PackedHistory {
 
   /** @internal */
   add(operation: PackedOperation): void {
-    const { process, f, key, value, outcome, start, end = Infinity, counter, writer } = operation;
+    const { process, f, key, value, outcome, mismatch, start, end = Infinity, counter, writer } = operation;
     const row = width * this.#length++;
     if (row === this.numbers.length) this.numbers = grown(this.numbers);
     const { numbers } = this;
     numbers[row + field.process] = Number(process);
-    numbers[row + field.kind] = (f === 'write' ? kinds.write : 0) + (outcome === 'ok' ? 0 : kinds[outcome]);
+    numbers[row + field.kind] =
+      (f === 'read' ? 0 : f === 'write' ? kinds.write : kinds[f]) +
+      (outcome === 'ok' ? 0 : kinds[outcome]) +
+      (mismatch ? kinds.mismatch : 0);
     numbers[row + field.key] = key;
     numbers[row + field.value] = value;
     numbers[row + field.start] = Number(start);
@@ -100,6 +115,24 @@ export class PackedHistory {
     const ofKey = this.#byKey.get(key) ?? this.#newKey(key);
     ofKey.rows.push(row);
     if (writer !== noWord) ofKey.tagged.push(row);
+  }
+
+  /**
+   * What a register holds at first, unless the caller says otherwise: `null`. Stores with `append` often answer `""` for a missing key, so it
+   * is `""` if the history has an append, and no operation observes `null`.
+   *
+   * @internal
+   */
+  get initial(): Value {
+    const { numbers } = this;
+    let appends = false;
+    for (let row = 0; row < width * this.#length; row += width) {
+      const kind = numbers[row + field.kind]!;
+      if (kind === 0 && numbers[row + field.value] === noWord) return null;
+      if (kind & kinds.cas && numbers[row + field.counter] === noWord) return null;
+      if (kind & kinds.append) appends = true;
+    }
+    return appends ? '' : null;
   }
 
   /** @internal */
@@ -130,7 +163,8 @@ export class PackedHistory {
     const outcome: Outcome = kind & kinds.info ? 'info' : kind & kinds.fail ? 'fail' : 'ok';
     return this.#unpacked({
       process: numbers[row + field.process]!,
-      f: kind & kinds.write ? 'write' : 'read',
+      f: kind & kinds.write ? 'write' : kind & kinds.cas ? 'cas' : kind & kinds.append ? 'append' : 'read',
+      mismatch: (kind & kinds.mismatch) !== 0,
       key: numbers[row + field.key]!,
       value: numbers[row + field.value]!,
       outcome,
@@ -141,10 +175,21 @@ export class PackedHistory {
     });
   }
 
-  #unpacked({ process, f, key, value, outcome, start, end, counter, writer }: PackedOperation): Operation {
+  #unpacked({ process, f, key, value, outcome, mismatch, start, end, counter, writer }: PackedOperation): Operation {
     const { words } = this;
     const tag = writer === noWord ? undefined : ([counter, words.value(writer) as string] as const);
-    return { process, f, key: words.value(key) as string, value: words.value(value), outcome, start, end, tag };
+    const operation = {
+      process,
+      f,
+      key: words.value(key) as string,
+      value: words.value(value),
+      outcome,
+      start,
+      end,
+      tag,
+    };
+    if (f !== 'cas') return operation;
+    return { ...operation, expected: words.value(counter as Word), ...(mismatch && { mismatch }) };
   }
 }
 

@@ -43,6 +43,18 @@ describe('reads', () => {
     ]);
   });
 
+  test('a cas as a pair, which its end need not repeat, and whether it was a mismatch', () => {
+    const cas = { ...invoke, f: 'cas', value: [null, 'b'] };
+    const ends = [{ type: 'ok' }, { type: 'fail', value: null }, { type: 'fail', mismatch: true }, { type: 'info' }];
+    const history = readHistory(lines(...ends.flatMap((end) => [cas, { ...cas, ...end }])));
+    expect(history.map(({ expected, value, outcome, mismatch }) => [expected, value, outcome, mismatch])).toEqual([
+      [null, 'b', 'ok', undefined],
+      [null, 'b', 'fail', undefined],
+      [null, 'b', 'fail', true],
+      [null, 'b', 'info', undefined],
+    ]);
+  });
+
   test('numbers above 2^53-1 as decimal text, exactly, and compares them with others', () => {
     const late = { ...invoke, time: '9007199254740993', process: '12345678901234567890' };
     const history = readHistory(lines(late, { ...ok, ...late, type: 'ok', tag: ['18446744073709551615', 'S1'] }));
@@ -92,7 +104,7 @@ describe('refuses, naming the line:', () => {
     ['a missing field', lines({ ...invoke, key: undefined }), 'line 1: key: is missing: write text'],
     ['a key that is a number', lines({ ...invoke, key: 101 }), 'line 1: key: 101 is not text'],
     ['another type', lines({ ...invoke, type: 'done' }), 'line 1: type: "done" is not invoke, ok, fail, info'],
-    ['another operation', lines({ ...invoke, f: 'cas' }), 'line 1: f: "cas" is not read, write'],
+    ['another operation', lines({ ...invoke, f: 'add' }), 'line 1: f: "add" is not read, write, cas, append'],
     [
       'a negative time',
       lines({ ...invoke, time: -1 }),
@@ -123,6 +135,18 @@ describe('refuses, naming the line:', () => {
       'a tag on an invocation',
       lines({ ...invoke, tag: [1, 'S1'] }),
       'line 1: tag: is only allowed on ok, not on invoke',
+    ],
+    ['a cas without a pair', lines({ ...invoke, f: 'cas' }), 'line 1: value: "a" is not [expected, new]'],
+    ['an append of a number', lines({ ...invoke, f: 'append', value: 1 }), 'line 1: value: 1 is not text'],
+    [
+      'a mismatch that succeeded',
+      lines({ ...invoke, type: 'ok', f: 'cas', mismatch: true }),
+      'line 1: mismatch: is only allowed on fail, not on ok',
+    ],
+    [
+      'the end of another cas',
+      lines({ ...invoke, f: 'cas', value: [1, 2] }, { ...invoke, type: 'ok', f: 'cas', value: [3, 2] }),
+      'line 2: has a different value than its invocation in line 1',
     ],
     ['an end of nothing', lines(ok), 'line 1: process 0 has no pending operation to complete'],
     ['two ends', lines(invoke, ok, ok), 'line 3: process 0 has no pending operation to complete'],

@@ -125,16 +125,18 @@ export class HistoryReader {
     const { open: invoked, line } = process;
     if (invoked.f !== event.f) throw this.#error(`ends a ${event.f}, but line ${line} invoked a ${invoked.f}`);
     if (invoked.key !== event.key) throw this.#error(`has a different key than its invocation in line ${line}`);
-    if (event.f === 'write' && event.value !== noWord && event.value !== invoked.value) {
+    const repeats = event.f !== 'read' && (event.value !== noWord || event.expected !== undefined);
+    if (repeats && (event.value !== invoked.value || event.expected !== invoked.expected)) {
       throw this.#error(`has a different value than its invocation in line ${line}`);
     }
     this.#advance(process, event);
     process.open = undefined;
     if (type === 'ok' || type === 'fail') {
-      const { f, key, counter, writer } = event;
+      const { f, key, mismatch, writer } = event;
+      const counter = invoked.expected ?? event.counter;
       const value = f === 'read' ? event.value : invoked.value;
       const start = invoked.time;
-      this.#history.add({ process: name, f, key, value, outcome: type, start, end: time, counter, writer });
+      this.#history.add({ process: name, f, key, value, outcome: type, mismatch, start, end: time, counter, writer });
     } else {
       process.retiredAt = this.#line;
       this.#history.add(unknownOutcome(invoked));
@@ -161,6 +163,17 @@ interface Process {
   retiredAt: number | undefined;
 }
 
-function unknownOutcome({ process, f, key, value, time }: PackedEvent): PackedOperation {
-  return { process, f, key, value, outcome: 'info', start: time, end: undefined, counter: 0, writer: noWord };
+function unknownOutcome({ process, f, key, value, expected = 0, time }: PackedEvent): PackedOperation {
+  return {
+    process,
+    f,
+    key,
+    value,
+    outcome: 'info',
+    mismatch: false,
+    start: time,
+    end: undefined,
+    counter: expected,
+    writer: noWord,
+  };
 }

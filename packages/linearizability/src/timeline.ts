@@ -81,9 +81,15 @@ function bar(operation: Operation, { from, to }: Columns): string {
   return `├ ${label(operation)} ${'─'.repeat(to - from - label(operation).length - 3)}${end}`;
 }
 
-function label({ f, value, tag, outcome }: Operation): string {
-  const shown = f === 'read' && outcome !== 'ok' ? '' : ` ${show(value)}`;
-  return `${f}${shown}${tag ? ` (${tag[0]} ${tag[1]})` : ''}`;
+function label(operation: Operation): string {
+  const { f, tag, outcome, mismatch } = operation;
+  if (f === 'read' && outcome !== 'ok') return f;
+  return `${showCall(operation)}${mismatch ? ' mismatch' : ''}${tag ? ` (${tag[0]} ${tag[1]})` : ''}`;
+}
+
+/** Such as `write 1` or `cas 1→2`. */
+export function showCall({ f, value, expected = null }: Operation): string {
+  return `${f} ${f === 'cas' ? `${show(expected)}→` : ''}${show(value)}`;
 }
 
 /** A value as it is written in JSON, and not too long. */

@@ -17,7 +17,7 @@ const refused: [name: string, history: unknown, message: string][] = [
     [{ foo: 1 }],
     'history[0].process: is missing: write a whole number (bigint above 2^53-1)',
   ],
-  ['another operation', [{ ...write, f: 'cas' }], "history[0].f: 'cas' is not read, write"],
+  ['another operation', [{ ...write, f: 'add' }], "history[0].f: 'add' is not read, write, cas, append"],
   ['a key that is a number', [{ ...write, key: 7 }], 'history[0].key: 7 is not text'],
   [
     'a value that is an object: equal ones are not the same',

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { SynodError } from '@synod/kernel';
-import { compareInstants, endOf, isValue, valueForms, type History, type Operation } from './operation.js';
+import { compareInstants, endOf, functions, isValue, valueForms, type History, type Operation } from './operation.js';
 
 /** Histories that were read: what their lines had to keep to, their operations do. */
 const read = new WeakSet<History>();
@@ -38,12 +38,20 @@ const wholeForms = 'a whole number (bigint above 2^53-1)';
 
 function demandOperation(operation: unknown, i: number): void {
   if (typeof operation !== 'object' || operation === null) throw refused(i, `: ${show(operation)} is not an operation`);
-  const { process, f, key, value, outcome, start, end, tag } = operation as Record<keyof Operation, unknown>;
+  const { process, f, key, value, expected, outcome, mismatch, start, end, tag } = operation as Record<
+    keyof Operation,
+    unknown
+  >;
   demand(isWhole(process), i, 'process', process, wholeForms);
-  demand(f === 'read' || f === 'write', i, 'f', f, 'read, write');
+  demand(functions.includes(f as Operation['f']), i, 'f', f, functions.join(', '));
   demand(typeof key === 'string', i, 'key', key, 'text');
   demand(isValue(value), i, 'value', value, valueForms);
   demand(outcome === 'ok' || outcome === 'fail' || outcome === 'info', i, 'outcome', outcome, 'ok, fail, info');
+  if (f === 'append') demand(typeof value === 'string', i, 'value', value, 'text');
+  if (f === 'cas') demand(isValue(expected), i, 'expected', expected, valueForms);
+  if (mismatch !== undefined) demand(typeof mismatch === 'boolean', i, 'mismatch', mismatch, 'true or false');
+  if (mismatch && (f !== 'cas' || outcome !== 'fail'))
+    throw refused(i, '.mismatch: is only allowed on a cas that failed');
   demand(isWhole(start), i, 'start', start, wholeForms);
   if (outcome !== 'info') {
     demand(isWhole(end), i, 'end', end, wholeForms);
@@ -51,6 +59,7 @@ function demandOperation(operation: unknown, i: number): void {
   } else if (end !== undefined) throw refused(i, '.end: is only allowed on ok and fail, not on info');
   if (tag === undefined) return;
   if (outcome !== 'ok') throw refused(i, `.tag: is only allowed on ok, not on ${outcome}`);
+  if (f === 'cas' || f === 'append') throw refused(i, `.tag: is only allowed on read and write, not on ${f}`);
   demand(isTag(tag), i, 'tag', tag, '[counter, "writer"]');
 }
 

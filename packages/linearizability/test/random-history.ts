@@ -58,3 +58,58 @@ export function arbitrary(options: { readonly uniqueWrites: boolean; readonly ma
     });
   });
 }
+
+/** Any small histories of these functions and values. */
+export function smallUpdates(functions: readonly Operation['f'][], written: readonly string[], read = written) {
+  const text = fc.constantFrom(...written);
+  const observed = fc.oneof(
+    { arbitrary: fc.constantFrom(...read), weight: 3 },
+    { arbitrary: fc.constant(null), weight: 1 },
+  );
+  const operation = fc.record({
+    f: fc.constantFrom(...functions),
+    text,
+    observed,
+    outcome: fc.constantFrom(...(['ok', 'ok', 'ok', 'info', 'info', 'fail'] as const)),
+    mismatch: fc.constantFrom(true, true, false),
+    start: fc.integer({ min: 0, max: 9 }),
+    duration: fc.integer({ min: 0, max: 6 }),
+  });
+  return fc.array(operation, { minLength: 1, maxLength: 6, size: 'max' }).map((all) =>
+    all.map(({ f, text, observed, outcome, mismatch, start, duration }, process): Operation => {
+      const end = outcome === 'info' ? undefined : start + duration;
+      const compared = f === 'cas' && { expected: observed, mismatch: mismatch && outcome === 'fail' };
+      return { process, f, key: 'x', value: f === 'read' ? observed : text, outcome, start, end, ...compared };
+    }),
+  );
+}
+
+/** A linearizable history of about `clients` operations at a time. `unknown`: the share of unknown outcomes, half of which took effect. */
+export function concurrentUpdates(options: {
+  readonly update: 'cas' | 'append';
+  readonly values: number;
+  readonly clients: number;
+  readonly unknown: number;
+  readonly length: number;
+  readonly seed: number;
+}): Operation[] {
+  const { update, values, clients, unknown, length, seed } = options;
+  const chance = fc.noBias(fc.nat(9999)).map((n) => n / 10_000);
+  const draws = fc.sample(fc.tuple(chance, chance, chance, chance, chance), { seed, numRuns: length });
+  const states: Value[] = [null];
+  return draws.map(([kind, fate, pick, before, after], i): Operation => {
+    const state = states.at(-1)!;
+    const f = kind < 0.45 ? 'read' : kind < 0.55 ? 'write' : update;
+    const value = f === 'read' ? state : values === Infinity ? `<${i}>` : Math.floor(pick * 10_000) % values;
+    const expected = pick < 0.5 ? state : (states.at(-3) ?? null);
+    const mismatch = f === 'cas' && expected !== state;
+    if (f !== 'read' && !mismatch && fate >= unknown / 2)
+      states.push(f === 'append' ? `${state ?? ''}${value}` : value);
+    const outcome = fate < unknown ? 'info' : mismatch ? 'fail' : 'ok';
+    const point = 100 * (i + clients);
+    const start = point - Math.floor(100 * clients * before);
+    const end = outcome === 'info' ? undefined : point + Math.floor(100 * clients * after);
+    const compared = f === 'cas' && { expected, mismatch: outcome === 'fail' };
+    return { process: i, f, key: 'x', value, outcome, start, end, ...compared };
+  });
+}
