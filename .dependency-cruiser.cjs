@@ -15,6 +15,8 @@ const may = {
   client: ['kernel', 'ledger', 'register', 'tokens', 'transport'],
   server: ['kernel', 'cluster', 'storage', 'metrics', 'rpc'],
   replica: ['kernel', 'paxos', 'cluster', 'server'],
+  kv: ['kernel', 'cluster', 'replica', 'rpc', 'server'],
+  'kv-server': ['kernel', 'cluster', 'kv', 'server'],
   simulator: ['kernel'],
   linearizability: ['kernel'],
   tokens: ['kernel', 'cluster', 'register'],
@@ -35,6 +37,8 @@ const may = {
     'client',
     'server',
     'replica',
+    'kv',
+    'kv-server',
     'linearizability',
     'simulator',
     'paxos-server',
@@ -52,13 +56,13 @@ const mayToSimulate = {
 const mayInTesting = { server: ['transport'], replica: ['simulator'] };
 /** Libraries and internal modules, and the only packages that know them. The rule is named after the first. */
 const secrets = [
-  { owners: ['transport', 'rpc'], path: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/' },
+  { owners: ['transport', 'rpc', 'kv'], path: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/' },
   { owners: ['storage'], path: 'node_modules/(classic-level|fs-native-extensions)/' },
-  { owners: ['rpc', 'transport'], path: '/rpc/src/(?!(index|client|server|testing/index)\\.ts$)' },
+  { owners: ['rpc', 'transport', 'kv'], path: '/rpc/src/(?!(index|client|server|testing/index)\\.ts$)' },
 ];
 
 // No application below the replica: whoever embeds a replicated log installs none of these.
-const applications = ['ledger', 'register', 'tokens', 'transport'];
+const applications = ['ledger', 'register', 'tokens', 'transport', 'kv'];
 const belowReplica = new Set(['replica']);
 for (const name of belowReplica) {
   if (applications.includes(name)) throw new Error(`.dependency-cruiser.cjs puts ${name} below the replica`);

@@ -6,6 +6,10 @@ lint:
   use:
     - STANDARD
     - COMMENTS
+  # etcd's protocol fixes their names.
+  ignore:
+    - etcdserverpb
+    - mvccpb
 breaking:
   use:
     - FILE

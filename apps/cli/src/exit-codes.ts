@@ -49,6 +49,8 @@ export function exitCodeOfRequest(error: SynodError): ExitCode {
     case 'dropped':
     case 'never_written':
     case 'id_conflict':
+    case 'unknown_lease':
+    case 'compacted':
     case 'refused':
     case 'resource_exhausted':
       return exitCodes.refused;
@@ -60,6 +62,7 @@ export function exitCodeOfRequest(error: SynodError): ExitCode {
     case 'removed':
     case 'corrupt':
     case 'storage_failed':
+    case 'lock_lost':
     case 'cancelled':
     case 'internal':
       return exitCodeOf(error);

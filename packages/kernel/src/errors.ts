@@ -11,6 +11,9 @@
  * - `dropped`: the token was dropped and has not been created again.
  * - `never_written`: the token has no name and domain yet.
  * - `id_conflict`: the id was already used with different content.
+ * - `unknown_lease`: the lease has expired or was revoked.
+ * - `compacted`: the history no longer holds that revision.
+ * - `lock_lost`: a lock, a leadership or a lease has ended, or may have.
  * - `not_ready`: the node is starting, or its peers do not know it yet.
  * - `no_quorum`: no majority answered in time.
  * - `disk_lost`: the disk is empty although peers remember this node.
@@ -40,6 +43,9 @@ export type ErrorCode =
   | 'dropped'
   | 'never_written'
   | 'id_conflict'
+  | 'unknown_lease'
+  | 'compacted'
+  | 'lock_lost'
   | 'not_ready'
   | 'no_quorum'
   | 'disk_lost'

@@ -72,6 +72,10 @@ export class ReplicaNode<Command, Result> {
     return this.#options.quorumTimeoutMs;
   }
 
+  get report(): Ports['report'] {
+    return this.#options.report;
+  }
+
   /** The number of open calls. */
   get inFlight(): number {
     return this.#calls.size;

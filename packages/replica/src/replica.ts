@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkCluster } from '@synod/cluster/check';
-import { SynodError, type NodeId } from '@synod/kernel';
+import { SynodError, type EventLevel, type NodeId } from '@synod/kernel';
 import type { Change } from '@synod/paxos/multi';
 import type { CallOptions, SubmitOptions } from './options.js';
 import type { ReplicaNode } from './replica-node.js';
@@ -126,6 +126,11 @@ export class Replica<Command, Result> {
   /** What this server knows now, without asking its peers. */
   status(): ReplicaStatus {
     return this.#node.status();
+  }
+
+  /** Adds an event of your own to this server's log. `kind` names its type, for example `lease-expired`. */
+  log(level: EventLevel, kind: string, message: string, fields?: Readonly<Record<string, string>>): void {
+    this.#node.report(level, kind, message, fields);
   }
 
   /** Calls `listener` with the new status whenever that part of it changes. */

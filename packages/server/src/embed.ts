@@ -5,6 +5,7 @@
  */
 export { replicaService, type ReplicaBackend, type ServerCertificates, type ServerTlsOptions } from '@synod/rpc/server';
 export type { Application, Build, Progress, Recovered } from './application.js';
+export { openClientPort, type ClientPort, type ClientPortOptions } from './client-port.js';
 export { DataDirectoryError, type StoreConfiguration, type StoreUpgrade } from './data-directory.js';
 export { RequestGate } from './handlers/request-gate.js';
 export { failpointNames } from './failpoints.js';

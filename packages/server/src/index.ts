@@ -25,7 +25,8 @@ export {
 // Building blocks for other Synod packages.
 export { configurationKey, generationKey, storeIn, unfinishedStoreIn } from './data-directory.js';
 export { exitCodeOf } from './process/exit-codes.js';
-export { parseFlags, runOptions, type ServerCommand, type ServerFlags } from './process/flags.js';
+export { parseFlags, runOptions, wholeNumber, type ServerCommand, type ServerFlags } from './process/flags.js';
+export { certificatesOf } from './tls.js';
 export {
   EventLog,
   failpointNames,

@@ -15,6 +15,7 @@ import { Opened } from './opened.js';
 import { checkOptions, type ServerOptions } from './options.js';
 import { RunningServer } from './running-server.js';
 import type { ServedProtocol } from './served-protocol.js';
+import { warnOfPlainText } from './tls.js';
 
 /** How long a start waits for peers that do not answer. */
 const judgedWithinMs = 1_000;
@@ -107,10 +108,7 @@ async function listen<P extends ServedProtocol>(
     ...security,
     access: { roleOf, audit },
   });
-  if (!security.tls && !host.isLoopback) {
-    const risk = 'anybody who can reach this port can read and change all data; see synod init and the tls option';
-    events.add('warn', 'tls-off', `listening on ${host.address} without TLS: ${risk}`);
-  }
+  if (!security.tls) warnOfPlainText(host, events);
   host.setServing(false);
   return host;
 }

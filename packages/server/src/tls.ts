@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { tlsFilesOf } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
-import { ServerTls, type ServerCertificates } from '@synod/rpc/server';
+import { ServerTls, type GrpcHost, type ServerCertificates } from '@synod/rpc/server';
 import type { EventLog } from './observation/event-log.js';
 import type { ServerOptions } from './options.js';
 
@@ -10,18 +10,30 @@ import type { ServerOptions } from './options.js';
  * Throws `SynodError` `config`.
  */
 export function openTls({ tls, cluster, id }: ServerOptions, events: EventLog): ServerTls | undefined {
+  const options = tls === undefined ? certificatesOf(cluster, id) : tls;
+  return options === undefined ? undefined : new ServerTls(options, id, (...event) => events.add(...event));
+}
+
+/** Returns a function that reads the files which the cluster names for a server; undefined without TLS. */
+export function certificatesOf(cluster: ServerOptions['cluster'], id: string): (() => ServerCertificates) | undefined {
   const files = tlsFilesOf(cluster, id);
   // Reading by path every time also follows the symbolic links that Kubernetes swaps.
-  const fromFiles =
+  return (
     files &&
-    ((): ServerCertificates => ({
+    (() => ({
       ca: read('ca', files.ca),
       cert: read('cert', files.cert),
       key: read('key', files.key),
       clientCertificate: cluster.tls?.clientCertificate,
-    }));
-  const options = tls === undefined ? fromFiles : tls;
-  return options === undefined ? undefined : new ServerTls(options, id, (...event) => events.add(...event));
+    }))
+  );
+}
+
+/** Logs `tls-off` if other machines can reach a port that has no TLS. */
+export function warnOfPlainText(host: GrpcHost, events: Pick<EventLog, 'add'>): void {
+  if (host.isLoopback) return;
+  const risk = 'anybody who can reach this port can read and change all data; see synod init and the tls option';
+  events.add('warn', 'tls-off', `listening on ${host.address} without TLS: ${risk}`);
 }
 
 function read(field: string, path: string): string {

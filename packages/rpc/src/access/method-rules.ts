@@ -29,6 +29,14 @@ const services: Readonly<Record<string, Partial<Record<MethodRule, readonly stri
     inspect: ['Cells', 'Status', 'WatchStatus'],
   },
   'synod.token.v1.TokenService': { client: ['Create', 'Drop', 'Write', 'Read', 'List', 'Session'] },
+  'etcdserverpb.KV': { client: ['Range', 'Put', 'DeleteRange', 'Txn'] },
+  'etcdserverpb.Watch': { client: ['Watch'] },
+  'etcdserverpb.Lease': {
+    client: ['LeaseGrant', 'LeaseRevoke', 'LeaseKeepAlive', 'LeaseTimeToLive'],
+    inspect: ['LeaseLeases'],
+  },
+  'etcdserverpb.Cluster': { known: ['MemberList'] },
+  'etcdserverpb.Maintenance': { known: ['Status', 'Alarm'] },
 };
 
 /** The methods whose rule is not `admin`, by path. */

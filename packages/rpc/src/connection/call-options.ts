@@ -21,6 +21,8 @@ export interface ConnectionOptions {
   readonly tls?: TlsOptions | TlsSource;
   /** Accepts the certificate of any server of the CA, whatever it names. For a server that looks for its peers. */
   readonly anyServer?: boolean;
+  /** A call waits at most this long for the connection, so that the caller has time left for another server. */
+  readonly connectTimeoutMs?: number;
   /** Told whenever the server can not be connected to for a call, or ends it as `UNAVAILABLE`. */
   readonly unreachable?: () => void;
 }

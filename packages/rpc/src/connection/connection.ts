@@ -51,6 +51,8 @@ export type Method<Request, Response> = Pick<
 export interface UnaryOptions extends CallOptions {
   /** The call changes nothing: whatever goes wrong, nothing happened. */
   readonly readOnly: boolean;
+  /** Sent in place of the connection's own metadata. */
+  readonly metadata?: Metadata | undefined;
 }
 
 /**
@@ -63,6 +65,7 @@ export class Connection {
   readonly #metadata = new Metadata();
   readonly #closed = new AbortController();
   readonly #unreachable: () => void;
+  readonly #connectTimeoutMs: number;
   readonly #tls: TlsSource | undefined;
   readonly #credentials: TlsCredentials | undefined;
   #server: string | undefined;
@@ -72,6 +75,7 @@ export class Connection {
     const { cluster, lifeSignMs = 15_000, unreachable = () => {} } = options;
     this.address = address;
     this.#unreachable = unreachable;
+    this.#connectTimeoutMs = options.connectTimeoutMs ?? Infinity;
     const tls = tlsOf(options, address);
     this.#tls = tls === undefined ? undefined : sourceOf(tls);
     this.#credentials =
@@ -96,7 +100,7 @@ export class Connection {
   async unary<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    { readOnly, timeoutMs = defaultTimeoutMs, signal }: UnaryOptions,
+    { readOnly, timeoutMs = defaultTimeoutMs, signal, metadata = this.#metadata }: UnaryOptions,
   ): Promise<Response> {
     const deadline = deadlineIn(timeoutMs);
     const giveUp = new GiveUp(this.#closed.signal, signal);
@@ -108,7 +112,7 @@ export class Connection {
         method.requestSerialize,
         method.responseDeserialize,
         request,
-        this.#metadata,
+        metadata,
         { deadline },
         (error, response) => {
           forget();
@@ -172,6 +176,7 @@ export class Connection {
   async duplex<Request, Response>(
     method: Method<Request, Response>,
     timeoutMs = defaultTimeoutMs,
+    metadata = this.#metadata,
   ): Promise<ClientDuplexStream<Request, Response>> {
     const giveUp = new GiveUp(this.#closed.signal);
     await this.#connected(deadlineIn(timeoutMs), giveUp);
@@ -180,7 +185,7 @@ export class Connection {
       method.path,
       method.requestSerialize,
       method.responseDeserialize,
-      this.#metadata,
+      metadata,
     );
     const forget = giveUp.on(() => call.cancel());
     call.on('status', (end: StatusObject) => {
@@ -217,7 +222,8 @@ export class Connection {
    * Rejects with `unavailable` when the server refuses the connection, or does not take it before the deadline. Until
    * the caller goes on it may be given up, or closed, once more.
    */
-  async #connected(deadline: number, giveUp: GiveUp): Promise<void> {
+  async #connected(callDeadline: number, giveUp: GiveUp): Promise<void> {
+    const deadline = Math.min(callDeadline, deadlineIn(this.#connectTimeoutMs));
     for (;;) {
       giveUp.check();
       const state = this.#client.getChannel().getConnectivityState(true);

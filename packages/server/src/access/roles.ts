@@ -11,7 +11,7 @@ const peer: Role = { type: 'peer' };
  * because the membership may change. Throws `SynodError` `config`.
  */
 export function rolesFor(
-  { cluster, tls, access = cluster.access }: ServerOptions,
+  { cluster, tls, access = cluster.access }: Pick<ServerOptions, 'cluster' | 'tls' | 'access'>,
   servers: () => readonly string[],
 ): AccessControl['roleOf'] {
   if (access === undefined) return undefined;

@@ -102,7 +102,8 @@ function parserOf({ name, description, configuration, manifest, own, defaults }:
     .configureOutput({ writeErr: () => {} }); // runServer says it, in one line
 }
 
-function wholeNumber(text: string): number {
+/** Parses the value of a flag. */
+export function wholeNumber(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new InvalidArgumentError('Expected a whole number.');
 }

@@ -4,6 +4,8 @@ import { escapeControls } from '@synod/kernel';
 import type { RunningServer } from '../running-server.js';
 import { exitCodeOf, exitCodes } from './exit-codes.js';
 
+type ServerProcess = Pick<RunningServer, 'ended' | 'stop' | 'fail'>;
+
 /** So long a server that has failed may take to put itself in order, milliseconds. */
 const lastWordsMs = 1000;
 
@@ -12,7 +14,7 @@ const lastWordsMs = 1000;
  * if there is nothing to run, as for `--help`. Returns the exit code; what went wrong stands in one line on stderr,
  * after the name of the program.
  */
-export async function runServer(program: string, start: () => Promise<RunningServer | undefined>): Promise<number> {
+export async function runServer(program: string, start: () => Promise<ServerProcess | undefined>): Promise<number> {
   silenceGrpcLog(); // it would print a failure to bind a second time
   try {
     const started = start();
@@ -32,8 +34,8 @@ export async function runServer(program: string, start: () => Promise<RunningSer
 }
 
 /** A first signal stops the server, a second one ends the process at once; an error nobody caught makes it fail. */
-function endWithProcess(program: string, started: Promise<RunningServer | undefined>): void {
-  let running: RunningServer | undefined;
+function endWithProcess(program: string, started: Promise<ServerProcess | undefined>): void {
+  let running: ServerProcess | undefined;
   let isStopping = false;
   const whenStarted = started.then(
     (server) => (running = server),

@@ -1,0 +1,174 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Metadata, type ServiceError } from '@grpc/grpc-js';
+import { SynodError } from '@synod/kernel';
+import { Connection, type Method as WireMethod } from '@synod/rpc/internal/connection/connection';
+import { fromServiceError } from '@synod/rpc/internal/errors/wire-errors';
+import { errorIn, EtcdError, isTransient } from '../errors.js';
+import type { RemoteOptions } from '../options.js';
+import { isRead, pb } from '../protocol.js';
+import type { Backend, BackendOptions, Event, Method, Request, Response } from '../protocol.js';
+import { invalid, optionCheck } from './requests.js';
+import { checkSignal } from './signals.js';
+
+const timing = {
+  callMs: 10_000,
+  /** A server has this long to accept a connection, or to answer a request that can be repeated. The latter doubles. */
+  attemptMs: 1_500,
+  /** The pause after all servers have failed. */
+  pauseMs: 50,
+};
+/** A renewal is a stream of one request and one response, which looks like a unary call on the wire. */
+const methods = { ...pb.KVService, ...pb.LeaseService, ...pb.MaintenanceService };
+const checkOptions = optionCheck('openKv', 'endpoints', 'tls', 'timeoutMs');
+
+/** Asks a server without a leader to refuse at once. */
+const needsLeader = new Metadata();
+needsLeader.set('hasleader', 'true');
+
+/** Speaks etcd's protocol to one server at a time, and moves on to the next one when that fails. */
+export class RemoteBackend implements Backend {
+  readonly #connections: readonly Connection[];
+  /** The open watch streams. They move with the calls, which notice a hanging server sooner. */
+  readonly #streams = new Set<{ cancel(): void }>();
+  #current = 0;
+  #isClosed = false;
+
+  /** Throws `SynodError` `config`. */
+  constructor(options: RemoteOptions) {
+    checkOptions(options);
+    const { endpoints, tls } = options;
+    const given: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
+    if (!Array.isArray(given) || given.length === 0) throw wrongEndpoint(endpoints, 'is not a list of host:port');
+    const addresses = given.map((endpoint) => addressOf(endpoint, tls !== undefined));
+    this.#connections = addresses.map(
+      (address) => new Connection(address, { tls, connectTimeoutMs: timing.attemptMs }),
+    );
+  }
+
+  async call<M extends Method>(method: M, request: Request<M>, options: BackendOptions): Promise<Response<M>> {
+    const { signal, timeoutMs = timing.callMs } = options;
+    if (!(typeof timeoutMs === 'number' && timeoutMs > 0))
+      throw invalid('timeoutMs', 'be a positive number', timeoutMs);
+    checkSignal(signal);
+    const wire = methods[method] as unknown as WireMethod<Request<M>, Response<M>>;
+    const readOnly = isRead(method, request);
+    const mayRepeat = readOnly || options.isIdempotent === true;
+    const metadata = (request as Partial<pb.RangeRequest>).serializable ? undefined : needsLeader;
+    const deadline = performance.now() + timeoutMs;
+    let definite = true;
+    for (let attempt = 0; ; attempt++) {
+      const connection = this.#connection();
+      const round = Math.floor(attempt / this.#connections.length);
+      const limitMs = Math.max(
+        1,
+        Math.min(deadline - performance.now(), mayRepeat ? timing.attemptMs * 2 ** round : Infinity),
+      );
+      try {
+        return await connection.unary(wire, request, { readOnly, timeoutMs: limitMs, signal, metadata });
+      } catch (thrown) {
+        const error = translate(thrown);
+        if (!isTransient(error)) throw error;
+        definite &&= error.definite || readOnly;
+        await this.#leave(connection, attempt);
+        if ((definite || mayRepeat) && performance.now() < deadline) continue;
+        const reason = error.message.replace(/; (nothing was done|the outcome is unknown)$/, '');
+        const outcome = definite ? 'nothing was done' : 'the outcome is unknown';
+        throw new SynodError(error.code, `${method} failed: ${reason}; ${outcome}`, { definite, cause: error });
+      }
+    }
+  }
+
+  async *watch(request: pb.WatchCreateRequest, signal: AbortSignal): AsyncGenerator<Event[]> {
+    let { startRevision } = request;
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      const connection = this.#connection();
+      try {
+        const create = { ...request, startRevision, progressNotify: true, fragment: true };
+        let events: Event[] = [];
+        for await (const response of this.#responses(connection, create, signal)) {
+          const { created, canceled, cancelReason, compactRevision, fragment, header } = response;
+          if (compactRevision) throw new EtcdError('compacted');
+          if (canceled)
+            throw errorIn(cancelReason.replace(/^.*desc = /, '')) ?? new SynodError('refused', cancelReason);
+          events = events.concat(response.events);
+          if (created || fragment) continue;
+          const next = (events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0n) + 1n;
+          if (next > startRevision) startRevision = next;
+          if (events.length > 0) yield events.splice(0);
+        }
+      } catch (thrown) {
+        if (signal.aborted) return;
+        // A stream has no deadline and no size limit of its own, so any failure of the transport is worth another try.
+        const error = translate(thrown);
+        if (!isTransient(error) && !['internal', 'resource_exhausted'].includes((error as SynodError).code))
+          throw error;
+      }
+      if (!signal.aborted) await this.#leave(connection, attempt);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const connection of this.#connections) connection.close();
+  }
+
+  async *#responses(
+    connection: Connection,
+    value: pb.WatchCreateRequest,
+    signal: AbortSignal,
+  ): AsyncGenerator<pb.WatchResponse> {
+    const stream = await connection.duplex(pb.WatchService.watch, timing.attemptMs, needsLeader);
+    const cancel = (): void => stream.cancel();
+    stream.on('error', () => {}); // its own cancellation arrives when nobody reads any more
+    signal.addEventListener('abort', cancel);
+    this.#streams.add(stream);
+    try {
+      if (signal.aborted) return;
+      stream.write({ requestUnion: { $case: 'createRequest', value } });
+      yield* stream;
+    } catch (error) {
+      throw fromServiceError(error as ServiceError, { readOnly: true, cancelled: false });
+    } finally {
+      signal.removeEventListener('abort', cancel);
+      this.#streams.delete(stream);
+      cancel();
+    }
+  }
+
+  #connection(): Connection {
+    if (this.#isClosed) throw new SynodError('cancelled', 'the client is closed');
+    return this.#connections[this.#current]!;
+  }
+
+  /** Turns to the next server, unless another call has done so already. */
+  async #leave(connection: Connection, attempt: number): Promise<void> {
+    const count = this.#connections.length;
+    if (count > 1 && connection === this.#connections[this.#current]) {
+      this.#current = (this.#current + 1) % count;
+      for (const stream of this.#streams) stream.cancel();
+    }
+    if ((attempt + 1) % count === 0) await sleep(timing.pauseMs);
+  }
+}
+
+/** Gives an error of etcd's protocol its code. */
+function translate(error: unknown): unknown {
+  const details = ((error as Error).cause as Partial<ServiceError> | undefined)?.details ?? '';
+  return (
+    errorIn(
+      /received message larger than max.* vs\.? 2097152/i.test(details) ? 'etcdserver: request is too large' : details,
+    ) ?? error
+  );
+}
+
+function addressOf(endpoint: unknown, hasTls: boolean): string {
+  const pattern = /^(?:(https?):\/\/)?((?:[\w.-]+|\[[\da-f:.]+\]):(\d{1,5}))\/?$/i;
+  const [, scheme, address, port] = (typeof endpoint === 'string' && pattern.exec(endpoint.trim())) || [];
+  if (!address || Number(port) > 65_535) throw wrongEndpoint(endpoint, 'is not host:port, for example 127.0.0.1:2379');
+  if (scheme === 'https' && !hasTls) throw wrongEndpoint(endpoint, 'needs the option tls');
+  return address;
+}
+
+function wrongEndpoint(endpoint: unknown, problem: string): SynodError {
+  return new SynodError('config', `endpoints: ${JSON.stringify(endpoint)} ${problem}`);
+}

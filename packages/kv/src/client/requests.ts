@@ -1,0 +1,169 @@
+// Checks the client's arguments and turns them into etcd's requests, and its keys into entries.
+import { inspect } from 'node:util';
+import { isUint8Array } from 'node:util/types';
+import { isText, SynodError, unknownOptionCheck } from '@synod/kernel';
+import type { Condition, Entry, Key, Lease, Operation, Transaction, Value } from '../api.js';
+import { noBytes, pb, type KeyValue } from '../protocol.js';
+
+const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = pb;
+const results = { '=': Result.EQUAL, '!=': Result.NOT_EQUAL, '<': Result.LESS, '>': Result.GREATER };
+const targets = {
+  value: Target.VALUE,
+  version: Target.VERSION,
+  createRevision: Target.CREATE,
+  modRevision: Target.MOD,
+  lease: Target.LEASE,
+};
+const zero = Buffer.of(0);
+const warnOfUnknownOptions = unknownOptionCheck(process);
+
+export type Keys = Pick<pb.RangeRequest, 'key' | 'rangeEnd'>;
+
+export class StoredEntry implements Entry {
+  readonly key: string;
+  readonly value: string;
+  readonly version: number;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly lease: bigint | undefined;
+  readonly #kv: KeyValue;
+
+  constructor(kv: KeyValue) {
+    this.#kv = kv;
+    this.key = kv.key.toString();
+    this.value = kv.value.toString();
+    this.version = Number(kv.version);
+    this.createRevision = Number(kv.createRevision);
+    this.modRevision = Number(kv.modRevision);
+    this.lease = kv.lease || undefined;
+  }
+
+  get bytes(): Uint8Array {
+    return this.#kv.value;
+  }
+
+  get keyBytes(): Uint8Array {
+    return this.#kv.key;
+  }
+
+  json<T = unknown>(): T {
+    try {
+      return JSON.parse(this.value) as T;
+    } catch (cause) {
+      throw new SynodError('invalid_argument', `the value of ${JSON.stringify(this.key)} is not JSON`, { cause });
+    }
+  }
+}
+
+export function invalid(name: string, must: string, value: unknown): SynodError {
+  const shown = inspect(value, { breakLength: Infinity, maxStringLength: 100, depth: 1 });
+  return new SynodError('invalid_argument', `${name}: must ${must}, got ${shown}`);
+}
+
+/** Returns a check that warns of other options than these, because a misspelt `ttl` would make a key permanent. */
+export function optionCheck(method: string, ...names: readonly string[]): (options: object) => void {
+  const known = Object.fromEntries(names.map((name) => [name, true as const]));
+  return (options) => warnOfUnknownOptions(method, options, known);
+}
+
+export function wholeNumber(name: string, value: unknown, least: number): bigint {
+  if (Number.isSafeInteger(value) && (value as number) >= least) return BigInt(value as number);
+  throw invalid(name, `be a whole number of at least ${least}`, value);
+}
+
+/** One key, or all that begin with it. */
+export function keysOf(key: Key, isPrefix = false): Keys {
+  const isValid = (typeof key === 'string' ? isText(key) : isUint8Array(key)) && (isPrefix || key.length > 0);
+  if (!isValid) throw invalid('key', `be well-formed text or bytes${isPrefix ? '' : ', and not empty'}`, key);
+  const bytes = Buffer.from(key);
+  if (!isPrefix) return { key: bytes, rangeEnd: noBytes };
+  const last = bytes.findLastIndex((byte) => byte < 0xff);
+  if (last < 0) return { key: bytes.length > 0 ? bytes : zero, rangeEnd: zero };
+  return { key: bytes, rangeEnd: Buffer.concat([bytes.subarray(0, last), Buffer.of(bytes[last]! + 1)]) };
+}
+
+export function bytesOf(value: Value): Buffer {
+  if (isUint8Array(value) || (typeof value === 'string' && isText(value))) return Buffer.from(value);
+  try {
+    // JSON would silently turn these into `{}`, `null` or a table of numbers.
+    const isLost = typeof value === 'number' ? !Number.isFinite(value) : lacksJson(value);
+    if (typeof value !== 'string' && !isLost) return Buffer.from(JSON.stringify(value));
+  } catch {
+    // It is undefined, a function, a BigInt, or circular.
+  }
+  throw invalid('value', 'be well-formed text, a Uint8Array, or something that JSON can represent', value);
+}
+
+function lacksJson(value: Value): boolean {
+  return ArrayBuffer.isView(value) || /Map|Set|ArrayBuffer|Promise/.test(Object.prototype.toString.call(value));
+}
+
+export function leaseIdOf(lease: Lease | bigint | undefined): bigint {
+  const id = typeof lease === 'object' ? lease?.id : (lease ?? 0n);
+  if (typeof id === 'bigint' && BigInt.asIntN(64, id) === id) return id;
+  throw invalid('lease', 'be a lease or its id', lease);
+}
+
+export function rangeOf(keys: Keys, fields: Partial<pb.RangeRequest> = {}): pb.RangeRequest {
+  return { ...pb.RangeRequest.create(), ...keys, ...fields };
+}
+
+export function putOf(key: Key, value: Value, lease: Lease | bigint | undefined, prevKv = false): pb.PutRequest {
+  const { key: bytes } = keysOf(key);
+  return { key: bytes, value: bytesOf(value), lease: leaseIdOf(lease), prevKv, ignoreValue: false, ignoreLease: false };
+}
+
+export function txnOf(transaction: Transaction): pb.TxnRequest {
+  const lists = ['if', 'then', 'else'];
+  const isValid = ([name, list]: [string, unknown]): boolean => lists.includes(name) && Array.isArray(list ?? []);
+  // An ignored misspelling would drop the conditions.
+  if (typeof transaction !== 'object' || transaction === null || !Object.entries(transaction).every(isValid)) {
+    throw invalid('transaction', 'have only the lists if, then and else', transaction);
+  }
+  return {
+    compare: transaction.if?.map(compareOf) ?? [],
+    success: transaction.then?.map(operationOf) ?? [],
+    failure: transaction.else?.map(operationOf) ?? [],
+  };
+}
+
+export function compareOf(condition: Condition): pb.Compare {
+  const { key, prefix, op = '=', ...rest } = { ...condition };
+  const [[field, value] = [], ...others] = Object.entries<unknown>(rest) as [keyof typeof targets, unknown][];
+  if (field === undefined || !Object.hasOwn(targets, field) || value === undefined || others.length > 0) {
+    throw invalid('condition', `have a key and one of ${Object.keys(targets).join(', ')}`, condition);
+  }
+  if (!Object.hasOwn(results, op)) throw invalid('op', 'be =, !=, < or >', op);
+  const targetUnion: pb.Compare['targetUnion'] =
+    field === 'value'
+      ? { $case: field, value: bytesOf(value) }
+      : { $case: field, value: field === 'lease' ? leaseIdOf(value as Lease) : wholeNumber(field, value, 0) };
+  return { ...keysOf(key, prefix), result: results[op], target: targets[field], targetUnion };
+}
+
+function operationOf(operation: Operation): pb.RequestOp {
+  const has = (...names: readonly string[]): boolean =>
+    Object.hasOwn(operation ?? {}, names[0]!) && Object.keys(operation).every((name) => names.includes(name));
+  if (has('put', 'value', 'lease') && 'put' in operation) {
+    return { request: { $case: 'requestPut', value: putOf(operation.put, operation.value, operation.lease, true) } };
+  }
+  if (has('get', 'prefix') && 'get' in operation) {
+    return { request: { $case: 'requestRange', value: rangeOf(keysOf(operation.get, operation.prefix)) } };
+  }
+  if (has('delete', 'prefix') && 'delete' in operation) {
+    const value = { ...keysOf(operation.delete, operation.prefix), prevKv: true };
+    return { request: { $case: 'requestDeleteRange', value } };
+  }
+  throw invalid('operation', 'be { get, prefix? }, { put, value, lease? } or { delete, prefix? }', operation);
+}
+
+/** The keys that an operation read, replaced or deleted. */
+export function keyValuesOf({ response }: pb.ResponseOp): KeyValue[] {
+  if (response?.$case === 'responseRange') return response.value.kvs;
+  if (response?.$case === 'responseDeleteRange') return response.value.prevKvs;
+  return response?.$case === 'responsePut' && response.value.prevKv ? [response.value.prevKv] : [];
+}
+
+export function revisionOf({ header }: { readonly header: pb.ResponseHeader | undefined }): number {
+  return Number(header?.revision ?? 0);
+}

@@ -1,0 +1,103 @@
+// Reads that take more than one request: long lists, and watches.
+import type { CallOptions } from '@synod/replica';
+import type { WatchEvent } from '../api.js';
+import { hasCode } from '../errors.js';
+import { EventType, pb, type Backend, type Event, type KeyValue } from '../protocol.js';
+import { rangeOf, revisionOf, StoredEntry, type Keys } from './requests.js';
+
+/** A page is sized to take about this much, and a response must stay below 64 MiB. */
+const page = { bytes: 4 << 20, firstKeys: 32, overheadBytes: 64 };
+
+export interface Listing {
+  readonly kvs: KeyValue[];
+  readonly revision: number;
+}
+
+/** Reads a range at one revision: in pages if it is in the order of the keys, and otherwise at once. */
+export async function scan(backend: Backend, request: pb.RangeRequest, options: CallOptions): Promise<Listing> {
+  const isPaged =
+    request.sortTarget === pb.RangeRequest_SortTarget.KEY && request.sortOrder === pb.RangeRequest_SortOrder.NONE;
+  const wanted = Number(request.limit) || Infinity;
+  let kvs: KeyValue[] = [];
+  for (let [next, size] = [request, page.firstKeys]; ;) {
+    const limit = isPaged ? BigInt(Math.min(size, wanted - kvs.length)) : request.limit;
+    const response = await backend.call('range', { ...next, limit }, options).catch((error: unknown) => {
+      // The values of this page are much larger than those of the last one.
+      if (!hasCode(error, 'resource_exhausted') || size <= page.firstKeys) throw error;
+    });
+    if (!response) {
+      size = page.firstKeys;
+      continue;
+    }
+    kvs = kvs.concat(response.kvs);
+    const revision = Number(next.revision) || revisionOf(response);
+    if (!isPaged || !response.more || kvs.length >= wanted) return { kvs, revision };
+    const bytes = response.kvs.reduce((sum, { key, value }) => sum + key.length + value.length + page.overheadBytes, 0);
+    size = Math.ceil((size * page.bytes) / bytes);
+    next = { ...request, key: Buffer.concat([kvs.at(-1)!.key, Buffer.of(0)]), revision: BigInt(revision) };
+  }
+}
+
+/** The changes after a revision. */
+export async function* changesAfter(
+  backend: Backend,
+  keys: Keys,
+  revision: number,
+  signal: AbortSignal,
+): AsyncGenerator<WatchEvent> {
+  for await (const events of backend.watch(watchOf(keys, revision), signal)) yield* eventsOf(events);
+}
+
+/** A put for each key of the listing, and then the changes. After a compaction it lists again, and yields the difference. */
+export async function* stateAndChanges(
+  backend: Backend,
+  keys: Keys,
+  first: Listing,
+  signal: AbortSignal,
+): AsyncGenerator<WatchEvent> {
+  const known = new Map<string, bigint>();
+  const note = (events: readonly Event[]): void => {
+    for (const { type, kv } of events) {
+      if (type === EventType.PUT) known.set(kv!.key.toString('latin1'), kv!.modRevision);
+      else known.delete(kv!.key.toString('latin1'));
+    }
+  };
+  for (let listing: Listing | undefined = first; !signal.aborted; listing = undefined) {
+    try {
+      const { kvs, revision }: Listing = listing ?? (await scan(backend, rangeOf(keys), { signal }));
+      const gone = new Set(known.keys());
+      const puts = kvs.filter(({ key, modRevision }) => {
+        gone.delete(key.toString('latin1'));
+        return known.get(key.toString('latin1')) !== modRevision;
+      });
+      const difference = [
+        ...[...gone].map((key) => ({ type: EventType.DELETE, kv: { key: Buffer.from(key, 'latin1') } as KeyValue })),
+        ...puts.map((kv) => ({ type: EventType.PUT, kv })),
+      ] as Event[];
+      note(difference);
+      yield* eventsOf(difference, revision);
+      for await (const events of backend.watch(watchOf(keys, revision), signal)) {
+        note(events);
+        yield* eventsOf(events);
+      }
+    } catch (error) {
+      if (!hasCode(error, 'compacted')) throw error;
+    }
+  }
+}
+
+function watchOf(keys: Keys, after: number): pb.WatchCreateRequest {
+  return pb.WatchCreateRequest.create({ ...keys, startRevision: BigInt(after + 1) });
+}
+
+/** `listedAt`: the events are no history, but lead to the state at this revision. */
+function eventsOf(events: readonly Event[], listedAt?: number): WatchEvent[] {
+  const revisionAt = (place: number): number => listedAt ?? Number(events[place]!.kv!.modRevision);
+  return events.map(({ type, kv }, place) => {
+    const [key, revision] = [kv!.key.toString(), revisionAt(place)];
+    const last = place === events.length - 1 || revisionAt(place + 1) !== revision;
+    return type === EventType.PUT
+      ? { type: 'put', key, revision, last, entry: new StoredEntry(kv!) }
+      : { type: 'delete', key, revision, last, entry: undefined };
+  });
+}

@@ -1,0 +1,74 @@
+import { status } from '@grpc/grpc-js';
+import { SynodError, type ErrorCode } from '@synod/kernel';
+
+type Row = readonly [status: status, text: string, code: ErrorCode, advice?: string];
+
+/** etcd's errors. Its clients match the status and the text, so neither may change. */
+const rows = {
+  emptyKey: [status.INVALID_ARGUMENT, 'key is not provided', 'invalid_argument'],
+  keyNotFound: [status.INVALID_ARGUMENT, 'key not found', 'unknown_key'],
+  valueProvided: [status.INVALID_ARGUMENT, 'value is provided', 'invalid_argument'],
+  leaseProvided: [status.INVALID_ARGUMENT, 'lease is provided', 'invalid_argument'],
+  invalidSort: [status.INVALID_ARGUMENT, 'invalid sort option', 'invalid_argument'],
+  duplicateKey: [status.INVALID_ARGUMENT, 'duplicate key given in txn request', 'invalid_argument'],
+  tooManyOps: [status.INVALID_ARGUMENT, 'too many operations in txn request', 'invalid_argument', 'the limit is 128'],
+  tooLarge: [status.INVALID_ARGUMENT, 'request is too large', 'invalid_argument', "Synod's limit is 1 MiB"],
+  compacted: [status.OUT_OF_RANGE, 'mvcc: required revision has been compacted', 'compacted'],
+  futureRevision: [status.OUT_OF_RANGE, 'mvcc: required revision is a future revision', 'invalid_argument'],
+  noSpace: [
+    status.RESOURCE_EXHAUSTED,
+    'mvcc: database space exceeded',
+    'resource_exhausted',
+    'delete keys and compact, or raise the quota',
+  ],
+  leaseNotFound: [status.NOT_FOUND, 'requested lease not found', 'unknown_lease'],
+  leaseExists: [status.FAILED_PRECONDITION, 'lease already exists', 'exists'],
+  ttlTooLarge: [status.OUT_OF_RANGE, 'too large lease TTL', 'invalid_argument'],
+  permissionDenied: [status.PERMISSION_DENIED, 'permission denied', 'permission_denied'],
+  tooManyRequests: [status.RESOURCE_EXHAUSTED, 'too many requests', 'resource_exhausted'],
+  noLeader: [status.UNAVAILABLE, 'no leader', 'no_quorum', 'nothing was done'],
+  timedOut: [status.UNAVAILABLE, 'request timed out', 'unavailable', 'the outcome is unknown'],
+} as const satisfies Record<string, Row>;
+
+/** Why the store refuses a request. */
+export type Refusal = keyof typeof rows;
+
+/** An error that etcd's protocol has a text for. */
+export class EtcdError extends SynodError {
+  readonly refusal: Refusal;
+
+  constructor(refusal: Refusal) {
+    const [, text, code, advice]: Row = rows[refusal];
+    super(code, `etcdserver: ${text}${advice ? `; ${advice}` : ''}`, { definite: refusal !== 'timedOut' });
+    this.refusal = refusal;
+  }
+}
+
+/** The gRPC status that etcd would send for an error. */
+export function statusOf(error: unknown): { code: status; details: string } {
+  const refusal = error instanceof SynodError ? refusalOf(error) : undefined;
+  if (!refusal) return { code: status.INTERNAL, details: String(error) };
+  const [code, text] = rows[refusal];
+  return { code, details: `etcdserver: ${text}` };
+}
+
+function refusalOf(error: SynodError): Refusal {
+  if (error instanceof EtcdError) return error.refusal;
+  if (error.code === 'permission_denied') return 'permissionDenied';
+  return error.definite ? 'noLeader' : 'timedOut';
+}
+
+/** The error that a server's text stands for, if it is one of etcd's. */
+export function errorIn(details: string): EtcdError | undefined {
+  const refusal = (Object.keys(rows) as Refusal[]).find((name) => details === `etcdserver: ${rows[name][1]}`);
+  return refusal && new EtcdError(refusal);
+}
+
+/** Whether the cluster was out of reach, so that another attempt may succeed. */
+export function isTransient(error: unknown): error is SynodError {
+  return error instanceof SynodError && ['unavailable', 'no_quorum', 'not_ready', 'deadline'].includes(error.code);
+}
+
+export function hasCode(error: unknown, code: ErrorCode): boolean {
+  return error instanceof SynodError && error.code === code;
+}

@@ -1,0 +1,30 @@
+/**
+ * Locks, elections and a key-value store with one API: embedded, on Synod's servers, or on etcd. Begin with {@link openKv}.
+ *
+ * @packageDocumentation
+ */
+
+export { SynodError, type ErrorCode } from '@synod/kernel';
+export type {
+  Condition,
+  DeleteOptions,
+  EmbeddedKv,
+  Entry,
+  Held,
+  Key,
+  Kv,
+  Lease,
+  LeaseOptions,
+  ListOptions,
+  LockOptions,
+  Operation,
+  PutOptions,
+  ReadOptions,
+  Transaction,
+  TransactionResult,
+  Value,
+  WatchEvent,
+  WatchOptions,
+} from './api.js';
+export { openKv } from './open-kv.js';
+export type { ClientCertificates, EmbeddedOptions, RemoteOptions } from './options.js';

@@ -1,0 +1,63 @@
+import { includes, type Span } from '../protocol.js';
+import type { Revisions } from '../store/revisions.js';
+
+export interface Subscriber {
+  readonly span: Span;
+  /** Its keys may have changed, first at this revision. It must only take note. */
+  changed(revision: number): void;
+  /** Called after a round of `changed`. */
+  readonly flush: () => void;
+}
+
+/** Finds the watchers that new changes concern. They read the changes from the store's log, each at its own pace. */
+export class WatchIndex {
+  store: Revisions;
+  /** The subscribers have been notified of all changes up to this revision. */
+  revision: number;
+  readonly #ofKey = new Map<string, Set<Subscriber>>();
+  readonly #ofRange = new Set<Subscriber>();
+
+  constructor(store: Revisions) {
+    this.store = store;
+    this.revision = store.revision;
+  }
+
+  add(subscriber: Subscriber): void {
+    const { from, to } = subscriber.span;
+    if (to === `${from}\0`) this.#ofKey.set(from, (this.#ofKey.get(from) ?? new Set()).add(subscriber));
+    else this.#ofRange.add(subscriber);
+  }
+
+  remove(subscriber: Subscriber): void {
+    const others = this.#ofKey.get(subscriber.span.from);
+    if (others?.delete(subscriber) && others.size === 0) this.#ofKey.delete(subscriber.span.from);
+    this.#ofRange.delete(subscriber);
+  }
+
+  /** Notifies the subscribers of what has changed. It must run before every compaction. */
+  readonly notify = (): void => {
+    const { store, revision } = this;
+    this.revision = store.revision;
+    if (this.#ofKey.size + this.#ofRange.size === 0) return;
+    const touched = new Set<Subscriber['flush']>();
+    for (const { key, mod } of store.log.slice(store.placeOf(revision + 1))) {
+      const touch = (subscriber: Subscriber): void => {
+        subscriber.changed(mod);
+        touched.add(subscriber.flush);
+      };
+      this.#ofKey.get(key)?.forEach(touch);
+      for (const subscriber of this.#ofRange) if (includes(subscriber.span, key)) touch(subscriber);
+    }
+    for (const flush of touched) flush();
+  };
+
+  /** Continues with a store that a snapshot has brought. Its log may begin after the last revision of the old one. */
+  replace(store: Revisions): void {
+    this.notify();
+    const first = this.revision + 1;
+    [this.store, this.revision] = [store, store.revision];
+    const all = [...this.#ofRange, ...[...this.#ofKey.values()].flatMap((set) => [...set])];
+    if (first <= store.revision) for (const subscriber of all) subscriber.changed(first);
+    for (const { flush } of all) flush();
+  }
+}

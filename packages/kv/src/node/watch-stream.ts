@@ -1,0 +1,215 @@
+import { EventType, includes, pb, spanOf, type Event } from '../protocol.js';
+import { sizeOf, toKeyValue, type Change } from '../store/revisions.js';
+import type { Subscriber, WatchIndex } from './watch-index.js';
+
+const limits = {
+  /** A response ends at the first end of a revision after this size. A fragment ends at once. */
+  responseBytes: 512 << 10,
+  /** No events are sent while the client has not taken this much. */
+  unreadBytes: 1 << 20,
+  /** The event loop gets a turn after a stream has looked at so many changes. */
+  scannedChanges: 100_000,
+};
+/** What a response counts for beside its events. */
+const responseOverhead = 256;
+
+/** The client's end of a stream. */
+export interface WatchSink {
+  /** Calls `taken` once the response no longer takes memory here. */
+  send(response: pb.WatchResponse, taken: () => void): void;
+}
+
+/** What a stream needs from its server. */
+export interface WatchSource {
+  readonly index: WatchIndex;
+  header(revision: number): pb.ResponseHeader;
+}
+
+interface Watcher extends Subscriber {
+  readonly id: bigint;
+  readonly request: pb.WatchCreateRequest;
+  /** It needs no revision before this one. */
+  next: number;
+  /** Whether it has had no events since the last periodic progress report. */
+  isIdle: boolean;
+  /** Its history was compacted. As in etcd, its id stays taken until the client cancels it. */
+  isCompacted: boolean;
+}
+
+/**
+ * The watchers of one client stream. A watcher is only a position in the store's log, so a slow one takes no memory: it
+ * catches up later, or is cancelled if a compaction passes it.
+ */
+export class WatchStream {
+  readonly #source: WatchSource;
+  readonly #sink: WatchSink;
+  readonly #watchers = new Map<bigint, Watcher>();
+  /** The watchers that may have events to send, in the order of their turns. */
+  readonly #behind = new Set<Watcher>();
+  #nextId = 0n;
+  #unreadBytes = 0;
+  #progressRequests = 0;
+
+  constructor(source: WatchSource, sink: WatchSink) {
+    this.#source = source;
+    this.#sink = sink;
+  }
+
+  /** Whether the client has too much to read, so that its requests should wait too. */
+  get isFull(): boolean {
+    return this.#unreadBytes >= limits.unreadBytes;
+  }
+
+  /** Whether a watcher starts after the next revision. Its client may have seen a newer state on another server. */
+  get isAhead(): boolean {
+    const { revision } = this.#source.index.store;
+    return [...this.#watchers.values()].some(({ next }) => next > revision + 1);
+  }
+
+  create(request: pb.WatchCreateRequest): void {
+    const { index } = this.#source;
+    const span = spanOf({ ...request, key: request.key.length === 0 ? Buffer.of(0) : request.key });
+    if (span.from >= span.to) return this.refuse('mvcc: watcher range is empty');
+    if (request.watchId !== 0n && this.#watchers.has(request.watchId)) {
+      return this.refuse('mvcc: duplicate watch ID provided on the WatchStream');
+    }
+    index.notify();
+    let id = request.watchId;
+    if (id === 0n)
+      do id = this.#nextId++;
+      while (this.#watchers.has(id));
+    const watcher: Watcher = {
+      id,
+      request,
+      span,
+      next: request.startRevision === 0n ? index.revision + 1 : Number(request.startRevision),
+      isIdle: true,
+      isCompacted: false,
+      flush: this.#flush,
+      changed: (revision) => {
+        if (this.#behind.has(watcher) || watcher.next > index.revision) return;
+        watcher.next = Math.max(watcher.next, revision);
+        this.#behind.add(watcher);
+      },
+    };
+    this.#watchers.set(id, watcher);
+    index.add(watcher);
+    this.#send(index.revision, { watchId: id, created: true });
+    if (watcher.next <= index.revision) this.#behind.add(watcher);
+    this.#flush();
+  }
+
+  /** Answers a request to create a watcher with the reason why it cannot be. */
+  refuse(cancelReason: string): void {
+    this.#send(this.#source.index.store.revision, { watchId: -1n, created: true, canceled: true, cancelReason });
+  }
+
+  cancel(watchId: bigint): void {
+    const watcher = this.#watchers.get(watchId);
+    if (!watcher) return;
+    this.#stop(watcher);
+    this.#watchers.delete(watchId);
+    this.#send(this.#source.index.store.revision, { watchId, canceled: true });
+    this.#flush();
+  }
+
+  /** Sends a response with the id -1 as soon as all watchers have caught up. */
+  requestProgress(): void {
+    this.#source.index.notify();
+    this.#progressRequests++;
+    this.#flush();
+  }
+
+  /** Sends the revision to the idle watchers that asked for it, so that they can resume from there. */
+  reportProgress(): void {
+    const { revision } = this.#source.index;
+    for (const watcher of this.#watchers.values()) {
+      const isCurrent = !watcher.isCompacted && !this.#behind.has(watcher) && watcher.next <= revision + 1;
+      if (watcher.request.progressNotify && watcher.isIdle && isCurrent && !this.isFull) {
+        this.#send(revision, { watchId: watcher.id });
+      }
+      watcher.isIdle = true;
+    }
+  }
+
+  close(): void {
+    for (const watcher of this.#watchers.values()) this.#stop(watcher);
+    this.#watchers.clear();
+    this.#progressRequests = 0;
+  }
+
+  readonly #flush = (): void => {
+    let scanned = 0;
+    for (const watcher of this.#behind) {
+      if (this.isFull) return;
+      if (scanned >= limits.scannedChanges) return void setImmediate(this.#flush);
+      this.#behind.delete(watcher);
+      scanned += this.#sendEvents(watcher);
+    }
+    for (; this.#progressRequests > 0 && !this.isFull; this.#progressRequests--) {
+      this.#send(this.#source.index.revision, { watchId: -1n });
+    }
+  };
+
+  /** Sends one response, if there are events. Returns how many changes it has looked at. */
+  #sendEvents(watcher: Watcher): number {
+    const { store, revision } = this.#source.index;
+    if (watcher.next < store.compacted) {
+      watcher.isCompacted = true;
+      this.#stop(watcher);
+      this.#send(0, { watchId: watcher.id, canceled: true, compactRevision: BigInt(store.compacted) });
+      return 0;
+    }
+    const { log } = store;
+    const [start, end] = [store.placeOf(watcher.next), store.placeOf(revision + 1)];
+    const parts = [{ events: [] as Event[], bytes: 0 }];
+    let [at, total] = [start, 0];
+    for (; at < end; at++) {
+      const change = log[at]!;
+      const isEnough = total >= limits.responseBytes || at - start >= limits.scannedChanges;
+      if (isEnough && change.mod !== log[at - 1]!.mod) break;
+      if (!wants(watcher, change)) continue;
+      const { prevKv, fragment } = watcher.request;
+      const previous = prevKv && change.mod > store.compacted ? store.get(change.key, change.mod - 1) : undefined;
+      if (fragment && parts.at(-1)!.bytes >= limits.responseBytes) parts.push({ events: [], bytes: 0 });
+      const [part, bytes] = [parts.at(-1)!, sizeOf(change) + sizeOf(previous)];
+      part.events.push({ type: typeOf(change), kv: toKeyValue(change), prevKv: previous && toKeyValue(previous) });
+      part.bytes += bytes;
+      total += bytes;
+    }
+    // Some clients resume after the revision in the header, so it must not pass an event that is still to come.
+    const reached = at < end ? log[at - 1]!.mod : revision;
+    watcher.next = reached + 1;
+    if (at < end) this.#behind.add(watcher);
+    if (total === 0) return at - start;
+    watcher.isIdle = false;
+    for (const part of parts) {
+      this.#send(reached, { watchId: watcher.id, events: part.events, fragment: part !== parts.at(-1) }, part.bytes);
+    }
+    return at - start;
+  }
+
+  #send(revision: number, fields: Partial<pb.WatchResponse>, eventBytes = 0): void {
+    const bytes = eventBytes + responseOverhead;
+    this.#unreadBytes += bytes;
+    this.#sink.send({ ...pb.WatchResponse.create(), header: this.#source.header(revision), ...fields }, () => {
+      const wasFull = this.isFull;
+      this.#unreadBytes -= bytes;
+      if (wasFull && !this.isFull) setImmediate(this.#flush);
+    });
+  }
+
+  #stop(watcher: Watcher): void {
+    this.#source.index.remove(watcher);
+    this.#behind.delete(watcher);
+  }
+}
+
+function typeOf({ version }: Change): EventType {
+  return version === 0 ? EventType.DELETE : EventType.PUT;
+}
+
+function wants({ span, request }: Watcher, change: Change): boolean {
+  const { NOPUT, NODELETE } = pb.WatchCreateRequest_FilterType;
+  return includes(span, change.key) && !request.filters.includes(change.version === 0 ? NODELETE : NOPUT);
+}

@@ -1,0 +1,43 @@
+import { SynodError } from '@synod/kernel';
+import type { EmbeddedKv, Kv } from './api.js';
+import { KvClient } from './client/kv-client.js';
+import { RemoteBackend } from './client/remote-backend.js';
+import type { EmbeddedOptions, RemoteOptions } from './options.js';
+
+/**
+ * Opens the store. With `endpoints`, it is a client of Synod's servers or of etcd, and connects at the first request.
+ * With the options of a replica, this process becomes one of the store's servers.
+ *
+ * @throws {@link SynodError} `config` if an option is invalid, and whatever `startReplica` throws.
+ *
+ * @example
+ * ```ts
+ * import { openKv } from '@synod/kv';
+ *
+ * const servers = [{ id: 'S1', address: '127.0.0.1:7001' }];
+ * const kv = await openKv({ cluster: 'demo', servers, id: 'S1', dataDirectory: 'data/S1' });
+ * await kv.lock('report', async ({ token }) => console.log(`locked with the token ${token}`));
+ * await kv.close();
+ * ```
+ */
+export async function openKv(options: EmbeddedOptions): Promise<EmbeddedKv>;
+export async function openKv(options: RemoteOptions | EmbeddedOptions): Promise<Kv>;
+export async function openKv(options: RemoteOptions | EmbeddedOptions): Promise<Kv> {
+  const { endpoints, dataDirectory, timeoutMs }: Partial<RemoteOptions & EmbeddedOptions> = { ...(options as object) };
+  if ((endpoints === undefined) === (dataDirectory === undefined)) {
+    const choice =
+      'either `endpoints` to connect, or `cluster`, `servers`, `id` and `dataDirectory` to embed the store';
+    throw new SynodError('config', `openKv: give ${choice}`);
+  }
+  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
+    throw new SynodError('config', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
+  }
+  if (endpoints !== undefined) return new KvClient(new RemoteBackend(options as RemoteOptions), timeoutMs);
+  // A remote client does not load the server and its native modules.
+  const { startNode } = await import('./server/start-node.js');
+  const { node, clientAddress, stop } = await startNode({ ...options, timeoutMs: undefined } as EmbeddedOptions);
+  const { replica } = node;
+  const kv = new KvClient({ call: node.call.bind(node), watch: node.watch.bind(node), close: stop }, timeoutMs);
+  void replica.ended.then((error) => kv.end(error));
+  return Object.assign(kv, { replica, clientAddress });
+}

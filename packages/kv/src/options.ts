@@ -1,0 +1,40 @@
+import type { ReplicaOptions } from '@synod/replica';
+
+/** A client's certificates, each as PEM and not as a path. */
+export interface ClientCertificates {
+  readonly ca: string | Uint8Array;
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+}
+
+/** Connects to Synod's key-value servers, or to etcd. */
+export interface RemoteOptions {
+  /** The client ports, as `host:port` or URLs. The client uses the first one that responds. */
+  readonly endpoints: string | readonly string[];
+  /** Connects with TLS. A function is called for every new connection. */
+  readonly tls?: ClientCertificates | (() => ClientCertificates) | undefined;
+  /** How long a request may take, in milliseconds. Default 10,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Runs one server of the store in this process. It has the options of `startReplica`, except for the state machine's. */
+export interface EmbeddedOptions extends Omit<
+  ReplicaOptions<never, never>,
+  'apply' | 'snapshot' | 'restore' | 'codec' | 'version' | 'after' | 'acceptChangedOutcomes' | 'patienceMs'
+> {
+  /** `host:port` at which this server also speaks etcd's protocol to other programs. */
+  readonly client?: string | undefined;
+  /** The `host:port` that the member list names for it. Default: `client`. */
+  readonly advertiseClient?: string | undefined;
+  /** With `tls`: `optional` also serves clients without a certificate, on the client port only. */
+  readonly clientCertificate?: 'required' | 'optional' | undefined;
+  /** Writes through this server are refused if the store would exceed this size. Default 512 MiB. */
+  readonly quotaBytes?: number | undefined;
+  /**
+   * How many revisions stay readable while this server leads; fewer if the quota is near. `Infinity` turns automatic
+   * compaction off. Default 100,000.
+   */
+  readonly keepRevisions?: number | undefined;
+  /** How long a request may take, in milliseconds. Default: `quorumTimeoutMs`, one minute. */
+  readonly timeoutMs?: number | undefined;
+}

@@ -1,0 +1,77 @@
+// The requests and responses of etcd's v3 protocol. The client, the server and the state machine all use them.
+import { randomBytes } from 'node:crypto';
+import type { CallOptions } from '@synod/replica';
+import type * as pb from '@synod/rpc/internal/gen/etcdserverpb/rpc';
+import type { Event } from '@synod/rpc/internal/gen/mvccpb/kv';
+
+export * as pb from '@synod/rpc/internal/gen/etcdserverpb/rpc';
+export { Event_EventType as EventType, type Event, type KeyValue } from '@synod/rpc/internal/gen/mvccpb/kv';
+
+interface Calls {
+  range: [pb.RangeRequest, pb.RangeResponse];
+  put: [pb.PutRequest, pb.PutResponse];
+  deleteRange: [pb.DeleteRangeRequest, pb.DeleteRangeResponse];
+  txn: [pb.TxnRequest, pb.TxnResponse];
+  compact: [pb.CompactionRequest, pb.CompactionResponse];
+  leaseGrant: [pb.LeaseGrantRequest, pb.LeaseGrantResponse];
+  leaseRevoke: [pb.LeaseRevokeRequest, pb.LeaseRevokeResponse];
+  leaseKeepAlive: [pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse];
+  leaseTimeToLive: [pb.LeaseTimeToLiveRequest, pb.LeaseTimeToLiveResponse];
+  leaseLeases: [pb.LeaseLeasesRequest, pb.LeaseLeasesResponse];
+  status: [pb.StatusRequest, pb.StatusResponse];
+}
+
+export type Method = keyof Calls;
+export type Request<M extends Method> = Calls[M][0];
+export type Response<M extends Method> = Calls[M][1];
+
+export interface BackendOptions extends CallOptions {
+  /** The request may be sent again when its outcome is unknown. Reads always may. */
+  readonly isIdempotent?: boolean;
+}
+
+/** Where a client's requests go: to a replica in this process, or to servers. */
+export interface Backend {
+  call<M extends Method>(method: M, request: Request<M>, options: BackendOptions): Promise<Response<M>>;
+  /** Yields the events from `startRevision` on, in whole revisions and without gaps. Throws `compacted` otherwise. */
+  watch(request: pb.WatchCreateRequest, signal: AbortSignal): AsyncIterable<Event[]>;
+  close(): Promise<void>;
+}
+
+/** Whether the request changes nothing. */
+export function isRead(method: Method, request: object): boolean {
+  if (method !== 'txn') return ['range', 'leaseTimeToLive', 'leaseLeases', 'status'].includes(method);
+  const { success, failure } = request as pb.TxnRequest;
+  const reads = ({ request }: pb.RequestOp): boolean => request?.$case === 'requestRange';
+  return success.every(reads) && failure.every(reads);
+}
+
+/** A header that has only its revision, as inside a transaction. */
+export function headerAt(revision: number): pb.ResponseHeader {
+  return { clusterId: 0n, memberId: 0n, revision: BigInt(revision), raftTerm: 0n };
+}
+
+/** A random lease id. It is positive, as etcd's own are. */
+export function newLeaseId(): bigint {
+  return (randomBytes(8).readBigUInt64BE() >> 2n) | (1n << 62n);
+}
+
+export const noBytes: Buffer = Buffer.alloc(0);
+
+/** The keys from `from` up to but excluding `to`. Inside the store, bytes are Latin-1 strings, which sort as bytes do. */
+export interface Span {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Sorts after every Latin-1 string. */
+const afterAll = '\u0100';
+
+export function spanOf({ key, rangeEnd }: { readonly key: Buffer; readonly rangeEnd: Buffer }): Span {
+  const [from, end] = [key.toString('latin1'), rangeEnd.toString('latin1')];
+  return { from, to: end === '' ? `${from}\0` : end === '\0' ? afterAll : end };
+}
+
+export function includes({ from, to }: Span, key: string): boolean {
+  return from <= key && key < to;
+}

@@ -1,0 +1,175 @@
+import type { handleUnaryCall, Metadata, ServerDuplexStream, ServiceDefinition } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
+import { rightsOf, type Rights } from '@synod/rpc/internal/access/rights';
+import type { GrpcService } from '@synod/rpc/server';
+import { EtcdError, statusOf } from '../errors.js';
+import type { KvNode } from '../node/kv-node.js';
+import { WatchStream } from '../node/watch-stream.js';
+import { pb, type Method, type Request, type Response } from '../protocol.js';
+import { demandKeys, demandTxn } from './rights.js';
+
+/** How long a request waits for a majority, as in etcd. */
+const callOptions = { timeoutMs: 7_000 };
+/** How often an idle watcher that asked for it gets the revision. */
+const progressMs = 5_000;
+/** A stream is not read while so many of its requests wait for their response. */
+const maxWaiting = 1_024;
+
+type Duplex = ServerDuplexStream<unknown, unknown>;
+/** Throws if the caller may not make the request. Returns the leases whose keys it must have the same right for. */
+type Check<M extends Method> = (rights: Rights, request: Request<M>) => readonly bigint[] | void;
+
+/** Serves etcd's protocol from a node. */
+export class EtcdServices {
+  readonly services: readonly GrpcService[];
+  readonly #node: KvNode;
+  readonly #streams = new Map<Duplex, WatchStream | undefined>();
+  readonly #timer: NodeJS.Timeout;
+  #hasMajority: boolean;
+
+  /** `scheme`: that of the links between the servers. */
+  constructor(node: KvNode, scheme: string) {
+    this.#node = node;
+    this.#hasMajority = node.replica.status().hasMajority;
+    node.replica.on('majority', ({ hasMajority }) => {
+      this.#hasMajority = hasMajority;
+      for (const call of this.#streams.keys()) if (this.#lacksLeader(call)) this.#fail(call, new EtcdError('noLeader'));
+    });
+    this.#timer = setInterval(() => this.#streams.forEach((stream) => stream?.reportProgress()), progressMs).unref();
+    const memberList: handleUnaryCall<pb.MemberListRequest, pb.MemberListResponse> = ({ request }, respond) => {
+      (request.linearizable ? node.replica.sync(callOptions) : Promise.resolve()).then(
+        () => respond(null, { header: node.header(0), members: node.members(scheme) }),
+        (error) => respond(statusOf(error)),
+      );
+    };
+    const alarm: handleUnaryCall<pb.AlarmRequest, pb.AlarmResponse> = ({ request }, respond) => {
+      if (request.action === pb.AlarmRequest_AlarmAction.GET) respond(null, { header: node.header() });
+      else respond({ code: status.UNIMPLEMENTED, details: 'Synod has no alarms to raise or clear' });
+    };
+    this.services = [
+      service('KV', pb.KVService, {
+        range: this.#unary('range', (rights, request) => demandKeys(rights, 'read', request)),
+        put: this.#unary('put', (rights, request) => (demandKeys(rights, 'write', request), [request.lease])),
+        deleteRange: this.#unary('deleteRange', (rights, request) => demandKeys(rights, 'write', request)),
+        txn: this.#unary('txn', demandTxn),
+        compact: this.#unary('compact'),
+      }),
+      service('Watch', pb.WatchService, { watch: this.#watch }),
+      service('Lease', pb.LeaseService, {
+        leaseGrant: this.#unary('leaseGrant'),
+        leaseRevoke: this.#unary('leaseRevoke', (_, { ID }) => [ID]),
+        leaseKeepAlive: this.#keepAlive,
+        leaseTimeToLive: this.#unary('leaseTimeToLive', (_, { ID, keys }) => (keys ? [ID] : [])),
+        leaseLeases: this.#unary('leaseLeases'),
+      }),
+      service('Cluster', pb.ClusterService, { memberList }),
+      service('Maintenance', pb.MaintenanceService, { status: this.#unary('status'), alarm }),
+    ];
+  }
+
+  /** Ends all streams, so that their clients go to another server. */
+  close(): void {
+    clearInterval(this.#timer);
+    for (const call of this.#streams.keys()) this.#fail(call, new EtcdError('noLeader'));
+  }
+
+  #unary<M extends Method>(method: M, check?: Check<M>): handleUnaryCall<Request<M>, Response<M>> {
+    const handle = async (call: Parameters<handleUnaryCall<Request<M>, unknown>>[0]): Promise<Response<M>> => {
+      if (this.#lacksLeader(call)) throw new EtcdError('noLeader');
+      const rights = rightsOf(call);
+      const leases = (!rights.allows('write', '*') && check?.(rights, call.request)) || [];
+      for (const ID of new Set(leases)) {
+        if (ID === 0n) continue;
+        const { keys } = await this.#node.call('leaseTimeToLive', { ID, keys: true }, callOptions);
+        for (const key of keys) demandKeys(rights, method === 'leaseTimeToLive' ? 'read' : 'write', { key });
+      }
+      return this.#node.call(method, call.request, callOptions);
+    };
+    return (call, respond) => {
+      handle(call).then(
+        (response) => respond(null, response),
+        (error) => respond(statusOf(error)),
+      );
+    };
+  }
+
+  readonly #watch = (call: ServerDuplexStream<pb.WatchRequest, pb.WatchResponse>): void => {
+    const stream: WatchStream = new WatchStream(this.#node, {
+      send: (response, taken) => {
+        if (!this.#streams.has(call)) return;
+        call.write(response, () => {
+          taken();
+          if (!stream.isFull) call.resume();
+        });
+      },
+    });
+    if (!this.#open(call, stream)) return;
+    // The watchers go on after the client's last request.
+    call.on('data', ({ requestUnion: request }: pb.WatchRequest) => {
+      if (!this.#streams.has(call)) return;
+      if (request?.$case === 'createRequest') {
+        try {
+          demandKeys(rightsOf(call), 'read', request.value);
+        } catch (error) {
+          return stream.refuse(`rpc error: code = PermissionDenied desc = ${statusOf(error).details}`);
+        }
+        stream.create(request.value);
+      } else if (request?.$case === 'cancelRequest') {
+        stream.cancel(request.value.watchId);
+      } else if (request && stream.isAhead) {
+        // A revision that the client has passed on another server would make it resume too early.
+        this.#node.replica.sync(callOptions).then(
+          () => stream.requestProgress(),
+          () => {},
+        );
+      } else if (request) {
+        stream.requestProgress();
+      }
+      if (stream.isFull) call.pause();
+    });
+  };
+
+  readonly #keepAlive = (call: ServerDuplexStream<pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse>): void => {
+    if (!this.#open(call)) return;
+    let responded = Promise.resolve();
+    let waiting = 0;
+    const taken = (): void => void (--waiting < maxWaiting && call.resume());
+    call.on('data', (request: pb.LeaseKeepAliveRequest) => {
+      if (++waiting >= maxWaiting) call.pause();
+      const renewed = this.#node.call('leaseKeepAlive', request, callOptions).catch((error) => this.#fail(call, error));
+      responded = Promise.all([renewed, responded]).then(([response]) => {
+        if (response && this.#streams.has(call)) call.write(response, taken);
+      });
+    });
+    call.on('end', () => void responded.then(() => this.#streams.delete(call) && call.end()));
+  };
+
+  /** Returns false if the call was refused. */
+  #open(call: Duplex, stream?: WatchStream): boolean {
+    this.#streams.set(call, stream);
+    call.once('cancelled', () => {
+      this.#streams.delete(call);
+      stream?.close();
+    });
+    if (this.#lacksLeader(call)) this.#fail(call, new EtcdError('noLeader'));
+    return this.#streams.has(call);
+  }
+
+  #fail(call: Duplex, error: unknown): void {
+    this.#streams.get(call)?.close();
+    if (this.#streams.delete(call)) call.emit('error', statusOf(error));
+  }
+
+  /** With the metadata `hasleader`, a client asks to be sent away from a server that is cut off. */
+  #lacksLeader({ metadata }: { readonly metadata: Metadata }): boolean {
+    return !this.#hasMajority && metadata.get('hasleader')[0] === 'true';
+  }
+}
+
+function service(
+  name: string,
+  definition: ServiceDefinition,
+  implementation: GrpcService['implementation'],
+): GrpcService {
+  return { name: `etcdserverpb.${name}`, definition, implementation };
+}

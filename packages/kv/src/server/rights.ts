@@ -1,0 +1,30 @@
+// Applies a client's access rules to requests. Each function throws `SynodError` `permission_denied`.
+import type { Rights } from '@synod/rpc/internal/access/rights';
+import { noBytes, type pb } from '../protocol.js';
+
+interface Keys {
+  readonly key: Buffer;
+  readonly rangeEnd?: Buffer;
+}
+
+/** A range needs a rule for a prefix that covers all of it, whichever keys exist. */
+export function demandKeys(rights: Rights, right: 'read' | 'write', { key, rangeEnd = noBytes }: Keys): void {
+  if (rangeEnd.length === 0) return rights.demand(right, key.toString());
+  let shared = 0;
+  while (shared < key.length && key[shared] === rangeEnd[shared]) shared++;
+  // The keys with the prefix "ab" end at "ac".
+  const endsPrefix = rangeEnd.length === shared + 1 && rangeEnd[shared] === key[shared]! + 1;
+  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  rights.demand(right, `${key.toString('utf8', 0, isOpen ? 0 : shared + Number(endsPrefix))}*`);
+}
+
+/** Checks both branches of a transaction. Returns the leases that it may attach keys to. */
+export function demandTxn(rights: Rights, { compare, success, failure }: pb.TxnRequest): bigint[] {
+  for (const keys of compare) demandKeys(rights, 'read', keys);
+  return [...success, ...failure].flatMap(({ request }) => {
+    if (!request) return [];
+    if (request.$case === 'requestTxn') return demandTxn(rights, request.value);
+    demandKeys(rights, request.$case === 'requestRange' ? 'read' : 'write', request.value);
+    return request.$case === 'requestPut' ? [request.value.lease] : [];
+  });
+}

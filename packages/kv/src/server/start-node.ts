@@ -1,0 +1,77 @@
+import { addressPattern } from '@synod/cluster/vocabulary';
+import { SynodError } from '@synod/kernel';
+import { startReplica } from '@synod/replica';
+import { openClientPort, type ClientPort } from '@synod/server/embed';
+import { KvNode } from '../node/kv-node.js';
+import type { EmbeddedOptions } from '../options.js';
+import { commandCodec, format } from '../store/commands.js';
+import { EtcdServices } from './etcd-services.js';
+
+const defaults = { quotaBytes: 512 << 20, keepRevisions: 100_000 };
+/** etcd's clients keep a stream open for each watch, and expect the server to take them all. */
+const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemoryMiB: 512 };
+/** How long a stop waits for the calls of clients. */
+const graceMs = 1_000;
+
+export interface StartedNode {
+  readonly node: KvNode;
+  readonly clientAddress: string | undefined;
+  readonly stop: () => Promise<void>;
+}
+
+/** Starts the replica and the client port. Rejects as `startReplica` does. */
+export async function startNode(options: Omit<EmbeddedOptions, 'timeoutMs'>): Promise<StartedNode> {
+  const { client, advertiseClient, clientCertificate, ...rest } = options;
+  const { quotaBytes = defaults.quotaBytes, keepRevisions = defaults.keepRevisions, ...replicaOptions } = rest;
+  const { cluster, id, tls, access } = options;
+  const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 1;
+  const isAddress = (value: unknown): boolean => typeof value === 'string' && addressPattern.test(value);
+  const demand = (name: keyof typeof options, holds: boolean, must: string): void => {
+    if (holds || options[name] === undefined) return;
+    throw new SynodError('config', `${name}: must ${must}, got ${JSON.stringify(options[name])}`);
+  };
+  demand('quotaBytes', isCount(quotaBytes), 'be a whole number of at least 1');
+  demand('keepRevisions', isCount(keepRevisions) || keepRevisions === Infinity, 'be at least 1, or Infinity');
+  demand('client', isAddress(String(client).replace(/:0$/, ':1')), 'be host:port, for example 127.0.0.1:2379');
+  demand('advertiseClient', isAddress(advertiseClient), 'be host:port, for example db1.example.com:2379');
+  demand('clientCertificate', ['required', 'optional'].includes(clientCertificate!), 'be required or optional');
+  demand('clientCertificate', tls !== undefined, 'go with tls');
+
+  const node = new KvNode({ cluster, id, quotaBytes, keepRevisions });
+  const { apply, snapshot, restore } = node;
+  const replica = await startReplica({
+    ...replicaOptions,
+    apply,
+    snapshot,
+    restore,
+    codec: commandCodec,
+    version: format,
+  });
+  node.attach(replica);
+  if (client === undefined) return { node, clientAddress: undefined, stop: () => replica.stop() };
+
+  const scheme = tls ? 'https' : 'http';
+  const etcd = new EtcdServices(node, scheme);
+  const events = { add: replica.log.bind(replica) };
+  let port: ClientPort | undefined;
+  let stopped: Promise<void> | undefined;
+  const stop = (): Promise<void> =>
+    (stopped ??= (async () => {
+      etcd.close();
+      await port?.close(graceMs);
+      await replica.stop();
+    })());
+  try {
+    const { services } = etcd;
+    port = await openClientPort({ address: client, services, limits, id, tls, access, clientCertificate, events });
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  void replica.ended.then(stop);
+  const peerAddress = options.address ?? options.servers!.find((server) => server.id === id)!.address;
+  const reachable = port.address.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, () => peerAddress.replace(/:\d+$/, ''));
+  node.clientUrl = `${scheme}://${advertiseClient ?? reachable}`;
+  replica.log('info', 'client-port-open', `serving etcd's protocol on ${port.address}`, { address: port.address });
+  return { node, clientAddress: port.address, stop };
+}

@@ -1,0 +1,59 @@
+import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
+import type { Codec } from '@synod/replica';
+import { pb, type Request } from '../protocol.js';
+
+/** Names the format of commands and snapshots, and the behaviour of `apply`. */
+export const format = 'kv-1';
+
+/** The requests that are logged. A request's place here is its type in the log. */
+const requests = [
+  ['put', pb.PutRequest],
+  ['deleteRange', pb.DeleteRangeRequest],
+  ['txn', pb.TxnRequest],
+  ['compact', pb.CompactionRequest],
+  ['leaseGrant', pb.LeaseGrantRequest],
+  ['leaseRevoke', pb.LeaseRevokeRequest],
+  ['leaseKeepAlive', pb.LeaseKeepAliveRequest],
+] as const;
+const [expireType, advertiseType] = [7, 8];
+
+export type LoggedMethod = (typeof requests)[number][0];
+
+/** A client's request. It carries the quota of the server that took it, so that all servers judge it alike. */
+type RequestCommand = {
+  [M in LoggedMethod]: { readonly type: M; readonly request: Request<M>; readonly quotaBytes: number };
+}[LoggedMethod];
+
+/** What the state machine applies. */
+export type Command =
+  | RequestCommand
+  /** Revokes a lease, unless it has been renewed since the command with the index `renewal`. */
+  | { readonly type: 'expire'; readonly id: bigint; readonly renewal: number }
+  /** Records where clients reach a server. */
+  | { readonly type: 'advertise'; readonly server: string; readonly url: string };
+
+/** The stored form of commands. */
+export const commandCodec: Codec<Command> = {
+  encode(command) {
+    const writer = new ByteWriter();
+    if (command.type === 'expire') {
+      return writer.number(expireType).uint64(BigInt.asUintN(64, command.id)).number(command.renewal).finish();
+    }
+    if (command.type === 'advertise')
+      return writer.number(advertiseType).text(command.server).text(command.url).finish();
+    const type = requests.findIndex(([name]) => name === command.type);
+    const request = requests[type]![1].encode(command.request as never).finish();
+    return writer.number(type).number(command.quotaBytes).raw(request).finish();
+  },
+  decode(bytes) {
+    const reader = new ByteReader(bytes);
+    const type = reader.number();
+    if (type === expireType)
+      return { type: 'expire', id: BigInt.asIntN(64, reader.uint64()), renewal: reader.number() };
+    if (type === advertiseType) return { type: 'advertise', server: reader.text(), url: reader.text() };
+    const [name, message] = requests[type] ?? [];
+    if (!message) throw new SynodError('corrupt', `${type} is not a type of command in ${format}`);
+    const quotaBytes = reader.number();
+    return { type: name, quotaBytes, request: message.decode(bytes.subarray(reader.at)) } as Command;
+  },
+};

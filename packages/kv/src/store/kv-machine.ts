@@ -1,0 +1,181 @@
+import { SynodError } from '@synod/kernel';
+import type { Position } from '@synod/replica';
+import type { Refusal } from '../errors.js';
+import { headerAt, spanOf, type pb, type Response } from '../protocol.js';
+import type { Command, LoggedMethod } from './commands.js';
+import { holds, range, refuseRange } from './reads.js';
+import { overheadBytes, toKeyValue, type Change } from './revisions.js';
+import { emptyState, readSnapshot, record, writeSnapshot, type Lease, type State } from './state.js';
+
+/** etcd's bounds, in seconds. A shorter TTL is raised. */
+const [minTtl, maxTtl] = [2, 9_000_000_000];
+
+/** The branch that a transaction takes, with those of the transactions in it. */
+interface Plan {
+  readonly succeeded: boolean;
+  readonly steps: readonly (Step | { readonly $case: 'requestTxn'; readonly value: Plan })[];
+}
+type Step = Exclude<pb.RequestOp['request'], undefined | { $case: 'requestTxn' }>;
+
+/**
+ * etcd's data model as a deterministic state machine for a replica. It has no clock: a lease ends only by a command.
+ * Requests must have passed the checks in `validate.ts`. A refused one returns its `Refusal`, and changes nothing.
+ */
+export class KvMachine {
+  /** For reading. `restore` replaces it. */
+  state: State = emptyState();
+
+  /** The size that the quota limits. */
+  get bytes(): number {
+    return this.state.store.bytes + this.state.leases.size * overheadBytes;
+  }
+
+  apply(command: Command, { index }: Pick<Position, 'index'>): Response<LoggedMethod> | Refusal | undefined {
+    const { store, leases, clientUrls } = this.state;
+    const next = store.revision + 1;
+    switch (command.type) {
+      case 'put': {
+        const { request, quotaBytes } = command;
+        if (this.#exceeds(quotaBytes, this.#costOf(request))) return 'noSpace';
+        if (request.lease !== 0n && !leases.has(request.lease)) return 'leaseNotFound';
+        return this.#refusePut(request) ?? this.#put(request, next);
+      }
+      case 'deleteRange':
+        return this.#deleteRange(command.request, next);
+      case 'txn':
+        return this.txn(command.request, command.quotaBytes);
+      case 'compact': {
+        const { revision } = command.request;
+        if (revision <= store.compacted) return 'compacted';
+        if (revision > store.revision) return 'futureRevision';
+        store.compact(Number(revision));
+        return { header: headerAt(store.revision) };
+      }
+      case 'leaseGrant': {
+        const { ID, TTL } = command.request;
+        if (this.#exceeds(command.quotaBytes, overheadBytes)) return 'noSpace';
+        if (TTL > maxTtl) return 'ttlTooLarge';
+        if (leases.has(ID)) return 'leaseExists';
+        const ttl = Math.max(minTtl, Number(TTL));
+        leases.set(ID, { id: ID, ttl, renewal: index, keys: new Set() });
+        return { header: headerAt(store.revision), ID, TTL: BigInt(ttl), error: '' };
+      }
+      case 'leaseKeepAlive': {
+        const { ID } = command.request;
+        const lease = leases.get(ID);
+        if (lease) lease.renewal = index;
+        return { header: headerAt(store.revision), ID, TTL: BigInt(lease?.ttl ?? 0) };
+      }
+      case 'leaseRevoke': {
+        const lease = leases.get(command.request.ID);
+        return lease ? this.#revoke(lease, next) : 'leaseNotFound';
+      }
+      case 'expire': {
+        const lease = leases.get(command.id);
+        return lease?.renewal === command.renewal ? this.#revoke(lease, next) : undefined;
+      }
+      case 'advertise':
+        return void clientUrls.set(command.server, command.url);
+      default:
+        throw new SynodError('corrupt', 'the log holds a command of another application');
+    }
+  }
+
+  range(request: pb.RangeRequest): pb.RangeResponse | Refusal {
+    return refuseRange(this.state.store, request) ?? range(this.state.store, request);
+  }
+
+  /** Outside `apply`, call it only for a transaction that changes nothing. */
+  txn(request: pb.TxnRequest, quotaBytes = Infinity): pb.TxnResponse | Refusal {
+    const { store } = this.state;
+    const plan = this.#plan(request);
+    const steps = stepsOf(plan);
+    const puts = steps.flatMap((step) => (step.$case === 'requestPut' ? [step.value] : []));
+    const cost = puts.reduce((sum, put) => sum + this.#costOf(put), 0);
+    let refusal: Refusal | undefined = this.#exceeds(quotaBytes, cost) ? 'noSpace' : undefined;
+    for (const put of puts) refusal ??= this.#refusePut(put);
+    for (const step of steps) if (step.$case === 'requestRange') refusal ??= refuseRange(store, step.value);
+    return refusal ?? { ...this.#run(plan, store.revision + 1), header: headerAt(store.revision) };
+  }
+
+  snapshot(): AsyncIterable<Uint8Array> {
+    return writeSnapshot(this.state);
+  }
+
+  async restore(data: AsyncIterable<Uint8Array>): Promise<void> {
+    this.state = await readSnapshot(data);
+  }
+
+  /** All comparisons see the state before the transaction, those of nested transactions too. */
+  #plan({ compare, success, failure }: pb.TxnRequest): Plan {
+    const succeeded = compare.every((each) => holds(this.state.store, each));
+    const steps = (succeeded ? success : failure).map(({ request }) =>
+      request!.$case === 'requestTxn' ? { $case: request!.$case, value: this.#plan(request!.value) } : request!,
+    );
+    return { succeeded, steps };
+  }
+
+  #run({ succeeded, steps }: Plan, revision: number): pb.TxnResponse {
+    const responses = steps.map((step): pb.ResponseOp => {
+      switch (step.$case) {
+        case 'requestRange':
+          return { response: { $case: 'responseRange', value: range(this.state.store, step.value) } };
+        case 'requestPut':
+          return { response: { $case: 'responsePut', value: this.#put(step.value, revision) } };
+        case 'requestDeleteRange':
+          return { response: { $case: 'responseDeleteRange', value: this.#deleteRange(step.value, revision) } };
+        case 'requestTxn':
+          return { response: { $case: 'responseTxn', value: this.#run(step.value, revision) } };
+      }
+    });
+    return { header: headerAt(0), succeeded, responses };
+  }
+
+  #costOf({ key, value, ignoreValue }: pb.PutRequest): number {
+    const kept = ignoreValue ? this.state.store.get(key.toString('latin1'))?.value : undefined;
+    return key.length + (kept ?? value).length + overheadBytes;
+  }
+
+  #exceeds(quotaBytes: number, cost: number): boolean {
+    return cost > 0 && this.bytes + cost > quotaBytes;
+  }
+
+  #refusePut({ key, lease, ignoreValue, ignoreLease }: pb.PutRequest): Refusal | undefined {
+    if ((ignoreValue || ignoreLease) && !this.state.store.get(key.toString('latin1'))) return 'keyNotFound';
+    return lease !== 0n && !this.state.leases.has(lease) ? 'leaseNotFound' : undefined;
+  }
+
+  #put(request: pb.PutRequest, mod: number): pb.PutResponse {
+    const key = request.key.toString('latin1');
+    const previous = this.state.store.get(key);
+    const value = request.ignoreValue && previous ? previous.value : request.value.toString('latin1');
+    const lease = request.ignoreLease && previous ? previous.lease : request.lease;
+    const [create, version] = previous ? [previous.create, previous.version + 1] : [mod, 1];
+    record(this.state, { key: previous?.key ?? key, value, create, mod, version, lease }, previous);
+    return { header: headerAt(mod), prevKv: request.prevKv && previous ? toKeyValue(previous) : undefined };
+  }
+
+  #deleteRange(request: pb.DeleteRangeRequest, revision: number): pb.DeleteRangeResponse {
+    const { store } = this.state;
+    const found: Change[] = [];
+    store.forEach(spanOf(request), store.revision, (change) => found.push(change));
+    for (const change of found) this.#delete(change, revision);
+    const prevKvs = request.prevKv ? found.map((change) => toKeyValue(change)) : [];
+    return { header: headerAt(store.revision), deleted: BigInt(found.length), prevKvs };
+  }
+
+  #revoke(lease: Lease, revision: number): pb.LeaseRevokeResponse {
+    const { store, leases } = this.state;
+    for (const key of [...lease.keys].sort()) this.#delete(store.get(key)!, revision);
+    leases.delete(lease.id);
+    return { header: headerAt(store.revision) };
+  }
+
+  #delete(previous: Change, mod: number): void {
+    record(this.state, { key: previous.key, value: '', create: 0, mod, version: 0, lease: 0n }, previous);
+  }
+}
+
+function stepsOf({ steps }: Plan): Step[] {
+  return steps.flatMap((step) => (step.$case === 'requestTxn' ? stepsOf(step.value) : [step]));
+}

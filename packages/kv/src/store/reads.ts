@@ -1,0 +1,81 @@
+// Ranges and comparisons, with etcd's results in every corner.
+import type { Refusal } from '../errors.js';
+import { headerAt, pb, spanOf } from '../protocol.js';
+import { toKeyValue, type Change, type Revisions } from './revisions.js';
+
+const { RangeRequest_SortOrder: Order, RangeRequest_SortTarget: SortTarget } = pb;
+const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = pb;
+
+const sortFields: Partial<Record<number, keyof Change>> = {
+  [SortTarget.VERSION]: 'version',
+  [SortTarget.CREATE]: 'create',
+  [SortTarget.MOD]: 'mod',
+  [SortTarget.VALUE]: 'value',
+};
+
+/** For each target, the field of the key and the field of the request. */
+const comparedFields: Partial<Record<number, readonly [keyof Change, string]>> = {
+  [Target.VERSION]: ['version', 'version'],
+  [Target.CREATE]: ['create', 'createRevision'],
+  [Target.MOD]: ['mod', 'modRevision'],
+  [Target.VALUE]: ['value', 'value'],
+  [Target.LEASE]: ['lease', 'lease'],
+};
+
+const missing: Change = { key: '', value: '', create: 0, mod: 0, version: 0, lease: 0n };
+
+/** Why the revision of a range cannot be read, if it cannot. */
+export function refuseRange(store: Revisions, { revision }: pb.RangeRequest): Refusal | undefined {
+  if (revision > store.revision) return 'futureRevision';
+  return revision > 0 && revision < store.compacted ? 'compacted' : undefined;
+}
+
+export function range(store: Revisions, request: pb.RangeRequest): pb.RangeResponse {
+  const { sortOrder, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
+  const limit = request.limit > 0 ? Number(request.limit) : Infinity;
+  const field = sortFields[request.sortTarget];
+  const isBounded = Boolean(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision);
+  // Without an order, etcd cuts the range before it sorts by another field than the key.
+  const needsAll = sortOrder === Order.DESCEND || (field !== undefined && (sortOrder !== Order.NONE || isBounded));
+  const wanted = request.countOnly ? 0 : needsAll ? Infinity : limit + 1;
+  const found: Change[] = [];
+  let count = 0;
+  store.forEach(spanOf(request), request.revision > 0 ? Number(request.revision) : store.revision, (change) => {
+    count++;
+    const isWithin =
+      !isBounded ||
+      (within(change.mod, minModRevision, maxModRevision) &&
+        within(change.create, minCreateRevision, maxCreateRevision));
+    if (isWithin && found.length < wanted) found.push(change);
+  });
+  const direction = sortOrder === Order.DESCEND ? -1 : 1;
+  if (field) found.sort((a, b) => direction * order(a[field], b[field]));
+  else if (direction < 0) found.reverse();
+  const kvs = found.slice(0, limit).map((change) => toKeyValue(change, request.keysOnly));
+  return { header: headerAt(store.revision), kvs, more: found.length > limit, count: BigInt(count) };
+}
+
+export function holds(store: Revisions, compare: pb.Compare): boolean {
+  const { result, target, targetUnion } = compare;
+  const [field, name] = comparedFields[target] ?? [];
+  const given = targetUnion && targetUnion.$case === name ? targetUnion.value : undefined;
+  const expected = typeof given === 'object' ? given.toString('latin1') : (given ?? (field === 'value' ? '' : 0));
+  const passes = (change: Change): boolean => {
+    const sign = field ? order(change[field], expected) : 0;
+    if (result === Result.EQUAL) return sign === 0;
+    if (result === Result.NOT_EQUAL) return sign !== 0;
+    if (result === Result.GREATER) return sign > 0;
+    return result !== Result.LESS || sign < 0;
+  };
+  let all: boolean | undefined;
+  store.forEach(spanOf(compare), store.revision, (change) => (all = all !== false && passes(change)));
+  return all ?? (field !== 'value' && passes(missing));
+}
+
+function within(revision: number, min: bigint, max: bigint): boolean {
+  return revision >= min && (max === 0n || revision <= max);
+}
+
+function order(a: Change[keyof Change], b: Change[keyof Change]): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}

@@ -1,0 +1,114 @@
+// The replicated state, and its snapshots.
+import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
+import { format } from './commands.js';
+import { Revisions, type Change } from './revisions.js';
+
+export interface Lease {
+  readonly id: bigint;
+  /** In seconds. */
+  readonly ttl: number;
+  /** The index of the command that granted or last renewed it. */
+  renewal: number;
+  readonly keys: Set<string>;
+}
+
+export interface State {
+  readonly store: Revisions;
+  readonly leases: Map<bigint, Lease>;
+  /** By server id. */
+  readonly clientUrls: Map<string, string>;
+}
+
+const frameBytes = 256 << 10;
+const records = { start: 0, lease: 1, clientUrl: 2, change: 3, end: 4 };
+
+export function emptyState(): State {
+  return { store: new Revisions(), leases: new Map(), clientUrls: new Map() };
+}
+
+/** Appends a change, and moves its key from the lease that it had to the one that it gets. */
+export function record({ store, leases }: State, change: Change, previous: Change | undefined): void {
+  if (previous?.lease) leases.get(previous.lease)?.keys.delete(change.key);
+  if (change.lease) leases.get(change.lease)?.keys.add(change.key);
+  store.append(change);
+}
+
+/**
+ * Captures the state at once, and encodes it while commands go on. The result is a sequence of frames, each a 32-bit
+ * length and whole records.
+ */
+export function writeSnapshot({ store, leases, clientUrls }: State): AsyncIterable<Uint8Array> {
+  const [changes, { revision, compacted }] = [store.capture(), store];
+  let writer = new ByteWriter().number(records.start).text(format);
+  for (const { id, ttl, renewal } of leases.values()) {
+    writer.number(records.lease).uint64(BigInt.asUintN(64, id)).number(ttl).number(renewal);
+  }
+  for (const [server, url] of clientUrls) writer.number(records.clientUrl).text(server).text(url);
+  function* frame(): Generator<Uint8Array> {
+    const [length, content] = [Buffer.alloc(4), writer.finish()];
+    length.writeUInt32BE(content.length);
+    writer = new ByteWriter();
+    yield* [length, content];
+  }
+  return (async function* () {
+    for (const { key, value, create, mod, version, lease } of changes) {
+      if (writer.length >= frameBytes) yield* frame();
+      writer.number(records.change).bytes(Buffer.from(key, 'latin1')).bytes(Buffer.from(value, 'latin1'));
+      writer.number(create).number(mod).number(version).uint64(BigInt.asUintN(64, lease));
+    }
+    writer
+      .number(records.end)
+      .number(revision)
+      .number(compacted + 1);
+    yield* frame();
+  })();
+}
+
+/** Throws `SynodError` `config` if the data is not a whole snapshot in this format. */
+export async function readSnapshot(data: AsyncIterable<Uint8Array>): Promise<State> {
+  const state = emptyState();
+  let rest = Buffer.alloc(0);
+  let last: number | undefined;
+  for await (const chunk of data) {
+    rest = Buffer.concat([rest, chunk]);
+    while (rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE()) {
+      const end = 4 + rest.readUInt32BE();
+      for (const reader = new ByteReader(rest.subarray(4, end)); reader.hasMore;) last = readRecord(reader, state);
+      rest = rest.subarray(end);
+    }
+  }
+  if (last !== records.end || rest.length > 0) throw foreign();
+  return state;
+}
+
+/** Returns the type of the record. */
+function readRecord(reader: ByteReader, state: State): number {
+  const { store, leases, clientUrls } = state;
+  const type = reader.number();
+  if (type === records.change) {
+    const [key, value] = [latin1(reader), latin1(reader)];
+    const [create, mod, version] = [reader.number(), reader.number(), reader.number()];
+    const lease = BigInt.asIntN(64, reader.uint64());
+    record(state, { key, value, create, mod, version, lease }, store.get(key));
+  } else if (type === records.lease) {
+    const id = BigInt.asIntN(64, reader.uint64());
+    leases.set(id, { id, ttl: reader.number(), renewal: reader.number(), keys: new Set() });
+  } else if (type === records.clientUrl) {
+    clientUrls.set(reader.text(), reader.text());
+  } else if (type === records.end) {
+    store.revision = reader.number();
+    store.compact(reader.number() - 1);
+  } else if (type !== records.start || reader.text() !== format) {
+    throw foreign();
+  }
+  return type;
+}
+
+function latin1(reader: ByteReader): string {
+  const { buffer, byteOffset, length } = reader.bytes();
+  return Buffer.from(buffer, byteOffset, length).toString('latin1');
+}
+
+function foreign(): SynodError {
+  return new SynodError('config', `it is not a snapshot of a key-value store in the format ${format}`);
+}

@@ -1,0 +1,50 @@
+import { GrpcHost, RefusalLog, ServerTls, type GrpcHostOptions, type ServerCertificates } from '@synod/rpc/server';
+import { AuditLog } from './access/audit-log.js';
+import { rolesFor } from './access/roles.js';
+import type { EventLog } from './observation/event-log.js';
+import type { ServerOptions } from './options.js';
+import { warnOfPlainText } from './tls.js';
+
+/** `id`, `tls` and `access` are those of the server. */
+export interface ClientPortOptions
+  extends Pick<ServerOptions, 'id' | 'tls' | 'access'>, Pick<GrpcHostOptions, 'address' | 'services' | 'limits'> {
+  /** Overrides the setting of `tls` for this port. */
+  readonly clientCertificate?: ServerCertificates['clientCertificate'];
+  /** Receives refused connections, denials and admin calls. */
+  readonly events: Pick<EventLog, 'add'>;
+}
+
+export type ClientPort = Pick<GrpcHost, 'address' | 'setServing' | 'close'>;
+
+/**
+ * Opens a second port of a server, for clients only, with the server's certificates and access rules. Peers have no role
+ * there. Rejects with `SynodError` `config`.
+ */
+export async function openClientPort(options: ClientPortOptions): Promise<ClientPort> {
+  const { id, tls: given, access, clientCertificate, events, address, services, limits } = options;
+  const roleOf = rolesFor({ cluster: { id: '', servers: [] }, tls: given, access }, () => []);
+  const certificates = (): ServerCertificates => {
+    const current = typeof given === 'function' ? given() : given!;
+    return { ...current, clientCertificate: clientCertificate ?? current.clientCertificate };
+  };
+  // The server's own port logs renewals and expiry already.
+  const tls = given && new ServerTls(certificates, id, () => {});
+  const audit = new AuditLog(events);
+  const refusals = new RefusalLog((...event) => events.add(...event));
+  try {
+    const host = await GrpcHost.listen({ address, services, limits, tls, refusals, access: { roleOf, audit } });
+    if (!tls) warnOfPlainText(host, events);
+    return {
+      address: host.address,
+      setServing: (isServing) => host.setServing(isServing),
+      async close(graceMs) {
+        await host.close(graceMs);
+        tls?.close();
+        audit.flush();
+      },
+    };
+  } catch (error) {
+    tls?.close();
+    throw error;
+  }
+}
