@@ -1,0 +1,145 @@
+// Synod's servers and etcd as processes, on free ports and in temporary directories.
+import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { appendFile, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { freeAddresses, newPlace, ServerWorkspace, type Place, type ServerProcess } from '@synod/server/testing';
+import { ForeignClient, type Certificates } from './foreign-client.js';
+
+const bin = fileURLToPath(new URL('../bin/synod-kv-server.js', import.meta.url));
+const setpriv = '/usr/bin/setpriv';
+const electionTimeoutMs = 60_000;
+
+export interface ServersOptions {
+  /** More flags for every server. */
+  readonly flags?: readonly string[];
+  /** More lines for `cluster.yaml`. */
+  readonly yaml?: string;
+  /** What `leader` connects with, if the servers use TLS. */
+  readonly tls?: Certificates;
+}
+
+/** The servers S1 to Sn of the cluster `test`. Call `close` at the end. */
+export class Servers extends ServerWorkspace {
+  readonly ids: readonly string[];
+  /** The client ports as `host:port`, in the order of `ids`. */
+  readonly endpoints: readonly string[];
+  readonly #options: ServersOptions;
+  readonly #running = new Map<string, ServerProcess>();
+
+  /** Writes the configuration, and starts nothing. */
+  static async make(count: number, options: ServersOptions = {}): Promise<Servers> {
+    const servers = new Servers(await newPlace(count), await freeAddresses(count), options);
+    await appendFile(servers.configFile, `${options.yaml ?? ''}\n`);
+    return servers;
+  }
+
+  /** Starts all servers, and waits until they have a leader. */
+  static async start(count: number, options: ServersOptions = {}): Promise<Servers> {
+    const servers = await Servers.make(count, options);
+    try {
+      await Promise.all(servers.ids.map((id) => servers.start(id)));
+      await servers.leader();
+      return servers;
+    } catch (error) {
+      await servers.close();
+      throw error;
+    }
+  }
+
+  private constructor(place: Place, endpoints: readonly string[], options: ServersOptions) {
+    super(place, bin);
+    this.ids = place.cluster.servers.map(({ id }) => id);
+    this.endpoints = endpoints;
+    this.#options = options;
+  }
+
+  endpointOf(id: string): string {
+    return this.endpoints[this.ids.indexOf(id)]!;
+  }
+
+  /** Starts or restarts a server, and waits until its client port is open. */
+  async start(id: string, ...flags: string[]): Promise<ServerProcess> {
+    const server = this.spawn(id, '--client', this.endpointOf(id), ...(this.#options.flags ?? []), ...flags);
+    this.#running.set(id, server);
+    await server.logged('client-port-open');
+    return server;
+  }
+
+  async kill(id: string, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    const server = this.#running.get(id)!;
+    this.#running.delete(id);
+    await server.kill(signal);
+  }
+
+  /** Waits until all running servers name the same one of them as the leader, and returns its id. */
+  async leader(): Promise<string> {
+    const ids = [...this.#running.keys()];
+    const clients = ids.map((id) => new ForeignClient(this.endpointOf(id), this.#options.tls));
+    try {
+      for (const deadline = Date.now() + electionTimeoutMs; ; await sleep(50)) {
+        const all = await Promise.all(clients.map((client) => client.call('Maintenance.Status')));
+        const leader = all.findIndex(({ header }) => header && all.every(({ leader }) => leader === header.member_id));
+        if (leader >= 0) return ids[leader]!;
+        if (Date.now() > deadline) throw new Error(`the servers agree on no leader: ${JSON.stringify(all)}`);
+      }
+    } finally {
+      for (const client of clients) client.close();
+    }
+  }
+}
+
+/** Whether `etcd` and `etcdctl` are on the `PATH`. Tests that need them are skipped otherwise. */
+export const hasEtcd: boolean = ['etcd', 'etcdctl'].every((name) => spawnSync(name, ['--help']).status === 0);
+if (!hasEtcd) process.stderr.write('etcd and etcdctl are not installed: the tests that need them are skipped\n');
+
+/** Starts `etcd` or `etcdctl` without the caller's settings for them. It dies with this process where it can. */
+export function spawnEtcd(program: 'etcd' | 'etcdctl', args: readonly string[]): ChildProcessWithoutNullStreams {
+  const [command, ...rest] = [...(existsSync(setpriv) ? [setpriv, '--pdeathsig', 'KILL', '--'] : []), program, ...args];
+  // etcd 3.4 starts on ARM only with this variable.
+  const arch = process.arch === 'arm64' ? { ETCD_UNSUPPORTED_ARCH: 'arm64' } : {};
+  return spawn(command!, rest, { env: { PATH: process.env.PATH, ...arch } });
+}
+
+export interface Etcd {
+  /** `host:port` */
+  readonly endpoint: string;
+  close(): Promise<void>;
+}
+
+/** Starts a cluster of one etcd server, and waits until it serves reads. */
+export async function startEtcd(...flags: string[]): Promise<Etcd> {
+  const [endpoint, peer] = (await freeAddresses(2)) as [string, string];
+  const directory = await mkdtemp(join(tmpdir(), 'synod-etcd-'));
+  const child = spawnEtcd('etcd', [
+    ...[`--data-dir=${directory}`, `--initial-cluster=default=http://${peer}`],
+    ...[`--listen-client-urls=http://${endpoint}`, `--advertise-client-urls=http://${endpoint}`],
+    ...[`--listen-peer-urls=http://${peer}`, `--initial-advertise-peer-urls=http://${peer}`],
+    ...flags,
+  ]);
+  let log = '';
+  child.stdout.resume();
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (log = (log + text).slice(-2_000)));
+  const ended = once(child, 'close');
+  const close = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await ended;
+    await rm(directory, { recursive: true, force: true });
+  };
+  const client = new ForeignClient(endpoint);
+  const isServing = async (): Promise<boolean> => {
+    for (const deadline = Date.now() + electionTimeoutMs; Date.now() < deadline; await sleep(50)) {
+      if (child.exitCode !== null) break;
+      if (!(await client.call('KV.Range', { key: Buffer.of(0) })).error) return true;
+    }
+    return false;
+  };
+  const hasStarted = await Promise.race([isServing(), ended.then(() => false)]).finally(() => client.close());
+  if (hasStarted) return { endpoint, close };
+  await close();
+  throw new Error(`etcd did not start: ${log}`);
+}
