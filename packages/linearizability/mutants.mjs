@@ -106,6 +106,22 @@ export const mutants = [
     killedBy: { file: check, test: 'beyond the limits the answer is unknown' },
   },
   {
+    name: 'a mismatch that is ignored',
+    rule: 'the register certainly held another value',
+    file: 'src/register-model.ts',
+    find: 'return content === expected ? undefined : content;',
+    replace: 'return content;',
+    killedBy: { file: 'src/check-updates.test.ts', test: 'a failed cas says nothing about the register' },
+  },
+  {
+    name: 'a part of a history without the writes of unknown outcome that it may need',
+    rule: 'an order that explains the whole also explains the part',
+    file: 'src/check-updates.ts',
+    find: 'endOf(it) >= horizon &&',
+    replace: "it.outcome === 'ok' && endOf(it) >= horizon &&",
+    killedBy: { file: 'src/check-updates.test.ts', test: 'a counterexample holds the reads that prove it' },
+  },
+  {
     name: 'tags compared by writer as text',
     rule: 'S2 before S10',
     file: 'src/check-tags.ts',

@@ -105,7 +105,7 @@ describe('--json says on stdout what failed, as one object, beside the message o
 
   test('not where --json is no flag', async () => {
     expect(await main(['check', '--', '--json'])).toBe(exitCodes.usage);
-    expect(output.stderr).toBe('synod: --json: no such file; expected a history (JSON lines)\n');
+    expect(output.stderr).toBe('synod: --json: no such file; expected a history (JSON lines, EDN or a Jepsen log)\n');
     expect(output.stdout).toBe('');
   });
 });

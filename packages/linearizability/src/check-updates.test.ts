@@ -72,7 +72,7 @@ describe('a counterexample shows', () => {
     expect(explanationOf(write(0), cas(0, 1), cas(1, 2), cas(2, 3), cas(2, 4), { value: 4 })).toMatchInlineSnapshot(`
       "cas 2→3 of process 3 found 2
       cas 2→4 of process 4 found 2
-      no order of these operations satisfies that
+      no order of these operations explains that
       process 2  ├ cas 1→2 ┤
       process 3              ├ cas 2→3 ┤
       process 4                          ├ cas 2→4 ┤"
@@ -82,7 +82,7 @@ describe('a counterexample shows', () => {
   test('a mismatch while the register held the expected value', () => {
     expect(explanationOf(write(0), write(1), { ...cas(1, 2), outcome: 'fail', mismatch: true })).toMatchInlineSnapshot(`
       "cas 1→2 of process 2 found a value other than 1
-      no order of these operations satisfies that
+      no order of these operations explains that
       process 1  ├ write 1 ┤
       process 2              ├ cas 1→2 mismatch ╳"
     `);
@@ -90,8 +90,8 @@ describe('a counterexample shows', () => {
 
   test('a lost append, without those that were kept', () => {
     expect(explanationOf(append('a'), append('b'), append('c'), { value: 'ac' })).toMatchInlineSnapshot(`
-      "read "ac" of process 3 found a text without "b"
-      no order of these operations satisfies that
+      "process 3 read "ac", without "b"
+      no order of these operations explains that
       not drawn: other appends whose text was observed (2)
       process 1  ├ append "b" ┤
       process 3                 ├ read "ac" ┤"
@@ -100,8 +100,8 @@ describe('a counterexample shows', () => {
 
   test('appends in the wrong order', () => {
     expect(explanationOf(append('a'), append('b'), append('c'), { value: 'acb' })).toMatchInlineSnapshot(`
-      "read "acb" of process 3 found a text with "c" before "b"
-      no order of these operations satisfies that
+      "process 3 read "acb", with "c" before "b"
+      no order of these operations explains that
       not drawn: other appends whose text was observed (1)
       process 1  ├ append "b" ┤
       process 2                 ├ append "c" ┤
@@ -109,10 +109,22 @@ describe('a counterexample shows', () => {
     `);
   });
 
+  test('a read that went back, by the two reads alone', () => {
+    const late = { ...append('b'), end: 99 };
+    expect(explanationOf(append('a'), late, { value: 'ab' }, { value: 'a' })).toMatchInlineSnapshot(`
+      "process 2 read "ab"
+      process 3 read "a"
+      no order of these operations explains that
+      not drawn: other appends whose text was observed (2)
+      process 2  ├ read "ab" ┤
+      process 3                ├ read "a" ┤"
+    `);
+  });
+
   test('an append that was applied twice', () => {
     expect(explanationOf(append('a'), append('b'), { value: 'abb' })).toMatchInlineSnapshot(`
-      "read "abb" of process 2 found "abb", which the appends cannot produce
-      no order of these operations satisfies that
+      "process 2 read "abb", which the appends cannot produce
+      no order of these operations explains that
       not drawn: other appends whose text was observed (2)
       process 2  ├ read "abb" ┤"
     `);

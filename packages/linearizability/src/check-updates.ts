@@ -44,7 +44,10 @@ export function checkUpdates(
   // Violations are nearly always local, so this also finds those for which the whole search ran out of steps.
   const part = partsAround(operations, whole.reached).find(isViolated);
   if (!part && verdict === 'unknown') return { verdict, counterexample: undefined };
-  const core = shrink(part ?? operations, isViolated, (all, from, to) => all.toSpliced(from, to - from));
+  // A cas brings along the writes of the value that it expected, so try without those first.
+  const all = part ?? operations;
+  const simpler = [all.filter(({ f }) => f !== 'cas'), all.filter(({ f, outcome }) => f !== 'cas' || outcome === 'ok')];
+  const core = shrink(simpler.find(isViolated) ?? all, isViolated, (some, from, to) => some.toSpliced(from, to - from));
   return { verdict: 'violated', counterexample: describe(core, support(core), initial) };
 }
 
@@ -96,33 +99,44 @@ function sourceFinder(operations: readonly Operation[]): (observer: Operation) =
 
 function describe(core: readonly Operation[], support: readonly Operation[], initial: Value): Counterexample {
   const operations = [...core, ...support.filter(({ f }) => f !== 'append')];
-  const hidden = support.filter(({ f }) => f === 'append');
-  const all = [...operations, ...hidden];
+  const hidden = support.length + core.length - operations.length;
+  const appends = hidden > 0 || core.some(({ f }) => f === 'append');
+  const updates = operations.filter(({ f, mismatch }) => f !== 'read' && !mismatch);
   const observers = core.filter((it) => observedBy(it) !== undefined);
-  const reasons = observers.map((it) => `${nameOf(it)} ${demandOf(it, all, operations, initial)}`);
-  reasons.push('no order of these operations satisfies that');
-  if (hidden.length > 0) reasons.push(`not drawn: other appends whose text was observed (${hidden.length})`);
+
+  function finding(observer: Operation): string {
+    const observed = observedBy(observer)!;
+    const written = updates.filter((it) => it !== observer).map(({ value }) => value);
+    if (observer.mismatch) return `a value other than ${show(observed)}`;
+    if (observed === initial) return `${show(observed)}, the initial value`;
+    if (!appends || typeof observed !== 'string')
+      return `${show(observed)}${written.includes(observed) ? '' : ', which nobody wrote'}`;
+    const text = showEnd(observed);
+    if (written.length > 0) return `${text}, ${partsIn(observed, written.map(textOf))}`;
+    return observers.length > 1 ? text : `${text}, which the appends cannot produce`;
+  }
+
+  const reasons = observers.map((it) => {
+    if (it.f === 'read') return `process ${it.process} read ${finding(it)}`;
+    return `${nameOf(it)} ${it.outcome === 'info' ? 'can only have happened if it found' : 'found'} ${finding(it)}`;
+  });
+  reasons.push('no order of these operations explains that');
+  if (hidden > 0) reasons.push(`not drawn: other appends whose text was observed (${hidden})`);
   return { operations, reasons };
 }
 
-/** What an operation says about the register. Of a text made by appends, it names the parts that are drawn. */
-function demandOf(observer: Operation, all: Operation[], drawn: Operation[], initial: Value): string {
-  const observed = observedBy(observer)!;
-  if (observer.mismatch) return `found a value other than ${show(observed)}`;
-  const found = observer.outcome === 'info' ? 'can only have happened if it found' : 'found';
-  const isUpdate = (it: Operation) => it !== observer && it.f !== 'read' && !it.mismatch;
-  if (observed === initial) return `${found} ${show(observed)}, the initial value`;
-  if (typeof observed !== 'string' || !all.some(({ f }) => f === 'append')) {
-    const written = all.some((it) => isUpdate(it) && it.value === observed);
-    return `${found} ${show(observed)}${written ? '' : ', which nobody wrote'}`;
-  }
-  const parts = [...new Set(drawn.filter(isUpdate).map(({ value }) => textOf(value)))];
-  const present = parts.filter((it) => observed.includes(it)).sort((a, b) => observed.indexOf(a) - observed.indexOf(b));
-  const absent = parts.filter((it) => !observed.includes(it));
-  const clauses = [
+/** Texts that grow by appends differ at their ends. */
+function showEnd(text: string): string {
+  return JSON.stringify(text.length > 60 ? `…${text.slice(-59)}` : text);
+}
+
+/** Such as `with "b" before "a", and without "c"`. */
+function partsIn(text: string, parts: readonly string[]): string {
+  const distinct = [...new Set(parts)];
+  const present = distinct.filter((it) => text.includes(it)).sort((a, b) => text.indexOf(a) - text.indexOf(b));
+  const absent = distinct.filter((it) => !text.includes(it));
+  return [
     ...(present.length > 0 ? [`with ${present.map(show).join(' before ')}`] : []),
     ...(absent.length > 0 ? [`without ${absent.map(show).join(' or ')}`] : []),
-  ];
-  if (clauses.length === 0) return `${found} ${JSON.stringify(observed)}, which the appends cannot produce`;
-  return `${found} a text ${clauses.join(', and ')}`;
+  ].join(', and ');
 }

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { packEvent, readEvent } from './event.js';
+import { packEvent, readEvent, readObject } from './event.js';
 import { EventScanner } from './event-scanner.js';
 import { SpelledWords } from './spelled-words.js';
 
 const words = new SpelledWords();
 const scanner = new EventScanner(words);
-const asJson = (line: string) => packEvent(readEvent(line, 1), words);
+const asJson = (line: string) => packEvent(readEvent(readObject(line, 1), 1), words, 1);
 const scan = (line: string) => {
   scanner.open(Buffer.from(`${line}\n`));
   return scanner.scan(0);

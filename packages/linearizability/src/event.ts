@@ -16,17 +16,18 @@ export interface Event {
   readonly process: number | bigint;
   readonly type: 'invoke' | Outcome;
   readonly f: Operation['f'];
-  readonly key: string;
+  readonly key: string | undefined;
   readonly value: Value;
   /** Of a `cas`; undefined if its completion does not repeat the pair. */
   readonly expected?: Value | undefined;
   readonly mismatch?: boolean;
-  readonly time: Instant;
+  readonly time: Instant | undefined;
   readonly tag: Tag | undefined;
 }
 
-/** The same with words for its texts and values. `writer`: of its tag, `noWord` if it has none. */
-export interface PackedEvent extends Pick<Event, 'process' | 'type' | 'f' | 'time' | 'mismatch'> {
+/** The same with words for its texts and values. `key` and `writer`, of its tag, are `noWord` if it has none. */
+export interface PackedEvent extends Pick<Event, 'process' | 'type' | 'f' | 'mismatch'> {
+  readonly time: Instant;
   readonly key: Word;
   readonly value: Word;
   readonly expected?: Word | undefined;
@@ -34,12 +35,11 @@ export interface PackedEvent extends Pick<Event, 'process' | 'type' | 'f' | 'tim
   readonly writer: Word;
 }
 
-export function packEvent(
-  { process, type, f, key, value, expected, mismatch = false, time, tag }: Event,
-  words: Words,
-): PackedEvent {
+/** `position`: its time, if it has none. */
+export function packEvent(event: Event, words: Words, position: number): PackedEvent {
+  const { process, type, f, key = null, value, expected, mismatch = false, time = position, tag } = event;
   const [counter, writer] = tag ?? [0, null];
-  const event = {
+  const packed = {
     process,
     type,
     f,
@@ -50,30 +50,57 @@ export function packEvent(
     writer: words.of(writer),
   };
   return f === 'cas'
-    ? { ...event, expected: expected === undefined ? undefined : words.of(expected), mismatch }
-    : event;
+    ? { ...packed, expected: expected === undefined ? undefined : words.of(expected), mismatch }
+    : packed;
 }
 
-/** Reads one line. Throws `SynodError` `invalid_argument`; `line` begins its message. Unknown fields are let pass. */
-export function readEvent(text: string, line: number): Event {
-  const record = readObject(text, line);
-  const type = readWord(record, 'type', ['invoke', 'ok', 'fail', 'info'], line);
-  const { key, tag } = record;
-  if (typeof key !== 'string') throw malformed(line, 'key', key, 'text');
+const synonyms = new Map<unknown, Operation['f']>([
+  ['get', 'read'],
+  ['put', 'write'],
+]);
+
+/** Reads the fields of one event. Throws `SynodError` `invalid_argument`; `line` begins its message. Unknown fields are ignored. */
+export function readEvent(fields: Record<string, unknown>, line: number): Event {
+  const type = readWord(nameIn(fields.type), 'type', ['invoke', 'ok', 'fail', 'info'], line);
+  const process = readWhole(fields.process, 'process', line);
+  const name = nameIn(fields.f);
+  const f = synonyms.get(name) ?? readWord(name, 'f', functions, line);
+  const { time, tag, mismatch } = fields;
   if (tag !== undefined && type !== 'ok') throw historyError(line, `tag: is only allowed on ok, not on ${type}`);
-  const process = readWhole(record.process, 'process', line);
-  const f = readWord(record, 'f', [...functions], line);
-  if (tag !== undefined && (f === 'cas' || f === 'append'))
+  if (tag !== undefined && (f === 'cas' || f === 'append')) {
     throw historyError(line, `tag: is only allowed on read and write, not on ${f}`);
+  }
+  const [key, value = null] =
+    fields.key === undefined && isKeyed(f, fields.value) ? fields.value : [fields.key, fields.value];
   return {
     process,
     type,
     f,
-    key,
-    ...readArguments(type, f, record, line),
-    time: readWhole(record.time, 'time', line),
+    key: key === undefined ? undefined : readKey(key, line),
+    ...readArguments(type, f, value, line),
+    ...(f === 'cas' && mismatch !== undefined && { mismatch: readMismatch(type, mismatch, line) }),
+    time: time === undefined ? undefined : readWhole(time, 'time', line),
     tag: tag === undefined ? undefined : readTag(tag, line),
   };
+}
+
+/** Jepsen records the faults that it injects as operations of this process. */
+export function isNemesis(fields: Record<string, unknown>): boolean {
+  return nameIn(fields.process) === 'nemesis';
+}
+
+/** Without the colon of a keyword. */
+function nameIn(value: unknown): unknown {
+  return typeof value === 'string' && value.startsWith(':') ? value.slice(1) : value;
+}
+
+function isPair(value: unknown): value is [unknown, unknown] {
+  return Array.isArray(value) && value.length === 2;
+}
+
+/** Whether a value is a `[key value]` of `jepsen.independent`. That is never ambiguous, because a register cannot hold a pair. */
+function isKeyed(f: Event['f'], value: unknown): value is [unknown, unknown] {
+  return isPair(value) && (f !== 'cas' || isPair(value[1]));
 }
 
 /** `line 3: what`, as an error. */
@@ -81,7 +108,8 @@ export function historyError(line: number, what: string): SynodError {
   return new SynodError('invalid_argument', `line ${line}: ${what}`);
 }
 
-function readObject(text: string, line: number): Record<string, unknown> {
+/** Parses one of the JSON lines. */
+export function readObject(text: string, line: number): Record<string, unknown> {
   let record: unknown;
   try {
     record = JSON.parse(text);
@@ -94,10 +122,16 @@ function readObject(text: string, line: number): Record<string, unknown> {
   return record as Record<string, unknown>;
 }
 
-function readWord<W extends string>(record: Record<string, unknown>, field: string, words: W[], line: number): W {
-  const word = words.find((it) => it === record[field]);
-  if (word === undefined) throw malformed(line, field, record[field], words.join(', '));
+function readWord<W extends string>(value: unknown, field: string, words: readonly W[], line: number): W {
+  const word = words.find((it) => it === value);
+  if (word === undefined) throw malformed(line, field, value, words.join(', '));
   return word;
+}
+
+function readKey(key: unknown, line: number): string {
+  if (typeof key !== 'string' && !Number.isSafeInteger(key))
+    throw malformed(line, 'key', key, 'text or a whole number');
+  return `${key as string | number}`;
 }
 
 /** Whole numbers above 2^53-1 are decimal text; as JSON numbers they would have been rounded already. */
@@ -113,21 +147,25 @@ function readWhole(value: unknown, field: string, line: number): number | bigint
 function readArguments(
   type: Event['type'],
   f: Event['f'],
-  { value = null, mismatch = false }: Record<string, unknown>,
+  value: unknown,
   line: number,
-): Pick<Event, 'value' | 'expected' | 'mismatch'> {
-  const isOmitted = value === null && type !== 'invoke';
-  if (f === 'append' && typeof value !== 'string' && !isOmitted) throw malformed(line, 'value', value, 'text');
+): Pick<Event, 'value' | 'expected'> {
+  // In place of the value, Jepsen may record why an operation did not succeed.
+  if (type === 'fail' || type === 'info') return { value: isValue(value) ? value : null };
+  if (type === 'ok' && value === null) return { value };
+  if (f === 'append' && typeof value !== 'string') throw malformed(line, 'value', value, 'text');
   if (f !== 'cas') return { value: readValue(value, line) };
+  if (!isPair(value)) throw malformed(line, 'value', value, '[expected, new]');
+  return { expected: readValue(value[0], line), value: readValue(value[1], line) };
+}
+
+function readMismatch(type: Event['type'], mismatch: unknown, line: number): boolean {
   if (typeof mismatch !== 'boolean') throw malformed(line, 'mismatch', mismatch, 'true or false');
   if (mismatch && type !== 'fail') throw historyError(line, `mismatch: is only allowed on fail, not on ${type}`);
-  if (isOmitted) return { value, mismatch };
-  if (!Array.isArray(value) || value.length !== 2) throw malformed(line, 'value', value, '[expected, new]');
-  return { expected: readValue(value[0], line), value: readValue(value[1], line), mismatch };
+  return mismatch;
 }
 
 function readValue(value: unknown, line: number): Value {
-  if (value === undefined) return null;
   if (!isValue(value)) throw malformed(line, 'value', value, valueForms);
   return value;
 }

@@ -11,6 +11,6 @@ export type { Counterexample } from './counterexample.js';
 export type { Call, Model, SearchLimits, Verdict } from './model.js';
 export type { History, Instant, Operation, Outcome, Tag, Value } from './operation.js';
 export type { PackedHistory } from './packed-history.js';
-export { HistoryReader, readHistory } from './read-history.js';
+export { HistoryReader, readHistory, type ReadOptions } from './read-history.js';
 export { search } from './search.js';
 export { drawTimeline } from './timeline.js';

@@ -101,8 +101,14 @@ describe('reads', () => {
 describe('refuses, naming the line:', () => {
   test.each<[name: string, text: string, message: string]>([
     ['a list', '[]', 'line 1: is not a JSON object'],
-    ['a missing field', lines({ ...invoke, key: undefined }), 'line 1: key: is missing: write text'],
-    ['a key that is a number', lines({ ...invoke, key: 101 }), 'line 1: key: 101 is not text'],
+    ['a missing key', lines(invoke, ok, { ...invoke, key: undefined }), 'line 3: key: is missing, but line 1 has one'],
+    ['a missing time', lines(invoke, { ...ok, time: undefined }), 'line 2: time: is missing, but line 1 has one'],
+    [
+      'a time where others have none',
+      `${lines({ ...invoke, time: undefined }, ok)}\n`,
+      'line 2: time: is given, but line 1 has none',
+    ],
+    ['a key that is a list', lines({ ...invoke, key: [1] }), 'line 1: key: [1] is not text or a whole number'],
     ['another type', lines({ ...invoke, type: 'done' }), 'line 1: type: "done" is not invoke, ok, fail, info'],
     ['another operation', lines({ ...invoke, f: 'add' }), 'line 1: f: "add" is not read, write, cas, append'],
     [
@@ -140,7 +146,7 @@ describe('refuses, naming the line:', () => {
     ['an append of a number', lines({ ...invoke, f: 'append', value: 1 }), 'line 1: value: 1 is not text'],
     [
       'a mismatch that succeeded',
-      lines({ ...invoke, type: 'ok', f: 'cas', mismatch: true }),
+      lines({ ...invoke, type: 'ok', f: 'cas', value: null, mismatch: true }),
       'line 1: mismatch: is only allowed on fail, not on ok',
     ],
     [

@@ -23,7 +23,7 @@ export function search<State, Input, Result>(
 
 /** Calls of unknown outcome with the same input. They are interchangeable, so they are placed in order of their starts. */
 interface Pool {
-  readonly calls: { readonly start: number | bigint; readonly bit: bigint }[];
+  readonly calls: { readonly start: number | bigint; bit?: bigint }[];
   used: number;
 }
 
@@ -41,10 +41,10 @@ export class Search<State, Input, Result> {
   readonly #pools = new Map<Input, Pool>();
   /** For each pair of (returned calls placed, state): the sets of calls of unknown outcome that led there, as bits. */
   readonly #visited = new Map<string, bigint[]>();
+  #bits = 0n;
 
   constructor(model: Model<State, Input, Result>, calls: readonly Call<Input, Result>[]) {
     this.#model = model;
-    let unknown = 0n;
     for (const call of calls.toSorted((a, b) => compareInstants(a.start, b.start))) {
       const { input, start, returned } = call;
       if (returned) {
@@ -52,7 +52,7 @@ export class Search<State, Input, Result> {
         continue;
       }
       if (!this.#pools.has(input)) this.#pools.set(input, { calls: [], used: 0 });
-      this.#pools.get(input)!.calls.push({ start, bit: 1n << unknown++ });
+      this.#pools.get(input)!.calls.push({ start });
     }
     this.#entries = new Entries(this.#calls);
   }
@@ -101,7 +101,7 @@ export class Search<State, Input, Result> {
       const next = this.#model.step(state, input, undefined);
       if (!next) continue;
       pool.used++;
-      yield [next.state, used | call.bit];
+      yield [next.state, used | (call.bit ??= 1n << this.#bits++)];
       pool.used--;
     }
   }

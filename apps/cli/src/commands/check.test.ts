@@ -76,6 +76,33 @@ test('what the limit leaves undecided is unknown, and ends with 4', async () => 
   expect(await main(['check', 'h.jsonl'])).toBe(exitCodes.done);
 });
 
+describe('Jepsen histories', () => {
+  const log = (...lines: string[]) => lines.map((text) => `INFO  jepsen.util - ${text}\n`).join('');
+
+  test('a failed cas constrains the register only with --cas-mismatch', async () => {
+    await writeFile('h.log', log('0 :invoke :write 1', '0 :ok :write 1', '1 :invoke :cas [1 2]', '1 :fail :cas [1 2]'));
+    expect(await main(['check', 'h.log'])).toBe(exitCodes.done);
+    expect(await main(['check', '--cas-mismatch', 'h.log'])).toBe(exitCodes.failed);
+    expect(output.stdout).toContain('key register: violated\n    cas 1→2 of process 1 found a value other than 1\n');
+  });
+
+  test('--initial gives the value that registers start with', async () => {
+    await writeFile('h.log', log('0 :invoke :read nil', '0 :ok :read 0'));
+    expect(await main(['check', 'h.log'])).toBe(exitCodes.failed);
+    expect(await main(['check', '--initial', '0', 'h.log'])).toBe(exitCodes.done);
+    expect(await main(['check', '--initial', '"0"', 'h.log'])).toBe(exitCodes.failed);
+    expect(await main(['check', '--initial', '[0]', 'h.log'])).toBe(exitCodes.usage);
+  });
+
+  test('a run in which only the nemesis acted is linearizable, but an empty file is refused', async () => {
+    await writeFile('h.edn', '[{:process :nemesis, :type :info, :f :start}]');
+    await writeFile('empty.edn', '; nothing\n');
+    expect(await main(['check', 'h.edn'])).toBe(exitCodes.done);
+    expect(output.stdout).toContain('0 operations on 0 keys');
+    expect(await main(['check', 'empty.edn'])).toBe(exitCodes.usage);
+  });
+});
+
 test('--json prints an object a history, with counterexamples', async () => {
   await writeFile('good.jsonl', good);
   await writeFile('stale.jsonl', stale);
@@ -147,7 +174,7 @@ describe('what can not be read is refused in one line, and ends with 2', () => {
       .map((text) => JSON.parse(text) as unknown);
     expect(first).toMatchObject({ verdict: 'violated' });
     expect(second).toMatchObject({
-      error: { message: 'none.jsonl: no such file; expected a history (JSON lines)' },
+      error: { message: 'none.jsonl: no such file; expected a history (JSON lines, EDN or a Jepsen log)' },
     });
   });
 });

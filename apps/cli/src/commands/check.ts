@@ -1,4 +1,5 @@
-import type { Command } from 'commander';
+import type { Value } from '@synod/linearizability';
+import { InvalidArgumentError, type Command } from 'commander';
 import { judge } from '../verify/check/judge.js';
 import { renderJudgement } from '../verify/check/render-judgement.js';
 import { exitCodeOfJudgement, exitCodes, type ExitCode } from '../exit-codes.js';
@@ -10,6 +11,8 @@ interface CheckChoices {
   readonly ledger: boolean;
   readonly json: boolean;
   readonly maxSteps: number | undefined;
+  readonly initial: { readonly initial: Value } | undefined;
+  readonly casMismatch: boolean;
 }
 
 /**
@@ -20,15 +23,28 @@ export function addCheck(program: Command, end: (code: ExitCode) => void): void 
   program
     .command('check')
     .description('check recorded histories for linearizability and draw any violation, or audit ledger dumps')
-    .argument('<history...>', 'history files (JSON lines); - reads from stdin')
+    .argument('<history...>', 'history files (JSON lines, EDN or Jepsen logs); - reads from stdin')
     .option('--ledger', 'treat the files as ledger dumps, as written by run and torture', false)
     .option(
       '--max-steps <n>',
-      'search limit for histories with repeated values; beyond it the verdict is unknown',
+      'search limit for histories with repeated values, cas or append; beyond it the verdict is unknown',
       wholeNumber,
     )
+    .option('--initial <json>', 'the value that every register starts with, such as 0', initialValue)
+    .option('--cas-mismatch', 'assume that every failed cas found another value than it expected', false)
     .option('--json', 'print one JSON object per file', false)
     .action(async (histories: readonly string[], choices: CheckChoices) => end(await check(histories, choices)));
+}
+
+/** Returns an object, because Commander would replace `null`. */
+function initialValue(text: string): CheckChoices['initial'] {
+  try {
+    const initial: unknown = JSON.parse(text);
+    if (initial === null || typeof initial !== 'object') return { initial: initial as Value };
+  } catch {
+    // Refused below.
+  }
+  throw new InvalidArgumentError('expected null, true, false, a number or text in double quotes');
 }
 
 /** One after the other, each printed when it is decided: a later one that can not be read takes nothing back. */
@@ -41,8 +57,15 @@ async function check(files: readonly string[], choices: CheckChoices): Promise<E
   return worst;
 }
 
-async function checkHistory(history: string, { json, maxSteps }: CheckChoices): Promise<ExitCode> {
-  const judgement = await judge(history, maxSteps === undefined ? {} : { maxSteps });
+async function checkHistory(
+  history: string,
+  { json, maxSteps, initial, casMismatch }: CheckChoices,
+): Promise<ExitCode> {
+  const judgement = await judge(history, {
+    ...(maxSteps !== undefined && { maxSteps }),
+    ...initial,
+    failedCasIsMismatch: casMismatch,
+  });
   await writeFound(judgement, { json, render: renderJudgement });
   return exitCodeOfJudgement(judgement);
 }

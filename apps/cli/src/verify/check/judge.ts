@@ -1,7 +1,14 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { utf8Pieces } from '@synod/kernel/text';
-import { checkHistory, checkTags, HistoryReader, type PackedHistory, type SearchLimits } from '@synod/linearizability';
+import {
+  checkHistory,
+  checkTags,
+  HistoryReader,
+  type CheckOptions,
+  type PackedHistory,
+  type ReadOptions,
+} from '@synod/linearizability';
 import { inFile } from '../../commands/in-file.js';
 import type { Finding, Judgement } from './judgement.js';
 
@@ -9,26 +16,28 @@ import type { Finding, Judgement } from './judgement.js';
 const pieceBytes = 64 * 1024;
 
 /** Reads a history from a file, or from stdin if it is `-`, and decides it. Rejects with `SynodError` `invalid_argument`. */
-export async function judge(history: string, limits: SearchLimits): Promise<Judgement> {
+export async function judge(history: string, options: CheckOptions & ReadOptions): Promise<Judgement> {
   const began = performance.now();
-  const operations = await loadHistory(history);
-  if (operations.length === 0) {
+  const reader = new HistoryReader(options);
+  const operations = await loadHistory(history, reader);
+  // A Jepsen run in which only the nemesis acted is a history. An empty file is more likely a mistake.
+  if (operations.length === 0 && reader.nemesisEvents === 0) {
     throw new SynodError(
       'invalid_argument',
       `${history === '-' ? 'stdin' : escapeLine(history)}: the history contains no operations`,
     );
   }
-  return decide(history, operations, limits, began);
+  return decide(history, operations, options, began);
 }
 
 /** Decides a history that was read already. `history`: where it came from; `began`: as `performance.now()` counts. */
 export function decide(
   history: string,
   operations: PackedHistory,
-  limits: SearchLimits = {},
+  options: CheckOptions = {},
   began = performance.now(),
 ): Judgement {
-  const { verdict, keys } = checkHistory(operations, limits);
+  const { verdict, keys } = checkHistory(operations, options);
   const tags = checkTags(operations);
   return {
     history,
@@ -48,14 +57,13 @@ export function decide(
 }
 
 /** Reads a history from a file, or from stdin if it is `-`. Rejects with `SynodError` `invalid_argument`. */
-export async function loadHistory(history: string): Promise<PackedHistory> {
-  const reader = new HistoryReader();
+export async function loadHistory(history: string, reader = new HistoryReader()): Promise<PackedHistory> {
   try {
     const source = history === '-' ? (process.stdin as AsyncIterable<Buffer>) : piecesOf(history);
     for await (const bytes of utf8Pieces(source, 'JSON lines')) reader.addBytes(bytes);
     return reader.endPacked();
   } catch (error) {
-    throw inFile(history === '-' ? 'stdin' : history, error, 'a history (JSON lines)');
+    throw inFile(history === '-' ? 'stdin' : history, error, 'a history (JSON lines, EDN or a Jepsen log)');
   }
 }
 
