@@ -188,10 +188,14 @@ export interface Kv {
    */
   watch(key: Key, options?: WatchOptions): AsyncIterableIterator<WatchEvent>;
   /** The store's current revision. */
-  revision(options?: CallOptions): Promise<number>;
+  revision(options?: Omit<ReadOptions, 'revision'>): Promise<number>;
   /** Discards the history before a revision. */
   compact(revision: number, options?: CallOptions): Promise<void>;
   lease(options?: LeaseOptions): Promise<Lease>;
+  /** The ids of all leases in the store, in no particular order. */
+  leases(options?: CallOptions): Promise<bigint[]>;
+  /** The granted and the remaining TTL of any lease, in whole seconds. Resolves to undefined if it does not exist. */
+  timeToLive(lease: Lease | bigint, options?: CallOptions): Promise<{ ttl: number; remaining: number } | undefined>;
   /**
    * Waits for a lock, runs `task` while it renews the lock, and releases it. Waiters get it in the order of their arrival.
    * It is not reentrant.

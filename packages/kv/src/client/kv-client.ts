@@ -4,7 +4,7 @@ import type * as api from '../api.js';
 import { newLeaseId, pb, type Backend, type Method, type Request, type Response } from '../protocol.js';
 import { checkTtl, grant, RenewedLease } from './lease.js';
 import { elect, holderOf, lock, type LockContext } from './lock.js';
-import { invalid, keysOf, keyValuesOf, optionCheck, putOf, rangeOf, revisionOf } from './requests.js';
+import { invalid, keysOf, keyValuesOf, leaseIdOf, optionCheck, putOf, rangeOf, revisionOf } from './requests.js';
 import { StoredEntry, txnOf, wholeNumber } from './requests.js';
 import { changesAfter, scan, stateAndChanges, type Listing } from './scans.js';
 import { follow } from './signals.js';
@@ -159,8 +159,9 @@ export class KvClient implements api.Kv {
     return Object.assign(events, { return: () => (controller.abort(), unfollow(), end(undefined)) });
   }
 
-  async revision(options: CallOptions = {}): Promise<number> {
-    return revisionOf(await this.#backend.call('range', rangeOf(keysOf('\0'), { countOnly: true }), options));
+  async revision(options: Omit<api.ReadOptions, 'revision'> = {}): Promise<number> {
+    const request = rangeOf(keysOf('\0'), { countOnly: true, serializable: Boolean(options.stale) });
+    return revisionOf(await this.#backend.call('range', request, options));
   }
 
   async compact(revision: number, options: CallOptions = {}): Promise<void> {
@@ -181,6 +182,16 @@ export class KvClient implements api.Kv {
       revoke();
       throw error;
     }
+  }
+
+  async leases(options: CallOptions = {}): Promise<bigint[]> {
+    return (await this.#backend.call('leaseLeases', {}, options)).leases.map(({ ID }) => ID);
+  }
+
+  async timeToLive(lease: api.Lease | bigint, options: CallOptions = {}): ReturnType<api.Kv['timeToLive']> {
+    const request = { ID: leaseIdOf(lease), keys: false };
+    const { TTL, grantedTTL } = await this.#backend.call('leaseTimeToLive', request, options);
+    return grantedTTL > 0n ? { ttl: Number(grantedTTL), remaining: Math.max(0, Number(TTL)) } : undefined;
   }
 
   async lock<T>(name: string, task: (held: api.Held) => T | PromiseLike<T>, options: api.LockOptions = {}): Promise<T> {
