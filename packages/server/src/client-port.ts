@@ -7,7 +7,9 @@ import { warnOfPlainText } from './tls.js';
 
 /** `id`, `tls` and `access` are those of the server. */
 export interface ClientPortOptions
-  extends Pick<ServerOptions, 'id' | 'tls' | 'access'>, Pick<GrpcHostOptions, 'address' | 'services' | 'limits'> {
+  extends
+    Pick<ServerOptions, 'id' | 'tls' | 'access'>,
+    Pick<GrpcHostOptions, 'address' | 'services' | 'limits' | 'acceptsUrlAuthority'> {
   /** Overrides the setting of `tls` for this port. */
   readonly clientCertificate?: ServerCertificates['clientCertificate'];
   /** Receives refused connections, denials and admin calls. */
@@ -21,7 +23,7 @@ export type ClientPort = Pick<GrpcHost, 'address' | 'setServing' | 'close'>;
  * there. Rejects with `SynodError` `config`.
  */
 export async function openClientPort(options: ClientPortOptions): Promise<ClientPort> {
-  const { id, tls: given, access, clientCertificate, events, address, services, limits } = options;
+  const { id, tls: given, access, clientCertificate, events } = options;
   const roleOf = rolesFor({ cluster: { id: '', servers: [] }, tls: given, access }, () => []);
   const certificates = (): ServerCertificates => {
     const current = typeof given === 'function' ? given() : given!;
@@ -32,7 +34,7 @@ export async function openClientPort(options: ClientPortOptions): Promise<Client
   const audit = new AuditLog(events);
   const refusals = new RefusalLog((...event) => events.add(...event));
   try {
-    const host = await GrpcHost.listen({ address, services, limits, tls, refusals, access: { roleOf, audit } });
+    const host = await GrpcHost.listen({ ...options, tls, refusals, access: { roleOf, audit } });
     if (!tls) warnOfPlainText(host, events);
     return {
       address: host.address,

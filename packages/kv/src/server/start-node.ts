@@ -62,8 +62,8 @@ export async function startNode(options: Omit<EmbeddedOptions, 'timeoutMs'>): Pr
       await replica.stop();
     })());
   try {
-    const { services } = etcd;
-    port = await openClientPort({ address: client, services, limits, id, tls, access, clientCertificate, events });
+    const host = { address: client, services: etcd.services, limits, acceptsUrlAuthority: true };
+    port = await openClientPort({ ...host, id, tls, access, clientCertificate, events });
   } catch (error) {
     await stop();
     throw error;

@@ -37,13 +37,14 @@ const [reached, logged]: [string[], string[]] = [[], []];
 let host: GrpcHost;
 
 beforeAll(async () => {
-  const folder = new URL('../gen/synod/', import.meta.url);
+  const folder = new URL('../gen/', import.meta.url);
   for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
-    name.endsWith('.ts'),
+    /^(synod|etcdserverpb)\b.*\.ts$/.test(name),
   )) {
-    const generated = (await import(`../gen/synod/${file}`)) as Record<string, ServiceDefinition>;
+    const generated = (await import(`../gen/${file}`)) as Record<string, ServiceDefinition>;
     for (const [name, definition] of Object.entries(generated)) {
-      if (name.endsWith('ServiceService')) paths.push(...Object.values(definition).map(({ path }) => path));
+      if (/^\w+Service$/.test(name) && !('encode' in definition))
+        paths.push(...Object.values(definition).map(({ path }) => path));
     }
   }
   const methodAt = (path: string): MethodDefinition<Buffer, Buffer> => {

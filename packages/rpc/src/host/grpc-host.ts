@@ -20,6 +20,7 @@ import { Health } from './health.js';
 import { channelOptions, defaultLimits, type GrpcLimits } from './limits.js';
 import { addReflection } from './reflection.js';
 import { readable } from './unreadable.js';
+import { acceptUrlAuthority } from './url-authority.js';
 
 export interface GrpcHostOptions {
   /** `host:port`; port 0 takes a free one. */
@@ -39,6 +40,8 @@ export interface GrpcHostOptions {
   readonly refusals?: RefusalLog;
   /** Who may call what, and where denials and admin calls are logged. Default: everybody may, and nothing is logged. */
   readonly access?: AccessControl;
+  /** Also serves clients that send a URL as `:authority`, as those of etcd 3.4 do. */
+  readonly acceptsUrlAuthority?: boolean;
 }
 
 /** So long clients have to hear that their connections end. */
@@ -93,6 +96,7 @@ export class GrpcHost {
       throw error;
     });
     const most = limits.maxConnections ?? connectionsAtMost();
+    if (options.acceptsUrlAuthority) listenersOf(host.#server).forEach(acceptUrlAuthority);
     host.#secure(options, most);
     host.#connections = new Connections(host.#server, most, () => host.#guard.connections);
     return host;

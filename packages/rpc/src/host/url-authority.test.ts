@@ -1,0 +1,47 @@
+import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
+import { afterEach, expect, test } from '@jest/globals';
+import { GrpcHost } from './grpc-host.js';
+
+const cleanups: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
+});
+
+/** Node's client begins as Go's does, with empty settings, and sends any authority. */
+async function connectTo(acceptsUrlAuthority: boolean) {
+  const host = await GrpcHost.listen({ address: '127.0.0.1:0', services: [], acceptsUrlAuthority });
+  const session = connectHttp2(`http://${host.address}`);
+  cleanups.push(
+    () => host.close(0),
+    () => session.on('error', () => {}).destroy(),
+  );
+  await once(session, 'remoteSettings');
+  const check = async (authority: string) => {
+    const headers = { ':method': 'POST', ':path': '/grpc.health.v1.Health/Check', ':authority': authority };
+    const call = session.request({ ...headers, 'content-type': 'application/grpc', te: 'trailers' });
+    call.resume().end(Buffer.alloc(5));
+    const [trailers] = (await once(call, 'trailers')) as [Record<string, string>];
+    return trailers['grpc-status'];
+  };
+  return { session, check };
+}
+
+test.each(['http://127.0.0.1:2379', 'https://db1.example.com:2379', 'localhost:2379'])(
+  'calls with the authority %s are served',
+  async (authority) => {
+    const { check } = await connectTo(true);
+    expect([await check(authority), await check(authority)]).toEqual(['0', '0']);
+  },
+);
+
+test('without the option, Node refuses a URL as the authority', async () => {
+  const { check } = await connectTo(false);
+  await expect(check('http://127.0.0.1:2379')).rejects.toThrow('PROTOCOL_ERROR');
+});
+
+test('a connection that makes no call is passed on, and its pings are answered', async () => {
+  const { session, check } = await connectTo(true);
+  await new Promise((resolve, reject) => session.ping((error) => (error ? reject(error) : resolve(undefined))));
+  expect(await check('localhost:2379')).toBe('0');
+});
