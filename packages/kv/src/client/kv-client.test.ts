@@ -1,0 +1,117 @@
+import { expect, test } from '@jest/globals';
+import { startCluster } from '../../test/cluster.js';
+import type { Kv, WatchEvent } from '../api.js';
+import { openKv } from '../open-kv.js';
+
+test('a read on a server that is cut off waits, unless it may be stale', async () => {
+  const { cluster, a, b } = await startCluster();
+  await a.put('k', 'old');
+  cluster.partition([a.id]);
+  await b.put('k', 'new');
+  expect((await a.get('k', { stale: true }))?.value).toBe('old');
+  const reads = [a.get('k'), a.transaction({ if: [{ key: 'k', value: 'new' }] })];
+  cluster.heal();
+  expect(await Promise.all(reads)).toMatchObject([{ value: 'new' }, { succeeded: true, results: [] }]);
+});
+
+test('the leader compacts to the revisions that it is to keep', async () => {
+  const { a } = await startCluster({ keepRevisions: 10 });
+  await Promise.all(Array.from({ length: 50 }, (_, i) => a.put('k', i)));
+  while (await a.get('k', { revision: 30 }).catch(() => undefined));
+  await expect(a.get('k', { revision: 30 })).rejects.toMatchObject({ code: 'compacted' });
+  expect((await a.get('k', { revision: 41 }))?.value).toBe('39');
+});
+
+test('history is compacted to make room, and current keys above the quota get a clear refusal', async () => {
+  const { a } = await startCluster({ quotaBytes: 50_000, keepRevisions: 1_000 });
+  const value = 'x'.repeat(10_000);
+  for (let i = 0; i < 10; i++) while (!(await a.put('k', value).catch(() => a.get('none'))));
+  expect((await a.get('k'))?.version).toBe(10);
+  const message = 'etcdserver: mvcc: database space exceeded; delete keys and compact, or raise the quota';
+  await expect(a.put('more', value.repeat(4))).rejects.toMatchObject({
+    code: 'resource_exhausted',
+    definite: true,
+    message,
+  });
+});
+
+test('behind a compaction, a plain watch fails and one with `initial` continues with the difference', async () => {
+  const { a } = await startCluster();
+  for (const key of ['gone', 'kept', 'changed']) await a.put(key, '1');
+  const [plain, initial] = [a.watch('', { prefix: true }), a.watch('', { prefix: true, initial: true })];
+  await a.delete('gone');
+  await a.compact(await a.put('changed', '2'));
+  await expect(plain.next()).rejects.toMatchObject({ code: 'compacted' });
+  const seen: WatchEvent[] = [];
+  for await (const event of initial) if (seen.push(event) === 5) break;
+  expect(seen.map(({ type, key, revision, last }) => `${type} ${key} ${revision}${last ? '.' : ''}`)).toEqual([
+    ...['put changed 4', 'put gone 4', 'put kept 4.'],
+    ...['delete gone 6', 'put changed 6.'],
+  ]);
+});
+
+test('a watch that waits ends by its signal, by return and by close', async () => {
+  const { a } = await startCluster();
+  const controller = new AbortController();
+  const watches = [a.watch('k', { signal: controller.signal }), a.watch('k'), a.watch('k')];
+  const [first, second, third] = watches.map((watch) => watch.next());
+  await a.put('other', '');
+  controller.abort();
+  await watches[1]!.return!();
+  expect(await Promise.all([first, second])).toMatchObject([{ done: true }, { done: true }]);
+  await a.close();
+  expect(await third).toMatchObject({ done: true });
+});
+
+test('bad arguments are refused by name, and nothing is written', async () => {
+  const { a } = await startCluster();
+  const cases: [string, (kv: Kv) => unknown][] = [
+    ['key', (kv) => kv.put('', 'v')],
+    ['key', (kv) => kv.get(7 as never)],
+    ['key', (kv) => kv.delete('\ud800')],
+    ...[undefined, NaN, 1n, new Map(), new ArrayBuffer(1), () => {}].map((value): (typeof cases)[0] => [
+      'value',
+      (kv) => kv.put('k', value as never),
+    ]),
+    ['ttl', (kv) => kv.put('k', 'v', { ttl: 0 })],
+    ['ttl', (kv) => kv.put('k', 'v', { ttl: 5, lease: 1n })],
+    ['ttl', (kv) => kv.lock('x', () => {}, { ttl: '5' as never })],
+    ['lease', (kv) => kv.put('k', 'v', { lease: 5 as never })],
+    ['limit', (kv) => kv.list('', { limit: 0 })],
+    ['sortBy', (kv) => kv.list('', { sortBy: 'size' as never })],
+    ['revision', (kv) => kv.get('k', { revision: 1.5 })],
+    ['fromRevision', (kv) => kv.watch('k', { fromRevision: 2, initial: true })],
+    ['transaction', (kv) => kv.transaction({ when: [], then: [{ put: 'k', value: 1 }] } as never)],
+    ['condition', (kv) => kv.transaction({ if: [{ key: 'k', verison: 0 } as never] })],
+    ['op', (kv) => kv.transaction({ if: [{ key: 'k', version: 0, op: '>=' as never }] })],
+    ['operation', (kv) => kv.transaction({ then: [{ put: 'k', value: 1, ttl: 5 } as never] })],
+    ['name', (kv) => kv.lock('', () => {})],
+    ['task', (kv) => kv.elect('x', undefined as never)],
+    ['signal', (kv) => kv.lock('x', () => {}, { signal: {} as never })],
+  ];
+  for (const [name, call] of cases) {
+    const message = expect.stringMatching(new RegExp(`^${name}: must`));
+    await expect((async () => call(a))()).rejects.toMatchObject({ code: 'invalid_argument', definite: true, message });
+  }
+  expect([await a.revision(), a.node.machine.bytes]).toEqual([1, 0]);
+});
+
+const embedded = { cluster: 'c', id: 'S1', servers: [{ id: 'S1', address: '127.0.0.1:1' }], dataDirectory: 'unused' };
+
+test.each([
+  [undefined, 'openKv: give either'],
+  [{ ...embedded, endpoints: 'a:1' }, 'openKv: give either'],
+  [{ endpoints: [] }, 'endpoints: []'],
+  [{ endpoints: 'a:1,b' }, 'endpoints: "b" is not host:port'],
+  [{ endpoints: 'https://a:1' }, 'needs the option tls'],
+  [{ endpoints: 'a:1', timeoutMs: 0 }, 'timeoutMs: must'],
+  [{ ...embedded, quotaBytes: '1GB' }, 'quotaBytes: must'],
+  [{ ...embedded, keepRevisions: 0 }, 'keepRevisions: must'],
+  [{ ...embedded, client: 2379 }, 'client: must be host:port'],
+  [{ ...embedded, clientCertificate: 'optional' }, 'clientCertificate: must go with tls'],
+])('openKv refuses %j', async (options, text) => {
+  await expect(openKv(options as never)).rejects.toMatchObject({
+    code: 'config',
+    message: expect.stringContaining(text),
+  });
+});

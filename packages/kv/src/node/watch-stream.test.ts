@@ -1,0 +1,146 @@
+import assert from 'node:assert/strict';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, test } from '@jest/globals';
+import { commands, randomCommand, seeded } from '../../test/commands.js';
+import { keysOf } from '../client/requests.js';
+import { pb } from '../protocol.js';
+import type { Command } from '../store/commands.js';
+import { KvNode } from './kv-node.js';
+import { WatchStream } from './watch-stream.js';
+
+const { put, compact } = commands;
+const large = 'x'.repeat(600_000);
+
+/** A node without a replica, and a client that takes its responses only when the test says so. */
+function setUp() {
+  const node = new KvNode({ cluster: 'c', id: 'S1', quotaBytes: Infinity, keepRevisions: Infinity });
+  const sent: pb.WatchResponse[] = [];
+  const unread: (() => void)[] = [];
+  const stream = new WatchStream(node, { send: (response, taken) => void (sent.push(response), unread.push(taken)) });
+  let index = 0;
+  return {
+    node,
+    stream,
+    sent,
+    /** Applies the commands as one block. */
+    async commit(...block: Command[]) {
+      for (const command of block)
+        node.apply(command, { index: ++index, last: command === block.at(-1), height: 0, origin: '', time: 0 });
+      await nextTurn();
+    },
+    watch: (prefix: string, fields: Partial<pb.WatchCreateRequest> = {}) =>
+      stream.create(pb.WatchCreateRequest.create({ ...keysOf(prefix, true), ...fields })),
+    async read() {
+      while (unread.length > 0) {
+        for (const taken of unread.splice(0)) taken();
+        await nextTurn();
+      }
+    },
+    events: (id = 0n) =>
+      sent
+        .filter(({ watchId }) => watchId === id)
+        .flatMap(({ events }) =>
+          events.map(({ type, kv }) => `${type ? 'delete' : 'put'} ${String(kv!.key)} ${kv!.modRevision}`),
+        ),
+  };
+}
+
+test('a watcher that keeps up gets every change once and in order, whatever is compacted meanwhile', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const [{ node, commit, watch, read, sent, events }, random] = [setUp(), seeded(seed)];
+    const uncompacted = setUp();
+    watch('');
+    watch('b');
+    for (let number = 0; number < 200; number += 5) {
+      const block = Array.from({ length: 4 }, (_, i) => randomCommand(random, number + i));
+      await commit(...block, compact(node.machine.state.store.revision + 1));
+      await uncompacted.commit(
+        ...block.map((command) => (command.type === 'compact' ? compact(-1) : command)),
+        compact(-1),
+      );
+      await read();
+    }
+    const all = uncompacted.node.machine.state.store.log.map(
+      (c) => `${c.version ? 'put' : 'delete'} ${Buffer.from(c.key, 'latin1').toString()} ${c.mod}`,
+    );
+    assert.deepEqual(events(0n), all);
+    assert.deepEqual(
+      events(1n),
+      all.filter((event) => event.includes(' b')),
+    );
+    assert.ok(all.length > 50 && !sent.some(({ canceled }) => canceled));
+  }
+});
+
+test('a watcher from the compacted revision gets all of its deletes, and one from before is cancelled', async () => {
+  const { commit, watch, sent, events } = setUp();
+  await commit(put('a', '1'), put('b', '1'), commands.delete('', true), compact(4));
+  watch('', { startRevision: 4n });
+  watch('', { startRevision: 3n });
+  expect([events(0n), events(1n)]).toEqual([['delete a 4', 'delete b 4'], []]);
+  expect(sent.at(-1)).toMatchObject({ watchId: 1n, canceled: true, compactRevision: 4n });
+});
+
+test('a slow watcher holds little memory, catches up, and only then gets its progress reply', async () => {
+  const { commit, watch, read, sent, events, stream } = setUp();
+  watch('');
+  for (let i = 0; i < 6; i++) await commit(put('a', large));
+  stream.requestProgress();
+  expect(events()).toEqual(['put a 2', 'put a 3']);
+  expect(sent.some(({ watchId }) => watchId === -1n)).toBe(false);
+  await read();
+  expect(events()).toEqual([2, 3, 4, 5, 6, 7].map((revision) => `put a ${revision}`));
+  expect(sent.map(({ watchId, header }) => `${watchId}@${header!.revision}`).slice(-3)).toEqual(['0@6', '0@7', '-1@7']);
+});
+
+test('a slow watcher that a compaction passes is cancelled, and an idle one is not', async () => {
+  const { commit, watch, read, sent, events } = setUp();
+  watch('a');
+  watch('b');
+  for (let i = 0; i < 6; i++) await commit(put('a', large));
+  await commit(compact(6), put('b', '1'));
+  await read();
+  expect([events(0n), events(1n)]).toEqual([['put a 2', 'put a 3'], ['put b 8']]);
+  expect(sent.filter(({ canceled }) => canceled)).toMatchObject([{ watchId: 0n, compactRevision: 6n }]);
+});
+
+test('a large revision is one response, or fragments if the watcher can join them', async () => {
+  const { commit, watch, read, sent } = setUp();
+  await commit(put('a', large), put('b', large), put('c', large), commands.delete('', true));
+  watch('', { startRevision: 5n, prevKv: true });
+  watch('', { startRevision: 5n, prevKv: true, fragment: true });
+  await read();
+  const shapes = sent
+    .filter(({ created }) => !created)
+    .map(({ watchId, events, fragment }) => [watchId, events.length, fragment]);
+  expect(shapes).toEqual([
+    [0n, 3, false],
+    [1n, 1, true],
+    [1n, 1, true],
+    [1n, 1, false],
+  ]);
+});
+
+test.each([
+  ['continues with what the snapshot holds', 3, ['put a 2', 'put a 3', 'put a 4'], false],
+  ['is cancelled if the snapshot lacks a revision', 4, ['put a 2'], true],
+])('when its server installs a snapshot, a watcher %s', async (_, compacted, expected, isCancelled) => {
+  const [behind, ahead] = [setUp(), setUp()];
+  behind.watch('');
+  await behind.commit(put('a', '1'));
+  await ahead.commit(put('a', '1'), put('a', '2'), put('a', '3'), compact(compacted));
+  await behind.node.restore(ahead.node.snapshot());
+  expect([behind.events(), behind.sent.at(-1)!.canceled]).toEqual([expected, isCancelled]);
+});
+
+test('periodic progress goes only to idle watchers that asked, and never to one that starts later', async () => {
+  const { commit, watch, sent, stream } = setUp();
+  watch('a', { progressNotify: true });
+  watch('b', { progressNotify: true });
+  watch('b');
+  watch('b', { progressNotify: true, startRevision: 9n });
+  await commit(put('a', '1'));
+  sent.length = 0;
+  stream.reportProgress();
+  expect(sent).toMatchObject([{ watchId: 1n, header: { revision: 2n }, events: [] }]);
+});

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { expect, test } from '@jest/globals';
+import { simulateStateMachine } from '@synod/replica/testing';
+import { commands, randomCommand, seeded, TestMachine } from '../../test/commands.js';
+import { commandCodec } from './commands.js';
+import { KvMachine } from './kv-machine.js';
+import { overheadBytes } from './revisions.js';
+
+const { put, txn, compact, grant, renew, revoke } = commands;
+
+function stateOf({ state: { store, leases, clientUrls }, bytes }: KvMachine) {
+  const { revision, compacted, liveBytes } = store;
+  return { revision, compacted, bytes, liveBytes, changes: store.capture(), leases, clientUrls };
+}
+
+test('a past revision reads as it did when it was current, until it is compacted', () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const [machine, random] = [new TestMachine(), seeded(seed)];
+    const seen = new Map([[1, machine.contents()]]);
+    for (let number = 0; number < 150; number++) {
+      machine.run(randomCommand(random, number));
+      const { revision, compacted } = machine.state.store;
+      assert.ok(seen.has(revision) || seen.has(revision - 1), 'a command takes at most one revision');
+      if (!seen.has(revision)) seen.set(revision, machine.contents());
+      for (const [past, contents] of seen)
+        assert.deepEqual(machine.contents(past), past < compacted ? 'compacted' : contents);
+    }
+    expect(machine.state.store.compacted).toBeGreaterThan(1);
+    expect(machine.contents(machine.state.store.revision + 1)).toBe('futureRevision');
+  }
+});
+
+test('servers agree, and snapshots restore the whole state, under crashes and partitions', async () => {
+  const options = { machine: () => new KvMachine(), command: randomCommand, state: stateOf, codec: commandCodec };
+  expect((await simulateStateMachine({ ...options, seeds: 3 })).restores).toBeGreaterThan(0);
+});
+
+test('a snapshot holds the state of its first moment, in however many frames and chunks', async () => {
+  const machine = new TestMachine();
+  for (let i = 0; i < 12; i++) machine.run(put(`k${i % 5}`, String(i).repeat(100_000)));
+  machine.run(compact(4));
+  const [expected, snapshot] = [structuredClone(stateOf(machine)), machine.snapshot()];
+  for (const command of [commands.delete('k', true), grant(1n), compact(14)]) machine.run(command);
+  const bytes = await buffer(snapshot);
+  const chunks = Array.from({ length: Math.ceil(bytes.length / 70_001) }, (_, i) =>
+    bytes.subarray(i * 70_001, (i + 1) * 70_001),
+  );
+  const restored = new KvMachine();
+  await restored.restore(Readable.from(chunks));
+  expect(JSON.stringify(stateOf(restored), (_, value: unknown) => (typeof value === 'bigint' ? 0 : value))).toBe(
+    JSON.stringify(expected, (_, value: unknown) => (typeof value === 'bigint' ? 0 : value)),
+  );
+  await expect(restored.restore(Readable.from(chunks.slice(0, -1)))).rejects.toThrow('not a snapshot');
+  await expect(restored.restore(Readable.from([Buffer.from('{"words":1}')]))).rejects.toThrow('not a snapshot');
+  expect(restored.state.store.revision).toBe(13);
+});
+
+test('an expiry that names an earlier renewal leaves the lease alone', () => {
+  const machine = new TestMachine();
+  for (const command of [grant(7n), put('a', '1', 7n), renew(7n)]) machine.run(command);
+  machine.run({ type: 'expire', id: 7n, renewal: 1 });
+  expect(machine.contents()).toEqual(['a=1']);
+  machine.run({ type: 'expire', id: 7n, renewal: 3 });
+  expect(machine.contents()).toEqual([]);
+  for (const command of [grant(7n), put('a', '2', 7n)]) machine.run(command);
+  machine.run({ type: 'expire', id: 7n, renewal: 3 });
+  expect(machine.contents()).toEqual(['a=2']);
+});
+
+test('a lease takes the keys that it has at its end, in one revision', () => {
+  const machine = new TestMachine();
+  for (const command of [grant(1n), ...['c', 'b', 'a'].map((key) => put(key, '1', 1n)), put('b', '2')])
+    machine.run(command);
+  expect(machine.run(revoke(1n))).toMatchObject({ header: { revision: 6n } });
+  expect(machine.contents()).toEqual(['b=2']);
+  expect([machine.run(revoke(1n)), machine.run(put('a', '1', 1n))]).toEqual(['leaseNotFound', 'leaseNotFound']);
+});
+
+test('a transaction that is refused in its last step changes nothing', () => {
+  const machine = new TestMachine();
+  const then = [
+    { put: 'a', value: '1' },
+    { put: 'b', value: '1', lease: 9n },
+  ];
+  expect(machine.run(txn({ then }))).toBe('leaseNotFound');
+  expect([machine.contents(), machine.state.store.revision]).toEqual([[], 1]);
+});
+
+test('at the quota only what grows the store is refused, and a delete with a compaction frees it', () => {
+  const machine = new TestMachine();
+  const quota = 2 * (overheadBytes + 2);
+  for (const key of ['a', 'b']) expect(machine.run(put(key, '1', 0n, quota))).toHaveProperty('header');
+  expect(machine.run(put('c', '1', 0n, quota))).toBe('noSpace');
+  expect(machine.run(txn({ then: [{ put: 'c', value: '1' }] }, quota))).toBe('noSpace');
+  expect(machine.run(txn({ then: [{ delete: 'a' }], else: [{ put: 'c', value: '1' }] }, quota))).toHaveProperty(
+    'succeeded',
+  );
+  expect(machine.run(put('c', '1', 0n, quota))).toBe('noSpace');
+  machine.run(compact(4));
+  machine.run(put('c', '1', 0n, quota));
+  expect([machine.contents(), machine.bytes]).toEqual([['b=1', 'c=1'], quota]);
+});
