@@ -170,7 +170,8 @@ export class WatchStream {
       if (isEnough && change.mod !== log[at - 1]!.mod) break;
       if (!wants(watcher, change)) continue;
       const { prevKv, fragment } = watcher.request;
-      const previous = prevKv && change.mod > store.compacted ? store.get(change.key, change.mod - 1) : undefined;
+      const hasPrevious = change.create !== change.mod && change.mod > store.compacted;
+      const previous = prevKv && hasPrevious ? store.get(change.key, change.mod - 1) : undefined;
       if (fragment && parts.at(-1)!.bytes >= limits.responseBytes) parts.push({ events: [], bytes: 0 });
       const [part, bytes] = [parts.at(-1)!, sizeOf(change) + sizeOf(previous)];
       part.events.push({ type: typeOf(change), kv: toKeyValue(change), prevKv: previous && toKeyValue(previous) });

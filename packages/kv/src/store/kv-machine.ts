@@ -94,7 +94,7 @@ export class KvMachine {
     const cost = puts.reduce((sum, put) => sum + this.#costOf(put), 0);
     let refusal: Refusal | undefined = this.#exceeds(quotaBytes, cost) ? 'noSpace' : undefined;
     for (const put of puts) refusal ??= this.#refusePut(put);
-    for (const step of steps) if (step.$case === 'requestRange') refusal ??= refuseRange(store, step.value);
+    for (const step of steps) if (step.$case === 'requestRange') refusal ??= refuseRange(store, step.value, true);
     return refusal ?? { ...this.#run(plan, store.revision + 1), header: headerAt(store.revision) };
   }
 

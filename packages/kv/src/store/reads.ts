@@ -24,10 +24,10 @@ const comparedFields: Partial<Record<number, readonly [keyof Change, string]>> =
 
 const missing: Change = { key: '', value: '', create: 0, mod: 0, version: 0, lease: 0n };
 
-/** Why the revision of a range cannot be read, if it cannot. */
-export function refuseRange(store: Revisions, { revision }: pb.RangeRequest): Refusal | undefined {
+/** Why the revision of a range cannot be read, if it cannot. A negative one means the latest, except in a transaction. */
+export function refuseRange(store: Revisions, { revision }: pb.RangeRequest, isInTxn = false): Refusal | undefined {
   if (revision > store.revision) return 'futureRevision';
-  return revision > 0 && revision < store.compacted ? 'compacted' : undefined;
+  return (isInTxn ? revision !== 0n : revision > 0) && revision < store.compacted ? 'compacted' : undefined;
 }
 
 export function range(store: Revisions, request: pb.RangeRequest): pb.RangeResponse {
