@@ -1,0 +1,146 @@
+import { once } from 'node:events';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { openKv, type Entry, type Kv, type WatchEvent } from '@synod/kv';
+import { freeAddresses } from '@synod/server/testing';
+import { places, type Place } from '../test/places.js';
+import { Servers } from '../test/servers.js';
+
+const long = { ttl: 600 };
+const keysOf = (entries: readonly Entry[]) => entries.map(({ key }) => key).join(' ');
+
+async function take(watch: AsyncIterable<WatchEvent>, count: number) {
+  const events: WatchEvent[] = [];
+  for await (const event of watch) if (events.push(event) === count) break;
+  return events;
+}
+
+for (const { name, start, isAvailable } of places) {
+  (isAvailable ? describe : describe.skip)(`the client ${name}`, () => {
+    let place: Place;
+    let kv: Kv;
+    beforeAll(async () => {
+      place = await start(1);
+      kv = await openKv(place.options[0]!);
+    });
+    afterAll(async () => {
+      await kv?.close();
+      await place?.close();
+    });
+
+    test('stores text, JSON and bytes, and reads past revisions', async () => {
+      const [key, bytes] = [Uint8Array.of(0xff, 0xff, 0), Uint8Array.of(0, 0x80, 0xff)];
+      const first = await kv.put('v', 'grüß');
+      await kv.put('v', { a: [1] });
+      await kv.put(key, bytes);
+      expect(await kv.get('v', { revision: first })).toMatchObject({ value: 'grüß', version: 1, modRevision: first });
+      expect((await kv.get('v'))?.json()).toEqual({ a: [1] });
+      const [entry] = await kv.list(Uint8Array.of(0xff));
+      expect([[...entry!.keyBytes], [...entry!.bytes]]).toEqual([[...key], [...bytes]]);
+      expect([await kv.delete('v'), await kv.delete('v'), await kv.get('v')]).toEqual([1, 0, undefined]);
+      expect(await kv.revision()).toBe(first + 3);
+    });
+
+    test('lists a prefix in pages, in order and up to a limit', async () => {
+      const keys = Array.from({ length: 100 }, (_, i) => `l/${String(i).padStart(2, '0')}`);
+      await kv.transaction({ then: [...keys, 'l', 'l0'].map((key) => ({ put: key, value: key })) });
+      await kv.put('l/50', 'newest');
+      expect(keysOf(await kv.list('l/'))).toBe(keys.join(' '));
+      expect(await kv.list('l/', { limit: 40 })).toHaveLength(40);
+      expect(keysOf(await kv.list('l/', { reverse: true, limit: 2 }))).toBe('l/99 l/98');
+      expect(keysOf(await kv.list('l/', { sortBy: 'modRevision', reverse: true, limit: 1 }))).toBe('l/50');
+      expect(await kv.delete('l/', { prefix: true })).toBe(100);
+    });
+
+    test('compares with absence, a value or an entry', async () => {
+      const created = await Promise.all([1, 2, 3].map(() => kv.compareAndSet('c', undefined, 'a')));
+      expect(created.filter(Boolean)).toHaveLength(1);
+      const entry = await kv.get('c');
+      expect([await kv.compareAndSet('c', 'b', 'x'), await kv.compareAndSet('c', 'a', 'a')]).toEqual([false, true]);
+      expect(await kv.compareAndSet('c', entry, 'x')).toBe(false);
+      expect(await kv.compareAndSet('c', await kv.get('c'), undefined)).toBe(true);
+      expect(await kv.get('c')).toBeUndefined();
+    });
+
+    test('runs one branch of a transaction, whose changes a watch gets as one revision', async () => {
+      await kv.put('t/a', '1');
+      const watch = kv.watch('t/', { prefix: true });
+      const { succeeded, revision, results } = await kv.transaction({
+        if: [{ key: 't/a', version: 1, op: '>' }],
+        then: [{ put: 't/never', value: '' }],
+        else: [{ delete: 't/a' }, { put: 't/b', value: '2' }, { get: 't/', prefix: true }],
+      });
+      expect([succeeded, results.map(keysOf)]).toEqual([false, ['t/a', '', 't/b']]);
+      expect(await take(watch, 2)).toMatchObject([
+        { type: 'delete', key: 't/a', revision, last: false },
+        { type: 'put', key: 't/b', revision, last: true, entry: { value: '2' } },
+      ]);
+    });
+
+    test('deletes a key when its TTL or its lease ends', async () => {
+      const [lease, watch] = [await kv.lease(long), kv.watch('e/', { prefix: true })];
+      await kv.put('e/leased', '', { lease });
+      await lease.revoke();
+      await kv.put('e/timed', '', { ttl: 1 });
+      const events = (await take(watch, 4)).map(({ type, key }) => `${type} ${key}`);
+      expect(events).toEqual(['put e/leased', 'delete e/leased', 'put e/timed', 'delete e/timed']);
+      expect(lease.signal.aborted).toBe(true);
+      await expect(kv.put('e/late', '', { lease })).rejects.toMatchObject({ code: 'unknown_lease', definite: true });
+    });
+
+    test('lets one task at a time hold a lock, and signals a holder whose key is deleted', async () => {
+      const increment = async () => kv.put('n', ((await kv.get('n'))?.json<number>() ?? 0) + 1);
+      await Promise.all(Array.from({ length: 10 }, () => kv.lock('counter', increment, long)));
+      expect((await kv.get('n'))?.value).toBe('10');
+      const lost = kv.lock(
+        'x',
+        ({ signal, guard }) => Promise.all([once(signal, 'abort'), kv.delete(guard.key)]),
+        long,
+      );
+      await expect(lost).rejects.toMatchObject({ code: 'lock_lost' });
+    });
+
+    test('refuses compacted revisions and large values with their codes', async () => {
+      const old = await kv.put('old', '');
+      await kv.compact(await kv.put('old', ''));
+      await expect(kv.get('old', { revision: old })).rejects.toMatchObject({ code: 'compacted' });
+      await expect(take(kv.watch('old', { fromRevision: old }), 1)).rejects.toMatchObject({ code: 'compacted' });
+      for (const size of [1_900_000, 3_000_000]) {
+        await expect(kv.put('large', Buffer.alloc(size))).rejects.toMatchObject({
+          code: 'invalid_argument',
+          definite: true,
+        });
+      }
+    });
+  });
+}
+
+test('a watch and a lock go on while the servers are killed in turn', async () => {
+  const servers = await Servers.start(3);
+  const kv = await openKv({ endpoints: servers.endpoints, timeoutMs: 60_000 });
+  try {
+    const events = take(kv.watch('k'), 6);
+    const task = async () => {
+      for (const id of servers.ids) {
+        await kv.put('k', `before ${id}`);
+        await servers.kill(id);
+        await servers.leader();
+        await kv.revision(); // a write on the dead connection would have an unknown outcome
+        await kv.put('k', `after ${id}`);
+        await servers.start(id);
+      }
+    };
+    await kv.lock('x', task, long);
+    const expected = servers.ids.flatMap((id) => [`before ${id}`, `after ${id}`]);
+    expect((await events).map(({ entry }) => entry?.value)).toEqual(expected);
+  } finally {
+    await kv.close();
+    await servers.close();
+  }
+});
+
+test('without a server, a write fails and says that nothing was done', async () => {
+  const kv = await openKv({ endpoints: await freeAddresses(2), timeoutMs: 200 });
+  await expect(kv.put('k', 'v')).rejects.toMatchObject({ code: 'unavailable', definite: true });
+  await kv.close();
+  await expect(kv.get('k')).rejects.toMatchObject({ code: 'cancelled' });
+});
