@@ -8,13 +8,14 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { ratioChart } from '../versus/chart.mjs';
 import { measure, whyMissing } from '../versus/contenders.mjs';
 import { firstSuccess } from '../versus/failover.mjs';
+import { verified } from '../versus/kv-load.mjs';
 import { page, pageWith, readReport, tables } from '../versus/publish.mjs';
-import { replicaRows, rows, tlsRows } from '../versus/rows.mjs';
+import { kvRows, replicaRows, rows, tlsRows } from '../versus/rows.mjs';
 import { markdownTable, median, summarise } from '../versus/summary.mjs';
 import { inTurns, onClusters } from '../versus/turns.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const allRows = [...rows, ...replicaRows, ...tlsRows];
+const allRows = [...rows, ...kvRows, ...replicaRows, ...tlsRows];
 const run = (perSecond, p99) => ({ perSecond, p50: 1, p99, notes: [] });
 
 describe('what is said of pairs of runs', () => {
@@ -134,6 +135,16 @@ test('after a failover, a write that hangs or fails does not hold up the next on
   expect(await firstSuccess(() => (writes.shift() ?? succeed)())).toBeGreaterThanOrEqual(succeeded);
 });
 
+test('a run fails if the revision rose by less than its answered operations need', async () => {
+  const rising = (work, by) => {
+    const revisions = [5, 5 + by];
+    return verified({ revision: async () => revisions.shift() }, work, async () => ({ answered: 10 }));
+  };
+  await expect(rising('put', 10)).resolves.toEqual({ answered: 10 });
+  await expect(rising('put', 9)).rejects.toThrow('10 puts were answered, but the revision rose by only 9');
+  await expect(rising('lock', 19)).rejects.toThrow('rose by only 19');
+});
+
 describe('whoever is installed is measured, and leaves nothing', () => {
   let parent;
   beforeAll(() => {
@@ -161,6 +172,9 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['etcd by h2load', { system: 'etcd', work: 'put', via: 'h2load', servers: 1, inFlight: 8 }],
     ['the replica, one follower busy', { system: 'replica', busy: 'follower', servers: 3, inFlight: 1 }],
     ['the replica over TLS', { system: 'replica', tls: true, servers: 3, inFlight: 1 }],
+    ['the embedded store', { system: 'replica', work: 'put', servers: 1, inFlight: 8 }],
+    ['the store by h2load', { system: 'kv-server', work: 'put', via: 'h2load', servers: 1, inFlight: 1 }],
+    ['locks on etcd by etcd3', { system: 'kv-etcd', work: 'lock', via: 'etcd3', servers: 1, inFlight: 1 }],
     ['hashicorp/raft', { system: 'raft', servers: 1, inFlight: 8 }],
     ['Redis', { system: 'redis', servers: 2, inFlight: 32 }],
     ['the floor, puts', { system: 'floor', work: 'put', servers: 3, inFlight: 16 }],

@@ -7,6 +7,7 @@ import { withEtcd } from './etcd.mjs';
 import { withLedgerFloor } from './floor/ledger.mjs';
 import { withFloor } from './floor/registers.mjs';
 import { withUnaryFloor } from './floor/unary.mjs';
+import { withKvOnEtcd, withKvServers } from './kv.mjs';
 import { withPostgres } from './postgres.mjs';
 import { findProgram, postgresFolders } from './processes.mjs';
 import { withRedis } from './redis.mjs';
@@ -18,6 +19,8 @@ const contenders = {
   replica: { start: withReplica, needs: ['setpriv'] },
   raft: { start: withRaft, needs: ['go', 'github.com/hashicorp/raft', 'github.com/hashicorp/raft-boltdb', 'setpriv'] },
   etcd: { start: withEtcd, needs: ['etcd', 'setpriv', 'taskset'] },
+  'kv-server': { start: withKvServers, needs: ['setpriv'] },
+  'kv-etcd': { start: withKvOnEtcd, needs: ['etcd', 'setpriv'] },
   redis: { start: withRedis, needs: ['redis-server', 'setpriv'] },
   postgres: { start: withPostgres, needs: ['initdb', 'pg_basebackup', 'postgres', 'setpriv'] },
   floor: { start: withFloor, needs: ['taskset'] },

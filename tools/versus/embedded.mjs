@@ -1,5 +1,5 @@
-// Consensus libraries inside a program: Synod's replica and hashicorp/raft. Each member is a process that makes its own
-// load, so no client is measured.
+// Consensus libraries inside a program: Synod's replica, its key-value store, and hashicorp/raft. Each member is a process
+// that makes its own load, so no client is measured.
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { request } from 'node:http';
@@ -16,7 +16,7 @@ import { freePorts, run, Service, until } from './processes.mjs';
  * @typedef {object} Contender
  * @property {number} servers
  * @property {number} [inFlight]
- * @property {'failover'} [work]
+ * @property {'failover' | 'put' | 'lock'} [work] With `put` or `lock`, the members embed the key-value store.
  * @property {'leader' | 'follower' | 'none'} [busy] Which member blocks its event loop. If set, a follower submits.
  * @property {boolean} [tls] Whether the members use mutual TLS.
  * @property {string} [checkout] The build of Synod to measure.
@@ -38,7 +38,7 @@ export async function withReplica(contender, directory, use) {
   const certs = contender.tls ? join(directory, 'certs') : '';
   const ids = Array.from({ length: servers }, (_, i) => `S${i + 1}`);
   if (certs) await run(process.execPath, [join(checkout, 'apps/cli/bin/synod.js'), 'certs', '--out', certs, ...ids]);
-  const program = [process.execPath, join(here, 'replica-member.mjs'), checkout, certs];
+  const program = [process.execPath, join(here, 'replica-member.mjs'), checkout, certs, work ?? ''];
   if (work !== 'failover') return withLoad(program, contender, directory, use);
   return withFailover(directory, use, async (data) => {
     const { roles, stop } = await startMembers(program, servers, data);

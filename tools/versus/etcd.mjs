@@ -10,8 +10,10 @@ import { withFailover } from './failover.mjs';
 import { grpcBody, h2load } from './h2load.mjs';
 import { freePorts, keepToCores, Service, until } from './processes.mjs';
 
-const proto = fileURLToPath(new URL('./etcd-kv.proto', import.meta.url));
-const { etcdserverpb } = grpc.loadPackageDefinition(loadSync(proto, { longs: Number, keepCase: true }));
+const includeDirs = [fileURLToPath(new URL('../../proto', import.meta.url))];
+const { etcdserverpb } = grpc.loadPackageDefinition(
+  loadSync('etcdserverpb/rpc.proto', { includeDirs, longs: Number, keepCase: true }),
+);
 
 /** As many as etcd takes in one transaction. */
 const batch = 128;
@@ -38,8 +40,8 @@ async function startForFailover(count, directory) {
   return { leader: leaderService, write: () => put(kv), stop };
 }
 
-/** `callsTo`: the role of the member that `kv` calls. */
-async function startEtcd(count, directory, callsTo = 'leader') {
+/** Starts the processes without waiting for them. `addresses` are their client ports. */
+export async function launchEtcd(count, directory) {
   const ports = await freePorts(2 * count);
   const members = Array.from({ length: count }, (_, i) => ({
     name: `e${i + 1}`,
@@ -57,6 +59,12 @@ async function startEtcd(count, directory, callsTo = 'leader') {
       ...['--initial-cluster', all, '--initial-cluster-state', 'new'],
     ]);
   });
+  return { services, addresses: members.map(({ client }) => client) };
+}
+
+/** `callsTo`: the role of the member that `kv` calls. */
+async function startEtcd(count, directory, callsTo = 'leader') {
+  const { services, addresses } = await launchEtcd(count, directory);
   const stop = async () => {
     kv?.close();
     // Asked to end it would hand over its leadership first, for seconds; its data are thrown away.
@@ -64,12 +72,10 @@ async function startEtcd(count, directory, callsTo = 'leader') {
   };
   let kv;
   try {
-    let leader;
-    const lookForLeader = async () => (leader = await leaderOf(members)) !== undefined;
-    await services[0].until(until(lookForLeader, 'etcd has a leader'));
+    const leader = await untilLeader({ services, addresses });
     await keepToCores(services);
-    const leading = members.findIndex(({ client }) => client === leader);
-    const { client } = members[callsTo === 'leader' ? leading : (leading + 1) % count];
+    const leading = addresses.indexOf(leader);
+    const client = addresses[callsTo === 'leader' ? leading : (leading + 1) % count];
     kv = new etcdserverpb.KV(client, grpc.credentials.createInsecure(), { 'grpc.enable_http_proxy': 0 });
     return { kv, leader, leaderService: services[leading], stop };
   } catch (error) {
@@ -78,19 +84,33 @@ async function startEtcd(count, directory, callsTo = 'leader') {
   }
 }
 
-async function leaderOf(members) {
-  for (const { client } of members) {
+/**
+ * Resolves with the leader's address, for any servers of etcd's protocol. Rejects if one of them ends.
+ *
+ * @returns {Promise<string>}
+ */
+export async function untilLeader({ services, addresses }) {
+  let leader;
+  const found = until(async () => (leader = await leaderOf(addresses)) !== undefined, 'the servers have a leader');
+  await Promise.all(services.map((service) => service.until(found)));
+  return leader;
+}
+
+/** Rejects unless all servers answer, so that none is still starting when the load begins. */
+async function leaderOf(addresses) {
+  let found;
+  for (const client of addresses) {
     const maintenance = new etcdserverpb.Maintenance(client, grpc.credentials.createInsecure(), {
       'grpc.enable_http_proxy': 0,
     });
     try {
       const { header, leader } = await call(maintenance, 'Status', {});
-      if (leader !== 0 && header.member_id === leader) return client;
+      if (leader !== 0 && header.member_id === leader) found = client;
     } finally {
       maintenance.close();
     }
   }
-  return undefined;
+  return found;
 }
 
 function call(client, method, request) {
@@ -134,7 +154,7 @@ async function fill(kv) {
   }
 }
 
-function driveByH2load(address, work, load) {
+export function driveByH2load(address, work, load) {
   const { Put, Range } = etcdserverpb.KV.service;
   const method = work === 'put' ? Put : Range;
   const bodyOf = (i) => {

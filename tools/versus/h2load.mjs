@@ -16,6 +16,7 @@ export function grpcBody(message) {
   return Buffer.concat([head, message]);
 }
 
+/** `answered` in the result also counts the calls of the warm-up. */
 export async function h2load({ targets, path, bodyOf }, { inFlight, warmUp, seconds }) {
   const count = Math.min(mostRuns, inFlight);
   const directory = mkdtempSync(join(tmpdir(), 'synod-h2load-'));
@@ -25,35 +26,31 @@ export async function h2load({ targets, path, bodyOf }, { inFlight, warmUp, seco
       writeFileSync(body, bodyOf(i));
       const streams = Math.floor(inFlight / count) + (i < inFlight % count ? 1 : 0);
       const printed = await run('h2load', [
-        ...[
-          '-c',
-          '1',
-          '-m',
-          String(streams),
-          '-D',
-          String(seconds),
-          '--warm-up-time',
-          `${Math.round(warmUp * 1000)}ms`,
-        ],
+        ...['-c', '1', '-m', String(streams), '-D', `${Math.round((warmUp + seconds) * 1000)}ms`],
         ...['-d', body, '--log-file', log, '-H', 'content-type: application/grpc', '-H', 'te: trailers'],
         `http://${targets[i % targets.length]}${path}`,
       ]);
       return { streams, printed, log: readFileSync(log, 'utf8') };
     });
-    return summary(await Promise.all(runs), seconds);
+    return summary(await Promise.all(runs), warmUp, seconds);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
-/** Each line of a log: when it began, the status, microseconds. */
-function summary(runs, seconds) {
+/** Each line of a log: when it began, the status, microseconds. h2load's own warm-up would leave its calls out of the log. */
+function summary(runs, warmUp, seconds) {
+  let total = 0;
   const times = build({ bitBucketSize: 32, autoResize: true, numberOfSignificantValueDigits: 3 });
   for (const { streams, printed, log } of runs) {
     const calls = log.split('\n').map((line) => line.split('\t'));
     const answered = calls.filter(([, status]) => status === '200');
     const count = answered.length;
-    for (const [, , microseconds] of answered) times.recordValue(Number(microseconds));
+    total += count;
+    const from = answered.reduce((first, [began]) => Math.min(first, Number(began)), Infinity) + warmUp * 1e6;
+    for (const [began, , microseconds] of answered) {
+      if (Number(began) + Number(microseconds) >= from) times.recordValue(Number(microseconds));
+    }
     // What is under way at the end is cut.
     const cut = calls.length - 1 - count;
     if (cut > streams) throw new Error(`h2load: ${cut} of ${calls.length - 1} calls had no answer: ${printed}`);
@@ -62,5 +59,5 @@ function summary(runs, seconds) {
     if (!(data > 5 * count) || count === 0) throw new Error(`h2load: ${count} calls were answered with ${data} bytes`);
   }
   const quantile = (percentile) => times.getValueAtPercentile(percentile) / 1000;
-  return { perSecond: times.totalCount / seconds, p50: quantile(50), p99: quantile(99) };
+  return { perSecond: times.totalCount / seconds, p50: quantile(50), p99: quantile(99), answered: total };
 }

@@ -1,6 +1,7 @@
 // `npm run versus`: Synod beside what people would use instead, on the same disk, in turns. Prints medians and ratios.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { availableParallelism, cpus, release, tmpdir, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -8,15 +9,18 @@ import { whyMissing } from './contenders.mjs';
 import { ratioChart } from './chart.mjs';
 import { curveTable, drawCurves } from './curves.mjs';
 import { publish } from './publish.mjs';
-import { replicaRows, rows, tlsRows, warmUpsOf } from './rows.mjs';
+import { kvRows, replicaRows, rows, tlsRows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
 import { benchModule } from './synod.mjs';
 import { inTurns, onClusters } from './turns.mjs';
 
+/** The tables besides the large one, by their flags. */
+const tables = { kv: kvRows, replica: replicaRows, tls: tlsRows };
 const namesOf = (rows) => rows.map(({ name }) => name).join(' ');
-const help = `node tools/versus/main.mjs [--replica | --tls] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
+const help = `node tools/versus/main.mjs [--kv | --replica | --tls] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
                            [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--curves] [--publish]
 rows: ${namesOf(rows)}
+rows of --kv: ${namesOf(kvRows)}
 rows of --replica: ${namesOf(replicaRows)}
 rows of --tls: ${namesOf(tlsRows)}`;
 
@@ -25,7 +29,8 @@ if (values.help) {
   console.log(help);
   process.exit(0);
 }
-if (values.replica && values.tls) refuse('--replica and --tls are separate tables: choose one');
+const [table, otherTable] = Object.keys(tables).filter((name) => values[name]);
+if (otherTable) refuse(`--${table} and --${otherTable} are separate tables: choose one`);
 if (values.publish && (values.rows ?? values.servers ?? values.against) !== undefined)
   refuse('--publish: of all rows only, as they stand');
 const chosen = beside(values.against, rowsNamed(values.rows, values.servers));
@@ -51,7 +56,7 @@ if (values.curves && report.curves.length === 0) report.curves = await drawCurve
 keep(report);
 if (report.results.length > 0) console.log(markdownTable(report.results).join('\n'));
 if (report.curves.length > 0) console.log(curveTable(report.curves).join('\n'));
-if (values.publish) await publish(report, values.tls ? 'versus-tls' : values.replica ? 'versus-replica' : 'versus');
+if (values.publish) await publish(report, table ? `versus-${table}` : 'versus');
 
 function newReport() {
   const date = new Date().toISOString();
@@ -83,7 +88,7 @@ function command() {
     (name) => `--${name} ${values[name]}`,
   );
   const given = (name) => (values[name] ? [`--${name}`] : []);
-  return ['npm run versus --', ...given('replica'), ...given('tls'), ...flags, ...given('curves')].join(' ');
+  return ['npm run versus --', ...given(table), ...flags, ...given('curves')].join(' ');
 }
 
 /** After each row: it takes long, and what was measured is not to be lost. */
@@ -113,7 +118,7 @@ function readFlags() {
   const text = (value) => ({ type: 'string', ...(value === undefined ? {} : { default: value }) });
   const counts = { pairs: text('5'), seconds: text('5'), 'warm-up': text('15'), clusters: text('1') };
   const switches = Object.fromEntries(
-    ['replica', 'tls', 'curves', 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
+    [...Object.keys(tables), 'curves', 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
   );
   const outputs = { data: text(), json: text(), svg: text(), ...switches };
   try {
@@ -125,7 +130,7 @@ function readFlags() {
 
 /** `servers`: so many for all that is replicated, instead of what each row says. */
 function rowsNamed(names, servers) {
-  const wanted = names?.split(',').flatMap(rowNamed) ?? (values.tls ? tlsRows : values.replica ? replicaRows : rows);
+  const wanted = names?.split(',').flatMap(rowNamed) ?? tables[table] ?? rows;
   if (servers === undefined) return wanted;
   const n = Number(servers);
   if (!Number.isInteger(n) || n < 1) refuse('--servers: a whole number is needed');
@@ -146,7 +151,7 @@ function beside(checkout, wanted) {
 function rowNamed(name) {
   if (name === '') return [];
   return (
-    [...rows, ...replicaRows, ...tlsRows].find((row) => row.name === name) ?? refuse(`--rows: there is no ${name}`)
+    [rows, ...Object.values(tables)].flat().find((row) => row.name === name) ?? refuse(`--rows: there is no ${name}`)
   );
 }
 
@@ -165,30 +170,26 @@ function machine() {
       return undefined;
     }
   };
+  const versions = {
+    etcd: () => versionOf('etcd', ['--version']),
+    etcd3: () => createRequire(import.meta.url)('etcd3/package.json').version,
+    Go: () => versionOf('go', ['version']),
+    h2load: () => versionOf('h2load', ['--version']),
+    'hashicorp/raft': () => versionOf('dpkg-query', ['-W', 'golang-github-hashicorp-raft-dev']),
+    OpenSSL: () => process.versions.openssl,
+    PostgreSQL: () => versionOf('psql', ['--version']),
+    Redis: () => versionOf('redis-server', ['--version']),
+  };
+  const used = { kv: ['etcd', 'etcd3', 'h2load'], replica: ['etcd', 'hashicorp/raft', 'Go'], tls: ['OpenSSL'] };
   return {
     cores: availableParallelism(),
     processor: cpus()[0]?.model,
     memoryBytes: totalmem(),
     kernel: release(),
     node: process.version,
-    versions: values.tls
-      ? [{ name: 'OpenSSL', version: process.versions.openssl }]
-      : [
-          { name: 'etcd', version: versionOf('etcd', ['--version']) },
-          ...(values.replica
-            ? [
-                {
-                  name: 'hashicorp/raft',
-                  version: versionOf('dpkg-query', ['-W', 'golang-github-hashicorp-raft-dev']),
-                },
-                { name: 'Go', version: versionOf('go', ['version']) },
-              ]
-            : [
-                { name: 'Redis', version: versionOf('redis-server', ['--version']) },
-                { name: 'PostgreSQL', version: versionOf('psql', ['--version']) },
-                { name: 'h2load', version: versionOf('h2load', ['--version']) },
-              ]),
-        ].filter(({ version }) => version !== undefined),
+    versions: (used[table] ?? ['etcd', 'Redis', 'PostgreSQL', 'h2load'])
+      .map((name) => ({ name, version: versions[name]() }))
+      .filter(({ version }) => version !== undefined),
   };
 }
 

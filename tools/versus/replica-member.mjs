@@ -1,24 +1,49 @@
-// `node replica-member.mjs CHECKOUT CERTS CONTROL DIRECTORY SELF ADDRESS...`: a program that embeds one replica. It submits
-// commands itself when embedded.mjs asks it to, by HTTP at the address CONTROL. CERTS is empty for plain text.
+// `node replica-member.mjs CHECKOUT CERTS WORK CONTROL DIRECTORY SELF ADDRESS...`: a program that embeds one replica, or the
+// key-value store if WORK is `put` or `lock`. It makes load itself when embedded.mjs asks it to, by HTTP at the address
+// CONTROL. CERTS is empty for plain text.
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
 import { closedLoop } from './closed-loop.mjs';
+import { kvLoad } from './kv-load.mjs';
 
-const [checkout = '', certs = '', control = '', dataDirectory = '', self = '', ...addresses] = process.argv.slice(2);
-/** @type {typeof import('@synod/replica')} */
-const { startReplica } = await import(pathToFileURL(join(checkout, 'packages/replica/dist/index.js')).href);
+/** @typedef {import('./kv-load.mjs').Load} Load */
+
+const [checkout = '', certs = '', work = '', control = '', dataDirectory = '', self = '', ...addresses] =
+  process.argv.slice(2);
+const built = (/** @type {string} */ name) =>
+  import(pathToFileURL(join(checkout, 'packages', name, 'dist/index.js')).href);
 
 const servers = addresses.map((address, i) => ({ id: `S${i + 1}`, address }));
 const id = `S${addresses.indexOf(self) + 1}`;
 const pem = (/** @type {string} */ file) => readFileSync(join(certs, file));
 const secure = certs ? { tls: { ca: pem('ca.pem'), cert: pem(`${id}.pem`), key: pem(`${id}.key`) } } : {};
-let count = 0;
-const replica = await startReplica({ cluster: 'versus', servers, id, dataDirectory, ...secure, apply: () => ++count });
+const options = { cluster: 'versus', servers, id, dataDirectory, ...secure };
 
-const write = () => replica.submit('0123456789abcdef').then(() => 1);
+async function embedReplica() {
+  /** @type {typeof import('@synod/replica')} */
+  const { startReplica } = await built('replica');
+  let count = 0;
+  const replica = await startReplica({ ...options, apply: () => ++count });
+  const write = () => replica.submit('0123456789abcdef').then(() => 1);
+  return { replica, write, drive: (/** @type {Load} */ load) => closedLoop(write, load) };
+}
+
+/** @param {import('./kv-load.mjs').Work} work */
+async function embedKv(work) {
+  /** @type {typeof import('@synod/kv')} */
+  const { openKv } = await built('kv');
+  const kv = await openKv(options);
+  return {
+    replica: kv.replica,
+    write: () => kv.put('ready', ''),
+    drive: (/** @type {Load} */ load) => kvLoad(kv, work, load),
+  };
+}
+
+const { replica, write, drive } = await (work === 'put' || work === 'lock' ? embedKv(work) : embedReplica());
 let sliceMs = 0;
 
 /** Computes for one slice, lets the event loop take one turn, and repeats. */
@@ -31,7 +56,7 @@ function block() {
 const routes = {
   '/leads': () => replica.status().leader === id,
   '/write': write,
-  '/load': (load) => closedLoop(write, load),
+  '/load': drive,
   '/block': (ms) => {
     sliceMs = ms;
     setImmediate(block);

@@ -179,6 +179,33 @@ export const rows = [
 
 const embedded = (system, more) => ({ system, servers: 3, ...more });
 
+/** Both sides do the same `load`. Synod's store is embedded, unless `via` names a client for both. */
+const kvRow = (name, work, against, { via, ...load }) => ({
+  ...row(name, work, against, [
+    { system: via ? 'kv-server' : 'replica', servers: 3, via, ...load },
+    { system: 'kv-etcd', servers: 3, via: via ?? 'etcd3', ...load },
+  ]),
+  warmUps: 1,
+});
+
+/** The table of `--kv`. */
+export const kvRows = [
+  ...[256, 1].map((inFlight) =>
+    kvRow(`kv-put-${inFlight}`, `embedded put, ${inFlight} in flight`, 'etcd through etcd3', { work: 'put', inFlight }),
+  ),
+  kvRow('kv-lock', 'embedded lock and unlock, uncontended', 'etcd through etcd3', { work: 'lock', inFlight: 1 }),
+  kvRow('kv-remote-lock', 'remote lock and unlock, uncontended', 'etcd, `@synod/kv` on both', {
+    work: 'lock',
+    inFlight: 1,
+    via: '@synod/kv',
+  }),
+  kvRow('kv-remote-put', 'remote put, 256 in flight', 'etcd, h2load on both', {
+    work: 'put',
+    inFlight: 256,
+    ...viaH2load,
+  }),
+];
+
 /** The table of `--tls`. */
 export const tlsRows = [1, 256].map((inFlight) => ({
   ...row(`tls-${inFlight}`, `commands over mutual TLS, ${inFlight} in flight`, 'Synod in plain text', [

@@ -49,7 +49,7 @@ export function inTurns(row, { parent, warmUp, seconds, pairs, quietMs = 5000 },
  */
 function mostWarmUpOf({ system, via, inFlight }) {
   if (system === 'raft') return stretchSeconds;
-  if (system !== 'etcd' || inFlight === 1) return Infinity;
+  if (!['etcd', 'kv-etcd'].includes(system) || inFlight === 1) return Infinity;
   return via === 'h2load' ? 3 : 8;
 }
 

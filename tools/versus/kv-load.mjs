@@ -1,0 +1,50 @@
+// The load of the key-value rows, the same for every client, and the check that the store has done what was counted.
+import { closedLoop, randomKey, randomValue } from './closed-loop.mjs';
+
+/**
+ * @typedef {'put' | 'lock'} Work
+ * @typedef {{ inFlight: number, warmUp: number, seconds: number }} Load
+ * @typedef {object} Client
+ * @property {(key: string, value: Buffer) => Promise<unknown>} put
+ * @property {(name: string, task: () => void, options: { ttl: number }) => Promise<unknown>} lock
+ * @property {() => Promise<number>} revision
+ */
+
+/** A lock creates its key and deletes it. */
+const revisionsOf = { put: 1, lock: 2 };
+
+/**
+ * Puts random keys, or takes and releases one lock, in a closed loop.
+ *
+ * @param {Client} client
+ * @param {Work} work
+ * @param {Load} load
+ */
+export function kvLoad(client, work, load) {
+  return verified(client, work, async () => {
+    let answered = 0;
+    const operate = async () => {
+      await (work === 'put' ? client.put(randomKey(), randomValue()) : client.lock('lock', () => {}, { ttl: 10 }));
+      answered++;
+      return 1;
+    };
+    const figures = await closedLoop(operate, load);
+    return { ...figures, answered };
+  });
+}
+
+/**
+ * Resolves with the figures of `run`. Rejects if the revision has risen by less than its answered operations need.
+ *
+ * @template {{ answered: number }} Figures
+ * @param {Pick<Client, 'revision'>} store
+ * @param {Work} work
+ * @param {() => Promise<Figures>} run
+ */
+export async function verified(store, work, run) {
+  const before = await store.revision();
+  const figures = await run();
+  const risen = (await store.revision()) - before;
+  if (risen >= figures.answered * revisionsOf[work]) return figures;
+  throw new Error(`${figures.answered} ${work}s were answered, but the revision rose by only ${risen}`);
+}

@@ -1,0 +1,90 @@
+// Servers of etcd's protocol, Synod's and etcd's own, under load from the same clients. No process is pinned to a core.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { Etcd3 } from 'etcd3';
+import { driveByH2load, launchEtcd, untilLeader } from './etcd.mjs';
+import { kvLoad, verified } from './kv-load.mjs';
+import { freePorts, Service } from './processes.mjs';
+
+/**
+ * @typedef {import('./embedded.mjs').Use} Use
+ * @typedef {object} Contender
+ * @property {number} servers
+ * @property {number} inFlight
+ * @property {import('./kv-load.mjs').Work} work
+ * @property {'etcd3' | '@synod/kv' | 'h2load'} via The client.
+ * @property {string} [checkout] The build of Synod to measure.
+ */
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** @type {(contender: Contender, directory: string, use: Use) => Promise<unknown>} */
+export async function withKvOnEtcd(contender, directory, use) {
+  return withLoad(await launchEtcd(contender.servers, directory), contender, use);
+}
+
+/** @type {(contender: Contender, directory: string, use: Use) => Promise<unknown>} */
+export async function withKvServers(contender, directory, use) {
+  const { servers: count, checkout = root } = contender;
+  const all = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
+  const addresses = all.slice(count);
+  const servers = all.slice(0, count).map((address, i) => ({ id: `S${i + 1}`, address }));
+  const config = join(directory, 'cluster.yaml');
+  writeFileSync(config, JSON.stringify({ cluster: 'versus', servers })); // JSON is YAML
+  const program = [join(checkout, 'apps/kv-server/bin/synod-kv-server.js'), '--config', config, '--quiet'];
+  const services = servers.map(
+    ({ id }, i) =>
+      new Service(process.execPath, [...program, '--id', id, '--data', join(directory, id), '--client', addresses[i]]),
+  );
+  return withLoad({ services, addresses }, contender, use);
+}
+
+/**
+ * Each run goes to the server that leads when it begins. Stops the servers at the end.
+ *
+ * @param {{ services: Service[], addresses: string[] }} cluster
+ * @param {Contender} contender
+ * @param {Use} use
+ */
+async function withLoad(cluster, { via, work, inFlight, checkout = root }, use) {
+  /** @type {Map<string, Awaited<ReturnType<typeof connect>>>} */
+  const clients = new Map();
+  try {
+    await untilLeader(cluster);
+    return await use(async (times) => {
+      const leader = await untilLeader(cluster);
+      const client = clients.get(leader) ?? (await connect(via, leader, checkout));
+      clients.set(leader, client);
+      const load = { inFlight, ...times };
+      if (via !== 'h2load') return kvLoad(client, work, load);
+      return verified(client, 'put', () => driveByH2load(leader, 'put', load));
+    });
+  } finally {
+    for (const client of clients.values()) await client.close();
+    await Promise.all(cluster.services.map((service) => service.stop('SIGKILL')));
+  }
+}
+
+/**
+ * With h2load, etcd3 only reads the revision.
+ *
+ * @param {Contender['via']} via
+ * @param {string} address
+ * @param {string} checkout
+ * @returns {Promise<import('./kv-load.mjs').Client & { close: () => unknown }>}
+ */
+async function connect(via, address, checkout) {
+  if (via === '@synod/kv') {
+    /** @type {typeof import('@synod/kv')} */
+    const { openKv } = await import(pathToFileURL(join(checkout, 'packages/kv/dist/index.js')).href);
+    return openKv({ endpoints: address });
+  }
+  const etcd = new Etcd3({ hosts: address, grpcOptions: { 'grpc.enable_http_proxy': 0 } });
+  return {
+    put: (key, value) => etcd.put(key).value(value).exec(),
+    lock: (name, task, { ttl }) => etcd.lock(name).ttl(ttl).do(task),
+    revision: async () => Number((await etcd.get('lock').exec()).header.revision),
+    close: () => etcd.close(),
+  };
+}
