@@ -121,7 +121,7 @@ export class Workbench {
 
   #serverProcesses(): readonly Process[] {
     const ofThisFolder = ({ args }: Process) =>
-      /synod-(paxos|register)-server|replica-host/.test(args) && args.includes(this.folder);
+      /synod-(paxos|register|kv)-server|replica-host/.test(args) && args.includes(this.folder);
     return processes().filter(ofThisFolder);
   }
 

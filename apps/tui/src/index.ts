@@ -8,6 +8,8 @@ export type { CommandOutcome, CommandRow, Commands } from './commands.js';
 export type { Feed, Want } from './feed.js';
 export { clusterFeed, type ClusterFeedOptions } from './feed/cluster-feed.js';
 export { mergeFeeds } from './feed/merge-feeds.js';
+export type { KeyRow, KvOverview, LeaseRow, LockRow } from './kv/kv-panes.js';
+export { runKvTui, type KvTuiOptions } from './kv/kv-view.js';
 export { type Line, type Size, type Span, type Style, textOf } from './layout/line.js';
 export type { NodeCell } from './model/node-cell.js';
 export type { Input, News } from './model/input.js';

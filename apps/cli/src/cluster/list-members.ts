@@ -1,15 +1,21 @@
 import { SynodError } from '@synod/kernel';
 import type { ServerAddress } from '@synod/transport/client';
 import type { FixedMember, MemberList } from '../commands/answers/member-answers.js';
-import { describe, findClusters, onlyCluster, type FoundCluster } from './remote-cluster/find-clusters.js';
+import {
+  describe,
+  findClusters,
+  onlyCluster,
+  type FoundCluster,
+  type NamedServers,
+} from './remote-cluster/find-clusters.js';
 import { RemoteReplicas } from './remote-cluster/remote-replicas.js';
 
 /**
- * Lists the members of the cluster at these addresses, and waits up to `timeoutMs` for each. Needs no majority. Rejects
+ * Lists the members of the cluster that these servers belong to, and waits up to `timeoutMs` for each. Needs no majority. Rejects
  * with `SynodError` `unavailable` if no server responds.
  */
-export async function listMembers(addresses: readonly string[], timeoutMs: number): Promise<MemberList> {
-  return membersOf(onlyCluster(await findClusters({ addresses }, timeoutMs)), timeoutMs);
+export async function listMembers(named: NamedServers, timeoutMs: number): Promise<MemberList> {
+  return membersOf(onlyCluster(await findClusters(named, timeoutMs)), timeoutMs);
 }
 
 /** Asks every member of a cluster, and waits up to `timeoutMs` for each. */

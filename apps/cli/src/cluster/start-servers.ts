@@ -42,7 +42,7 @@ export async function startLedger(cluster: Cluster, { directory, interrupted }: 
 }
 
 /** Writes it, unless a file that says the same is there already: it may be an operator's own. Returns what undoes that. */
-async function keepConfig(path: string, cluster: Cluster): Promise<() => Promise<void>> {
+export async function keepConfig(path: string, cluster: Cluster): Promise<() => Promise<void>> {
   const before = existsSync(path) ? await readFile(path, 'utf8') : undefined;
   if (before !== undefined && says(before, cluster)) return async () => {};
   await writeFile(path, writeCluster(cluster));

@@ -10,7 +10,7 @@ import { replaceServer } from '../cluster/replace-server.js';
 import { writeFound } from './write-out.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
-import { addressesIn } from './target-options.js';
+import { addressesIn, namedIn } from './target-options.js';
 
 type End = (code: ExitCode) => void;
 
@@ -23,6 +23,10 @@ interface ReplaceChoices {
 
 interface ClusterChoices extends ReplaceChoices {
   readonly connect: string;
+}
+
+interface ListChoices extends ReplaceChoices {
+  readonly config: string | undefined;
 }
 
 interface AddChoices extends ClusterChoices {
@@ -39,8 +43,10 @@ export function addCluster(program: Command, end: End): void {
   const cluster = program.command('cluster').description('manage cluster membership');
   const listing = cluster
     .command('list')
-    .description('show the members, and for replicas their roles, lag and snapshots');
-  withOptions(withConnect(listing), 'how long to wait for a server', listTimeoutMs).action((choices: ClusterChoices) =>
+    .description('show the members, and for replicas their roles, lag and snapshots')
+    .option('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered')
+    .addOption(new Option('--config <file>', 'cluster.yaml or token scheme').conflicts('connect'));
+  withOptions(listing, 'how long to wait for a server', listTimeoutMs).action((choices: ListChoices) =>
     list(choices, end),
   );
   const adding = cluster
@@ -87,9 +93,12 @@ function withOptions(command: Command, timeout = 'how long to keep retrying', ti
     .addHelpText('after', exitCodeHelp);
 }
 
-function list({ connect, timeout, json }: ClusterChoices, end: End): Promise<void> {
+function list({ timeout, json, ...choices }: ListChoices, end: End): Promise<void> {
   return request(
-    async () => writeFound(await listMembers(addressesIn(connect), timeout), { json, render: renderMembers }),
+    async () => {
+      const members = await listMembers(await namedIn(choices, 'cluster list'), timeout);
+      await writeFound(members, { json, render: renderMembers });
+    },
     { json, end },
   );
 }

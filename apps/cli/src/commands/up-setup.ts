@@ -13,6 +13,8 @@ export interface UpChoices extends PlayChoices {
   readonly ledger: boolean;
   /** The line menu, also on a terminal. */
   readonly plain: boolean;
+  readonly kv?: boolean;
+  readonly clientPort?: number;
 }
 
 /** What was read before anything is started. */

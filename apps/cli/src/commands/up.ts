@@ -18,6 +18,7 @@ import { startAll, type Started } from '../cluster/start-servers.js';
 import { LocalFeed } from '../shell/terminal/local-feed.js';
 import { showTerminal } from '../shell/terminal/show-terminal.js';
 import { isUnattended, letRun } from '../shell/unattended.js';
+import { wholeNumberFrom } from './arguments.js';
 import { inFile } from './in-file.js';
 import { withServers, type Place } from './with-servers.js';
 import { withPlayOptions } from './play-options.js';
@@ -38,10 +39,26 @@ export function addUp(program: Command): void {
         'concurrent',
       ]),
     )
+    .addOption(
+      new Option('--kv', "start a key-value store that speaks etcd's protocol, in place of the ledger").conflicts([
+        'initial',
+        'short',
+        'concurrent',
+        'registers',
+        'ledger',
+      ]),
+    )
+    .option(
+      '--client-port <port>',
+      'with --kv: client port of the first server; 0: any free ports (default: the free ones from 2379 on)',
+      wholeNumberFrom(0, 65_535),
+    )
     .action(up);
 }
 
 async function up(file: string | undefined, choices: UpChoices): Promise<void> {
+  if (choices.kv) return (await import('./up-kv.js')).upKv(file, choices);
+  if (choices.clientPort !== undefined) throw new SynodError('config', '--client-port requires --kv');
   const setup = await readSetup(file, choices);
   const data = choices.data && resolve(choices.data);
   if (data !== undefined) await ensureWritable('--data', data);

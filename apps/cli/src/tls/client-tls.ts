@@ -12,6 +12,11 @@ export interface TlsFiles {
   readonly key?: string | undefined;
 }
 
+export interface LocalTls {
+  readonly files: TlsFiles;
+  readonly options: TlsOptions;
+}
+
 let given: TlsFiles = {};
 let remote: TlsFiles | undefined;
 const local = new Map<string, TlsOptions>();
@@ -35,16 +40,19 @@ export function remoteTls(): TlsFiles {
 
 /**
  * Connects to servers that this process starts as their configuration demands. Without `--cert` it uses the client
- * `admin` beside the CA, as `synod init` writes it, or else a server's certificate. Throws as `useTls` does.
+ * `admin` beside the CA, as `synod init` writes it, or else a server's certificate. Returns the files and their
+ * contents, or undefined without TLS. Throws as `useTls` does.
  */
-export function useLocalTls(cluster: Pick<Cluster, 'servers' | 'tls'>): void {
+export function useLocalTls(cluster: Pick<Cluster, 'servers' | 'tls'>): LocalTls | undefined {
   const own = tlsFilesOf(cluster, cluster.servers[0]!.id);
-  if (!own) return;
+  if (!own) return undefined;
   const admin = { cert: join(dirname(own.ca), 'admin.pem'), key: join(dirname(own.ca), 'admin.key') };
   const identity = (given.cert ?? given.key) !== undefined ? given : existsSync(admin.key) ? admin : own;
-  const options = optionsOf({ ...identity, ca: own.ca })!;
+  const files = { ...identity, ca: own.ca };
+  const options = optionsOf(files)!;
   for (const { address } of cluster.servers) local.set(address, options);
   setDefaultTls((address) => local.get(address));
+  return { files, options };
 }
 
 /** The files are read again for every new connection, so that a long session outlives a certificate. */

@@ -74,7 +74,8 @@ export function replicaScreen(overview: ReplicaOverview, events: readonly Replic
   return exactly([...Array.from({ length: rows }, (_, i) => body[i] ?? blank), footer], size.rows, size.columns);
 }
 
-function header({ cluster, leader, hasMajority, members }: ReplicaOverview, width: number): Line {
+/** The cluster's name, how many members are up, and the leader. */
+export function header({ cluster, leader, hasMajority, members }: ReplicaOverview, width: number): Line {
   const up = members.filter(({ state }) => state === 'up').length;
   const left = join(
     span(' Synod ', 'strong'),
@@ -86,19 +87,26 @@ function header({ cluster, leader, hasMajority, members }: ReplicaOverview, widt
   return fitBoth(left, hasMajority ? leadership : line(`✗ ${problem} `, 'bad'), width);
 }
 
-function cells(member: ReplicaRow, leader: NodeId | undefined): Line[] {
-  const { id, address, role, state, height, index, lag, snapshot } = member;
+/** The cells `server`, `address`, `role` and `state`. */
+export function memberCells({ id, address, role, state }: ReplicaRow, leader: NodeId | undefined): Line[] {
   return [
     line(id, 'strong'),
     line(address, 'quiet'),
     id === leader ? line('leader', 'accent') : line(role),
     line(`${signs[state].sign} ${state}`, signs[state].style),
+  ];
+}
+
+function cells(member: ReplicaRow, leader: NodeId | undefined): Line[] {
+  const { height, index, lag, snapshot } = member;
+  return [
+    ...memberCells(member, leader),
     ...[height, index, lag].map((value) => line(value?.toLocaleString('en-US') ?? '–')),
     line(snapshot ? `${byteSize(snapshot.bytes)} at ${snapshot.height.toLocaleString('en-US')}` : '–'),
   ];
 }
 
-function byteSize(bytes: number): string {
+export function byteSize(bytes: number): string {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGT'[power - 1]}iB`;
 }

@@ -1,5 +1,6 @@
 import type { Display } from '../display.js';
-import type { Size } from '../layout/line.js';
+import type { KeyPress } from '../input/key-presses.js';
+import type { Line, Size } from '../layout/line.js';
 import { runDisplay, type TerminalOptions } from '../terminal.js';
 import { replicaScreen, type ReplicaEvent, type ReplicaOverview } from './replica-screen.js';
 
@@ -7,26 +8,41 @@ import { replicaScreen, type ReplicaEvent, type ReplicaOverview } from './replic
 const keptEvents = 500;
 
 /** The current overview, and one line for each change since the previous update. */
-export interface ReplicaUpdate {
-  readonly overview: ReplicaOverview;
+export interface ReplicaUpdate<Overview = ReplicaOverview> {
+  readonly overview: Overview;
   readonly changes: readonly string[];
 }
 
-export interface ReplicaTuiOptions extends TerminalOptions {
+export interface ReplicaTuiOptions<Overview = ReplicaOverview> extends TerminalOptions {
   /** Shown until the first update. */
-  readonly overview: ReplicaOverview;
+  readonly overview: Overview;
   /** Read until the screen is left. The caller then ends it. */
-  readonly updates: AsyncIterable<ReplicaUpdate>;
+  readonly updates: AsyncIterable<ReplicaUpdate<Overview>>;
+}
+
+/** How an overview is drawn, and what keys do with it. */
+export interface OverviewView<Overview> {
+  draw(overview: Overview, events: readonly ReplicaEvent[], size: Size): Line[];
+  /** Returns true if it has used the key. Otherwise `q` quits. */
+  press?(key: KeyPress, overview: Overview, size: Size): boolean;
 }
 
 /**
  * Shows a cluster of replicas until the user quits or the signal aborts. Rejects with the error of `updates`, or with
  * `SynodError` `invalid_argument` if there is no terminal.
  */
-export async function runReplicaTui({ overview, updates, ...terminal }: ReplicaTuiOptions): Promise<void> {
+export function runReplicaTui(options: ReplicaTuiOptions): Promise<void> {
+  return runOverview({ draw: replicaScreen }, options);
+}
+
+/** As `runReplicaTui`, with any view. */
+export async function runOverview<Overview>(
+  view: OverviewView<Overview>,
+  { overview, updates, ...terminal }: ReplicaTuiOptions<Overview>,
+): Promise<void> {
   let failure: { readonly error: unknown } | undefined;
   await runDisplay(terminal, (size, leave) => {
-    const display = new ReplicaDisplay(overview, size, leave);
+    const display = new OverviewDisplay(view, overview, size, leave);
     display.follow(updates).catch((error: unknown) => {
       failure = { error };
       leave();
@@ -36,40 +52,43 @@ export async function runReplicaTui({ overview, updates, ...terminal }: ReplicaT
   if (failure) throw failure.error;
 }
 
-interface Shown {
-  readonly overview: ReplicaOverview;
+interface Shown<Overview> {
+  readonly overview: Overview;
   readonly events: readonly ReplicaEvent[];
   readonly size: Size;
 }
 
-class ReplicaDisplay implements Display {
+class OverviewDisplay<Overview> implements Display {
+  readonly #view: OverviewView<Overview>;
   readonly #listeners = new Set<() => void>();
   readonly #leave: () => void;
-  #shown: Shown;
+  #shown: Shown<Overview>;
 
-  constructor(overview: ReplicaOverview, size: Size, leave: () => void) {
+  constructor(view: OverviewView<Overview>, overview: Overview, size: Size, leave: () => void) {
+    this.#view = view;
     this.#shown = { overview, events: [], size };
     this.#leave = leave;
   }
 
-  readonly shown = (): Shown => this.#shown;
+  readonly shown = (): Shown<Overview> => this.#shown;
 
   readonly subscribe = (listener: () => void): (() => void) => {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   };
 
-  async follow(updates: AsyncIterable<ReplicaUpdate>): Promise<void> {
+  async follow(updates: AsyncIterable<ReplicaUpdate<Overview>>): Promise<void> {
     for await (const { overview, changes } of updates) this.#show({ overview }, changes);
   }
 
   draw(): ReturnType<Display['draw']> {
     const { overview, events, size } = this.#shown;
-    return { lines: replicaScreen(overview, events, size), size };
+    return { lines: this.#view.draw(overview, events, size), size };
   }
 
-  press({ name }: { readonly name: string }): void {
-    if (name === 'q' || name === 'ctrl+c') this.#leave();
+  press(key: KeyPress): void {
+    if (this.#view.press?.(key, this.#shown.overview, this.#shown.size)) this.#show({});
+    else if (key.name === 'q' || key.name === 'ctrl+c') this.#leave();
   }
 
   resize(size: Size): void {
@@ -84,7 +103,7 @@ class ReplicaDisplay implements Display {
     this.#listeners.clear();
   }
 
-  #show(changed: Partial<Shown>, texts: readonly string[] = []): void {
+  #show(changed: Partial<Shown<Overview>>, texts: readonly string[] = []): void {
     const events = [...this.#shown.events, ...texts.map((text) => ({ timeMs: Date.now(), text }))].slice(-keptEvents);
     this.#shown = { ...this.#shown, ...changed, events };
     for (const listener of this.#listeners) listener();

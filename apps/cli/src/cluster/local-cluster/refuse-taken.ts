@@ -16,7 +16,8 @@ export async function refuseTaken(
   }
 }
 
-async function problemAt(address: string): Promise<string | undefined> {
+/** Why no server could listen at an address; undefined if one can. */
+export async function problemAt(address: string): Promise<string | undefined> {
   const colon = address.lastIndexOf(':');
   const host = address.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
   const server = createServer();

@@ -1,0 +1,162 @@
+import type { NodeId } from '@synod/kernel';
+import { exactly } from '../chrome/screen.js';
+import type { KeyPress } from '../input/key-presses.js';
+import { blank, inverse, join, line, span, type Line, type Size } from '../layout/line.js';
+import { table } from '../layout/table.js';
+import { clock } from '../layout/text.js';
+import { fitBoth, rule } from '../layout/width.js';
+import { clamp, showWindow, windowAround } from '../layout/window.js';
+import { wrap } from '../layout/wrap.js';
+import { header, type ReplicaEvent, type ReplicaRow } from '../replica/replica-screen.js';
+import { runOverview, type OverviewView, type ReplicaTuiOptions } from '../replica/run-replica-tui.js';
+import { leasePane, panes, serverPane, type KvOverview, type LeaseRow } from './kv-panes.js';
+
+/** The header, the endpoints, the latest event and the footer. */
+const frameRows = 4;
+/** A pane's title, the titles of its columns, and one row. */
+const leastPaneRows = 3;
+
+/** What the screen needs from the program that runs the servers. */
+export interface KvControls {
+  /** Lines that say how to connect, which `c` shows. */
+  readonly notes: readonly string[];
+  /** Called when the user wants to kill or restart a server. */
+  readonly control: (action: 'kill' | 'restart', server: NodeId) => void;
+  /** Receives the leases on the screen, so that the next update can have their TTLs. */
+  readonly onLeasesShown: (leases: readonly bigint[]) => void;
+}
+
+export interface KvTuiOptions extends ReplicaTuiOptions<KvOverview>, KvControls {}
+
+/** Shows a key-value store until the user quits or the signal aborts. Rejects as `runReplicaTui` does. */
+export function runKvTui(options: KvTuiOptions): Promise<void> {
+  return runOverview(new KvView(options), options);
+}
+
+/** The panes one below the other. Each has its own cursor and filter, and keys go to the one with the focus. */
+export class KvView implements OverviewView<KvOverview> {
+  readonly #controls: KvControls;
+  readonly #places = panes.map(() => ({ cursor: 0, filter: '' }));
+  #focus = 0;
+  #mode: 'panes' | 'filter' | 'notes' = 'panes';
+
+  constructor(controls: KvControls) {
+    this.#controls = controls;
+  }
+
+  draw(overview: KvOverview, events: readonly ReplicaEvent[], { columns, rows }: Size): Line[] {
+    const endpoints = [...overview.clientPorts.values()].map(({ address }) => address).join(',');
+    const body =
+      this.#mode === 'notes'
+        ? this.#controls.notes.flatMap((note) => wrap(note, columns)).map((text) => line(text))
+        : [join(span(' endpoints ', 'quiet'), endpoints), ...this.#drawPanes(overview, columns, rows - frameRows)];
+    const event = events.at(-1);
+    const status = event ? join(span(` ${clock(event.timeMs)}  `, 'quiet'), event.text) : blank;
+    const problem = overview.problem === undefined ? blank : line(` ${overview.problem} `, 'warn');
+    const top = exactly([header(overview, columns), ...body], Math.max(1, rows - 2), columns);
+    return exactly([...top, join(problem, status), this.#footer(columns)], rows, columns);
+  }
+
+  press({ name, text }: KeyPress, overview: KvOverview, { rows }: Size): boolean {
+    const place = this.#places[this.#focus]!;
+    if (name === 'ctrl+c' || (name === 'q' && this.#mode !== 'filter')) return false;
+    if (this.#mode === 'notes') this.#mode = 'panes';
+    else if (name === 'esc') [this.#mode, place.filter] = ['panes', ''];
+    else if (this.#mode === 'filter') {
+      if (name === 'enter') this.#mode = 'panes';
+      else place.filter = name === 'backspace' ? place.filter.replace(/.$/u, '') : place.filter + text;
+      place.cursor = 0;
+    } else if (name === '/') this.#mode = 'filter';
+    else if (name === 'c') this.#mode = 'notes';
+    else if (name === 'tab' || name === 'shift+tab') {
+      this.#focus = (this.#focus + (name === 'tab' ? 1 : panes.length - 1)) % panes.length;
+    } else {
+      const lists = this.#lists(overview);
+      const list = lists[this.#focus]!;
+      const page = Math.max(1, heightsOf(lists, this.#focus, rows - frameRows)[this.#focus]! - 2);
+      const steps: Record<string, number> = {
+        up: -1,
+        down: 1,
+        pageup: -page,
+        pagedown: page,
+        home: -Infinity,
+        end: Infinity,
+      };
+      place.cursor = clamp(Math.min(place.cursor, list.length - 1) + (steps[name] ?? 0), 0, list.length - 1);
+      const server = panes[this.#focus] === serverPane ? (list[place.cursor] as ReplicaRow | undefined) : undefined;
+      if (server && (name === 'x' || name === 'r'))
+        this.#controls.control(name === 'x' ? 'kill' : 'restart', server.id);
+    }
+    return true;
+  }
+
+  /** The rows of each pane that match its filter. */
+  #lists(overview: KvOverview): (readonly unknown[])[] {
+    return panes.map((pane, i) => {
+      const { filter } = this.#places[i]!;
+      return filter === '' ? pane.rows(overview) : pane.rows(overview).filter((row) => pane.name(row).includes(filter));
+    });
+  }
+
+  #drawPanes(overview: KvOverview, width: number, room: number): Line[] {
+    const lists = this.#lists(overview);
+    const heights = heightsOf(lists, this.#focus, room);
+    return panes.flatMap((pane, i) => {
+      const [list, height, { cursor, filter }, hasFocus] = [
+        lists[i]!,
+        heights[i]!,
+        this.#places[i]!,
+        i === this.#focus,
+      ];
+      const selected = Math.min(cursor, list.length - 1);
+      const window = windowAround(selected, list.length, Math.max(0, height - 2));
+      const shown = list.slice(window.from, window.to);
+      if (pane === leasePane) this.#controls.onLeasesShown((shown as LeaseRow[]).map(({ id }) => id));
+      const title = join(
+        hasFocus ? span(`▸ ${pane.title} `, 'accent') : `  ${pane.title} `,
+        filter === '' ? '' : `/${filter} `,
+        span(
+          `${(shown.length > 0 && showWindow(window, list.length)) || list.length.toLocaleString('en-US')} `,
+          'quiet',
+        ),
+      );
+      const cells = shown.map((row) => pane.cells(row, overview));
+      const lines = (shown.length === 0 ? [] : table(pane.columns(width), cells, width - 2)).map((drawn, n) =>
+        hasFocus && window.from + n - 1 === selected && n > 0 ? inverse(join('› ', drawn)) : join('  ', drawn),
+      );
+      return [rule(title, '', width), ...lines].slice(0, height);
+    });
+  }
+
+  #footer(width: number): Line {
+    const hints = (...texts: string[]): Line =>
+      texts.flatMap((text) => join(' ', span(text.split(' ')[0]!, 'accent'), `${text.slice(text.indexOf(' '))} `));
+    if (this.#mode === 'filter') {
+      return fitBoth(line(` /${this.#places[this.#focus]!.filter}▏`), hints('Enter keep', 'Esc clear'), width);
+    }
+    const own = panes[this.#focus] === serverPane ? ['x kill', 'r restart'] : [];
+    const keys = this.#mode === 'notes' ? ['Esc back'] : ['Tab pane', ...own, '↑↓ select', '/ filter', 'c connect'];
+    return fitBoth(hints(...keys), hints('q quit'), width);
+  }
+}
+
+/** Shares the rows among the panes. The one with the focus is served first, and grows twice as fast as the others. */
+function heightsOf(lists: readonly (readonly unknown[])[], focus: number, room: number): number[] {
+  const wanted = lists.map(({ length }) => (length === 0 ? 1 : length + 2));
+  const heights = lists.map(() => 0);
+  const order = [focus, ...[...lists.keys()].filter((i) => i !== focus)];
+  let left = room;
+  const grow = (i: number, to: number): void => {
+    const more = Math.min(to, wanted[i]!) - heights[i]!;
+    if (more > 0 && more <= left) [heights[i], left] = [heights[i]! + more, left - more];
+  };
+  grow(focus, leastPaneRows);
+  for (const i of order) grow(i, 1);
+  // Three servers stay in sight, if there is room.
+  for (const i of [focus, 0]) grow(i, leastPaneRows + 2);
+  for (const i of order) grow(i, leastPaneRows);
+  for (let round = 0; round < room; round++) {
+    for (const i of [focus, ...order]) if (heights[i]! >= leastPaneRows) grow(i, heights[i]! + 1);
+  }
+  return heights;
+}
