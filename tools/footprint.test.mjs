@@ -47,6 +47,12 @@ test('the replica loads no application, simulator, test support, CLI parser or Y
   expect(loaded.filter((file) => unwanted.test(file))).toEqual([]);
 });
 
+test('the key-value client loads no server until it is embedded', () => {
+  const loaded = loadedBy('@synod/kv');
+  expect(loaded).toContain('packages/kv/dist/client/remote-backend.js');
+  expect(loaded.filter((file) => /^packages\/(paxos|replica|server|storage)\//.test(file))).toEqual([]);
+});
+
 test('the client loads no consensus code', () => {
   const loaded = loadedBy('@synod/client');
   expect(loaded).toContain('packages/client/dist/index.js');

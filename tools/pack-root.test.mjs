@@ -21,6 +21,7 @@ const newestLts = ltsYear < 2026 ? 24 : ltsYear - 2000;
 const program = `
 import { startReplica } from 'synod/replica';
 import { connect, SynodError } from 'synod/client';
+import { openKv } from 'synod/kv';
 
 async function main() {
   const servers = [{ id: 'S1', address: '127.0.0.1:7001' }];
@@ -31,13 +32,16 @@ async function main() {
   const { server } = await client.describe('127.0.0.1:7001');
   client.close();
   await replica.stop();
+  const kv = await openKv({ cluster: 'kv', servers, id: 'S1', dataDirectory: process.argv[2] + '-kv' });
+  const token: number = await kv.lock('name', (held) => held.token, { ttl: 600 });
+  await kv.close();
   // @ts-expect-error The types are not \`any\`.
   const error: unknown = await startReplica({ ...options, after: 'x' }).catch((it: unknown) => it);
-  console.log(result, server, error instanceof SynodError);
+  console.log(result, server, token, error instanceof SynodError);
 }
 void main();
 `;
-const printed = '42 S1 true\n';
+const printed = '42 S1 2 true\n';
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
@@ -67,7 +71,7 @@ describe.each([
     await run(tool('tsc'), [...options, 'main.ts', 'all.ts'], project);
   }, 10 * minutes);
 
-  test('a typed program uses replica and client, which share one SynodError, and every entry point loads', async () => {
+  test('a typed program uses replica, client and kv, which share one SynodError, and every entry point loads', async () => {
     expect(await run('node', ['main.js', 'data'], project)).toBe(printed);
     await run('node', ['all.js'], project);
   });

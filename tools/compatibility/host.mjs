@@ -1,5 +1,7 @@
 // A process that runs servers of one system from a built checkout, so that they can be killed. See cluster.mjs.
+import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { load } from './cluster.mjs';
 
 const { checkout, system, config, servers } = JSON.parse(process.argv[2] ?? '');
@@ -64,6 +66,44 @@ const starters = {
       status: () => replica.status(),
       /** @param {string} id */
       removeServer: (id) => replica.removeServer(id),
+    };
+  },
+  async kv(options) {
+    const { openKv } = await load(checkout, 'kv');
+    const own = { cluster: 'fixture', servers: options.members, client: '127.0.0.1:0', snapshotEvery: 40 };
+    /** @type {import('@synod/kv').Kv} */
+    const kv = await openKv({ ...options, ...own });
+    return {
+      stop: () => kv.close(),
+      /** @param {string} prefix */
+      async write(prefix) {
+        await kv.put(`${prefix}expired`, '', { ttl: 2 });
+        await kv.put(`${prefix}deleted`, 'größe');
+        await kv.delete(`${prefix}deleted`);
+        await kv.compact(await kv.revision());
+        await kv.put(`${prefix}bytes`, Uint8Array.of(0, 255, 128), { ttl: 1_000_000 });
+        await kv.compareAndSet('last', await kv.get('last'), prefix);
+        const untilExpired = async () => {
+          while (await kv.get(`${prefix}expired`)) await sleep(50);
+        };
+        await kv.lock(`${prefix}lock`, untilExpired, { ttl: 3, value: 'holder' });
+      },
+      /** Resolves to the key's new version. @param {string} key */
+      put: (key) => kv.put(key, '').then(async () => (await kv.get(key))?.version),
+      /** The keys at each revision that is not compacted. */
+      async read() {
+        const states = [];
+        for (let revision = await kv.revision(); ; revision--) {
+          const entries = await kv.list('', { revision }).catch(({ code }) => assert.equal(code, 'compacted'));
+          if (!entries) return states;
+          const fields = entries.map((entry) => ({
+            ...entry,
+            lease: String(entry.lease),
+            bytes: Buffer.from(entry.bytes).toString('hex'),
+          }));
+          states.push({ revision, entries: fields });
+        }
+      },
     };
   },
 };

@@ -44,6 +44,9 @@ const continueWith = {
     expect(await call('S1', 'applied')).toMatchObject([...applied, { command: 'new' }]);
   },
   snapshots: (cluster, contents) => continueWith.replica(cluster, contents),
+  async kv({ call }, { store: [{ entries }] }) {
+    expect(await call('S3', 'put', 'last')).toBe(entries.find(({ key }) => key === 'last').version + 1);
+  },
 };
 
 let directory, cluster;

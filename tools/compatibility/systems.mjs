@@ -137,6 +137,14 @@ export const systems = {
       }),
     }),
   },
+  /** The key-value store, with every kind of command in its log and in a snapshot. */
+  kv: {
+    files: (servers) => ({ 'cluster.yaml': { cluster: 'fixture', servers } }),
+    async write({ call }, phase) {
+      for (const id of ids) await call(id, 'write', `${phase}/${id}/`);
+    },
+    observe: async ({ call }) => ({ store: await agreed((id) => call(id, 'read')) }),
+  },
 };
 
 /** `value` as JSON holds it: bytes in hex, big integers as text. @param {unknown} value */

@@ -42,7 +42,8 @@ export interface Backend {
 export function isRead(method: Method, request: object): boolean {
   if (method !== 'txn') return ['range', 'leaseTimeToLive', 'leaseLeases', 'status'].includes(method);
   const { success, failure } = request as pb.TxnRequest;
-  const reads = ({ request }: pb.RequestOp): boolean => request?.$case === 'requestRange';
+  const reads = ({ request }: pb.RequestOp): boolean =>
+    request?.$case === 'requestRange' || (request?.$case === 'requestTxn' && isRead('txn', request.value));
   return success.every(reads) && failure.every(reads);
 }
 

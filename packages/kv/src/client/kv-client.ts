@@ -111,9 +111,9 @@ export class KvClient implements api.Kv {
 
   async transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {
     const request = txnOf(transaction);
-    // Without any operation, etcd would compare with a state that may be old.
+    // Without any operation, etcd would answer from a state that may be old. This one needs no access right.
     const isBare = request.success.length + request.failure.length === 0;
-    if (isBare) request.success = txnOf({ then: [{ get: '\0' }] }).success;
+    if (isBare) request.success = [{ request: { $case: 'requestTxn', value: txnOf({}) } }];
     const response = await this.#write('txn', request, options);
     const results = (isBare ? [] : response.responses).map((each) =>
       keyValuesOf(each).map((kv) => new StoredEntry(kv)),
@@ -160,8 +160,8 @@ export class KvClient implements api.Kv {
   }
 
   async revision(options: Omit<api.ReadOptions, 'revision'> = {}): Promise<number> {
-    const request = rangeOf(keysOf('\0'), { countOnly: true, serializable: Boolean(options.stale) });
-    return revisionOf(await this.#backend.call('range', request, options));
+    if (options.stale) return revisionOf(await this.#backend.call('status', {}, options));
+    return (await this.transaction({}, options)).revision;
   }
 
   async compact(revision: number, options: CallOptions = {}): Promise<void> {

@@ -53,7 +53,8 @@ export class RemoteBackend implements Backend {
     const wire = methods[method] as unknown as WireMethod<Request<M>, Response<M>>;
     const readOnly = isRead(method, request);
     const mayRepeat = readOnly || options.isIdempotent === true;
-    const metadata = (request as Partial<pb.RangeRequest>).serializable ? undefined : needsLeader;
+    const isLocal = method === 'status' || (request as Partial<pb.RangeRequest>).serializable;
+    const metadata = isLocal ? undefined : needsLeader;
     const deadline = performance.now() + timeoutMs;
     let definite = true;
     for (let attempt = 0; ; attempt++) {
