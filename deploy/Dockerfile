@@ -15,6 +15,6 @@ USER 1000:1000
 WORKDIR /var/lib/synod
 VOLUME /var/lib/synod
 EXPOSE 7001 8001
-# The commands are synod-paxos-server, synod-register-server and synod.
+# The commands are synod-kv-server, synod-paxos-server, synod-register-server and synod.
 ENTRYPOINT []
 CMD ["synod", "--help"]
