@@ -145,7 +145,7 @@ export interface LockOptions {
 export interface Held {
   /**
    * Fires before anybody else can get the lock through its expiry. `aborted` and `throwIfAborted()` read the clock, so
-   * they are right even just after the event loop was blocked.
+   * they are right even just after the event loop was blocked. After the task has ended, it fires with `cancelled`.
    */
   readonly signal: AbortSignal;
   /** Greater than the token of every earlier holder. A resource that refuses smaller tokens is safe from old holders. */

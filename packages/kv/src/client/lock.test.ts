@@ -34,6 +34,7 @@ test('waiters get a lock in the order of their arrival, with rising tokens, even
   await a.put('later', '');
   expect(order).toEqual([]);
   await first.release();
+  expect(first.signal.reason).toMatchObject({ code: 'cancelled' });
   await Promise.all(waiters.map(({ result }) => result));
   expect(order).toEqual(['c', 'a', 'b']);
   expect(tokens).toEqual([...new Set(tokens)].sort((x, y) => x - y));

@@ -156,9 +156,9 @@ class Contender {
 
   /** If the revocation fails, the lease expires. */
   async release(): Promise<void> {
-    const revoked = this.#lease.revoke();
+    if (!this.signal.aborted) this.#controller.abort(new SynodError('cancelled', `the lock ${this.#name} is released`));
     this.#unfollow();
-    await revoked.catch(() => {});
+    await this.#lease.revoke().catch(() => {});
   }
 
   /** Notices that somebody has deleted the key or revoked the lease. The deadline does not depend on it. */
@@ -184,7 +184,8 @@ class Contender {
 
   /** Waits until the key may have been deleted after a revision. */
   async #deletion(key: Buffer, revision: number, signal: AbortSignal): Promise<void> {
-    const request = pb.WatchCreateRequest.create({ key, rangeEnd: noBytes, startRevision: BigInt(revision + 1) });
+    // It starts one revision early, because older versions of etcd skip a delete at the compacted revision.
+    const request = pb.WatchCreateRequest.create({ key, rangeEnd: noBytes, startRevision: BigInt(revision) });
     try {
       for await (const events of this.#backend.watch(request, signal)) {
         if (events.some(({ type }) => type === EventType.DELETE)) return;

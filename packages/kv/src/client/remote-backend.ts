@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Metadata, type ServiceError } from '@grpc/grpc-js';
+import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { Connection, type Method as WireMethod } from '@synod/rpc/internal/connection/connection';
 import { fromServiceError } from '@synod/rpc/internal/errors/wire-errors';
@@ -99,10 +99,8 @@ export class RemoteBackend implements Backend {
         }
       } catch (thrown) {
         if (signal.aborted) return;
-        // A stream has no deadline and no size limit of its own, so any failure of the transport is worth another try.
         const error = translate(thrown);
-        if (!isTransient(error) && !['internal', 'resource_exhausted'].includes((error as SynodError).code))
-          throw error;
+        if (!isTransient(error)) throw error;
       }
       if (!signal.aborted) await this.#leave(connection, attempt);
     }
@@ -154,12 +152,17 @@ export class RemoteBackend implements Backend {
 
 /** Gives an error of etcd's protocol its code. */
 function translate(error: unknown): unknown {
-  const details = ((error as Error).cause as Partial<ServiceError> | undefined)?.details ?? '';
-  return (
-    errorIn(
-      /received message larger than max.* vs\.? 2097152/i.test(details) ? 'etcdserver: request is too large' : details,
-    ) ?? error
-  );
+  if (!(error instanceof SynodError)) return error;
+  const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
+  if (/received message larger than max.* vs\.? 2097152/i.test(details)) return new EtcdError('tooLarge');
+  if (code === status.UNIMPLEMENTED) {
+    return new SynodError('refused', `this is not the client port of a key-value server: ${details}`, { cause: error });
+  }
+  // A reset stream, and a proposal that etcd has dropped, have no status of their own.
+  const isReset = error.code === 'internal' || details.startsWith('Bandwidth exhausted');
+  const unavailable =
+    isReset && new SynodError('unavailable', error.message, { definite: error.definite, cause: error });
+  return errorIn(details) ?? (unavailable || error);
 }
 
 function addressOf(endpoint: unknown, hasTls: boolean): string {

@@ -23,14 +23,14 @@ function setUp() {
     stream,
     sent,
     /** Applies the commands as one block. */
-    async commit(...block: Command[]) {
+    commit: async (...block: Command[]) => {
       for (const command of block)
         node.apply(command, { index: ++index, last: command === block.at(-1), height: 0, origin: '', time: 0 });
       await nextTurn();
     },
     watch: (prefix: string, fields: Partial<pb.WatchCreateRequest> = {}) =>
       stream.create(pb.WatchCreateRequest.create({ ...keysOf(prefix, true), ...fields })),
-    async read() {
+    read: async () => {
       while (unread.length > 0) {
         for (const taken of unread.splice(0)) taken();
         await nextTurn();
