@@ -50,10 +50,8 @@ export class ForeignClient {
     const stream = this.stream(name, Date.now() + timeoutMs);
     stream.end(request);
     return new Promise((resolve) => {
-      let response: Message;
-      stream.on('data', (message: Message) => (response ??= message));
+      stream.once('data', resolve);
       stream.on('error', ({ code, details }: ServiceError) => resolve({ error: { code, details } }));
-      stream.on('end', () => response && resolve(response));
     });
   }
 
