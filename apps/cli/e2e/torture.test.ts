@@ -37,13 +37,13 @@ describe('what is wrong is said on stderr, ends with 2, and nothing was started 
   });
 
   test.each<[string[], string]>([
-    [['bank'], "'bank' is invalid for argument 'system'. Allowed choices are register, ledger, replica."],
+    [['bank'], "'bank' is invalid for argument 'system'. Allowed choices are register, ledger, replica, kv."],
     [['register', '--servers', '2'], "'2' is invalid. Expected a number from 3 to 9."],
     [
       ['register', '--faults', 'fire'],
       '"fire" is not one of kill, pause, silence, partition, disk, stop, membership, or all.',
     ],
-    [['ledger', '--faults', 'kill,membership'], '--faults membership applies only to torture replica'],
+    [['ledger', '--faults', 'kill,membership'], '--faults membership applies only to torture replica and kv'],
     [
       ['register', '--dump', 'd.json'],
       '--dump does not apply to torture register, which writes a history; use --history OUT',
@@ -131,12 +131,35 @@ describe('with real servers', () => {
     timeoutMs,
   );
 
+  test(
+    'the key-value store: swaps, locks and watches are correct across compactions, snapshots and membership changes',
+    async () => {
+      const faults = isSoak ? [] : ['--servers', '4', '--faults', 'membership', '--rate', '100'];
+      const { code, stdout, stderr } = await bench.run('torture', 'kv', ...flags, ...faults, '--history', 'h.jsonl');
+      const report = reportOfSuccess(code, stdout, stderr);
+      expect(report).toMatchObject({
+        system: 'kv',
+        verdict: 'good',
+        missing: [],
+        judgement: { verdict: 'linearizable' },
+      });
+      expect(report.kv?.swaps).toBeGreaterThan(0);
+      expect(report.kv?.fenced).toBeGreaterThan(0);
+      expect(report.replica?.snapshotsInstalled).toBeGreaterThan(0);
+      expect(bench.files()).toEqual(['h.jsonl']);
+      expect(bench.servers()).toEqual([]);
+      expect((await bench.run('check', 'h.jsonl')).code).toBe(exitCodes.done);
+    },
+    timeoutMs,
+  );
+
   /** A failure starts with its cause, because a CI log may keep only the first lines. */
   function reportOfSuccess(code: number | null, stdout: string, stderr: string): TortureReport {
     const report = stdout === '' ? undefined : (JSON.parse(stdout) as TortureReport);
     if (code === exitCodes.done && report) return report;
-    const { verdict = 'none', problems = [], judgement } = report ?? {};
+    const { verdict = 'none', problems = [], missing = [], judgement } = report ?? {};
     const lines = [`exit code ${code}, verdict ${verdict}, ${problems.length} problems`, ...problems.slice(0, 5)];
+    if (missing.length > 0) lines.push(`never happened: ${missing.join(', ')}`);
     if (judgement) lines.push(JSON.stringify(judgement).slice(0, 1000));
     throw new Error([...lines, 'stderr, last line first:', ...stderr.trimEnd().split('\n').reverse()].join('\n'));
   }

@@ -4,6 +4,7 @@ import { SynodError } from '@synod/kernel';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { faultClassNames, type FaultClass } from '../verify/nemesis/fault.js';
 import { untilSignal } from '../signals.js';
+import { tortureKv } from '../verify/torture/kv/kv-torture.js';
 import { tortureLedger } from '../verify/torture/ledger-torture.js';
 import { tortureRegisters } from '../verify/torture/register-torture.js';
 import { renderReport } from '../verify/torture/render-report.js';
@@ -29,11 +30,12 @@ const systems = {
   register: { torture: tortureRegisters, output: 'history', other: 'dump', perSecond: 200 },
   ledger: { torture: tortureLedger, output: 'dump', other: 'history', perSecond: 60 },
   replica: { torture: tortureReplica, output: 'history', other: 'dump', perSecond: 200 },
+  kv: { torture: tortureKv, output: 'history', other: 'dump', perSecond: 200 },
 } as const;
 
 const allFaults = [...faultClassNames, ...replicaFaultClasses];
 
-/** `synod torture register|ledger|replica`: real servers under clients and all faults at once, and a verdict. */
+/** `synod torture register|ledger|replica|kv`: real servers under clients and all faults at once, and a verdict. */
 export function addTorture(program: Command, end: (code: ExitCode) => void): void {
   program
     .command('torture')
@@ -44,7 +46,7 @@ export function addTorture(program: Command, end: (code: ExitCode) => void): voi
     .addOption(
       new Option(
         '--faults <kinds>',
-        `faults to inject: ${faultClassNames.join(', ')}; replica: also ${replicaFaultClasses.join(', ')}; or all`,
+        `faults to inject: ${faultClassNames.join(', ')}; replica, kv: also ${replicaFaultClasses.join(', ')}; or all`,
       )
         .argParser((text) => namesIn(text, allFaults))
         .default(allFaults, 'all'),
@@ -54,7 +56,7 @@ export function addTorture(program: Command, end: (code: ExitCode) => void): voi
         wholeNumberFrom(1, 100_000),
       ),
     )
-    .option('--history <out>', 'register, replica: file to write the history to (JSON lines)')
+    .option('--history <out>', 'register, replica, kv: file to write the history to (JSON lines)')
     .option('--dump <out>', 'ledger: file to write the dump to (JSON)')
     .option('--seed <n>', 'seed for operations and faults (default: random, printed at the start)', wholeNumber)
     .option('--json', 'print one JSON object on stdout', false)
@@ -72,8 +74,12 @@ async function torture(system: keyof typeof systems, choices: TortureChoices): P
   const { servers, seconds, faults, rate = perSecond, seed = randomInt(2 ** 32), json } = choices;
   const classes = faults.filter((name) => !isReplicaOnly(name));
   const replicaClasses = faults.filter(isReplicaOnly);
-  if (system !== 'replica' && faults !== allFaults && replicaClasses.length > 0) {
-    throw new SynodError('invalid_argument', `--faults ${replicaClasses.join(',')} applies only to torture replica`);
+  const hasReplicas = system === 'replica' || system === 'kv';
+  if (!hasReplicas && faults !== allFaults && replicaClasses.length > 0) {
+    throw new SynodError(
+      'invalid_argument',
+      `--faults ${replicaClasses.join(',')} applies only to torture replica and kv`,
+    );
   }
   const began = performance.now();
   const tell = (line: string): void => {
@@ -81,7 +87,7 @@ async function torture(system: keyof typeof systems, choices: TortureChoices): P
     writeErr(`${at}  ${line}\n`);
   };
   tell(
-    `${system}, ${servers} servers, ${seconds} s, faults ${(system === 'replica' ? faults : classes).join(',')}, seed ${seed}`,
+    `${system}, ${servers} servers, ${seconds} s, faults ${(hasReplicas ? faults : classes).join(',')}, seed ${seed}`,
   );
   const report = await run({
     ...{ servers, seconds, classes, replicaClasses, perSecond: rate, seed, tell },

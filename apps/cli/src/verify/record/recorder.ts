@@ -49,12 +49,13 @@ export class Recorder {
     await finished(this.#output);
   }
 
-  #write({ process, type, f, key, value, tag }: RecordedEvent): void {
-    this.#output.write(`${toJson({ process, type, f, key, value, time: this.#now(), tag })}\n`);
+  #write({ process, type, f, key, value, tag, mismatch }: RecordedEvent): void {
+    this.#output.write(`${toJson({ process, type, f, key, value, time: this.#now(), tag, mismatch })}\n`);
   }
 }
 
-type RecordedValue = string | null;
+/** A pair is the expected and the new value of a `cas`. */
+type RecordedValue = string | null | readonly [string | null, string];
 
 interface RecordedEvent {
   readonly process: number;
@@ -63,6 +64,7 @@ interface RecordedEvent {
   readonly key: string;
   readonly value: RecordedValue;
   readonly tag?: Tag | undefined;
+  readonly mismatch?: true;
 }
 
 /** One client in a history: it has one operation at a time, and a new process number after each unknown outcome. */
@@ -95,13 +97,18 @@ export class RecordedClient {
     this.#end({ type: 'fail' });
   }
 
+  /** A `cas` found another value than it expected. */
+  mismatch(): void {
+    this.#end({ type: 'fail', mismatch: true });
+  }
+
   /** Nobody knows: it may have happened, or may still happen. */
   info(): void {
     this.#end({ type: 'info' });
     this.#process = this.#newProcess();
   }
 
-  #end(ending: Pick<RecordedEvent, 'type' | 'tag'> & { readonly value?: RecordedValue }): void {
+  #end(ending: Pick<RecordedEvent, 'type' | 'tag' | 'mismatch'> & { readonly value?: RecordedValue }): void {
     invariant(this.#open, 'an operation completed without being invoked');
     this.#write({ process: this.#process, ...this.#open, ...ending });
     this.#open = undefined;

@@ -56,6 +56,37 @@ describe.each([0, 1, 2, 3].map((i) => firstSeed + i))('SEED=%i', (seed) => {
     expect(checkHistory(history).verdict).toBe('violated');
   });
 
+  test.each([
+    ['linearizable', true],
+    ['violated', false],
+  ])('a history with compare-and-set is %s if its atomicity is %s', async (verdict, isAtomic) => {
+    const values = new Map<string, string>();
+    let calls = 0;
+    const subject: Subject = {
+      read: (key) => turn().then(() => ({ value: values.get(key) ?? null })),
+      write: (key, value) => turn().then(() => (values.set(key, value), {})),
+      compareAndSet: async (key, expected, value) => {
+        const call = ++calls;
+        if (call === 200) stop.abort();
+        const before = values.get(key) ?? null;
+        await turn();
+        if (call % 20 === 0) throw new SynodError('unavailable', 'refused', { definite: true });
+        if ((isAtomic ? (values.get(key) ?? null) : before) !== expected) return false;
+        values.set(key, value);
+        if (call % 20 === 1) throw new SynodError('unavailable', 'no answer', { definite: false });
+        return true;
+      },
+    };
+    const output = new MemoryHistory();
+    const { stop, recorder, workload } = workloadOn(subject, { output, seed });
+    await workload.run();
+    await recorder.end();
+    const swaps = output.history.filter(({ f }) => f === 'cas');
+    const ends = new Set(swaps.map((swap) => ('mismatch' in swap ? 'mismatch' : swap.outcome)));
+    expect(ends).toEqual(new Set(['ok', 'mismatch', 'fail', 'info']));
+    expect(checkHistory(output.history).verdict).toBe(verdict);
+  });
+
   test('a tag that is used twice is found, though the values are right', async () => {
     const { history } = await record(registersWith('tag-used-twice'), 2000, { seed });
     expect(checkHistory(history).verdict).toBe('linearizable');

@@ -11,6 +11,8 @@ export interface Subject {
   /** `null`: never written. */
   read(key: string): Promise<{ readonly value: string | null; readonly tag?: Tag }>;
   write(key: string, value: string): Promise<{ readonly tag?: Tag }>;
+  /** If it is there, half of the writes use it. Resolves to whether the key held `expected`. */
+  compareAndSet?(key: string, expected: string | null, value: string): Promise<boolean>;
 }
 
 export interface WorkloadOptions {
@@ -38,6 +40,8 @@ export class Workload {
   readonly #options: WorkloadOptions;
   readonly #broken = new AbortController();
   readonly #signal: AbortSignal;
+  /** By key: the value that was last acknowledged to any client, which the next compare-and-set expects. */
+  readonly #latest = new Map<string, string>();
   /** Operations that have ended, by outcome. */
   readonly counts: Record<Outcome, number> = { ok: 0, fail: 0, info: 0 };
 
@@ -73,10 +77,18 @@ export class Workload {
       if (this.#signal.aborted) return;
       due = Math.max(due + intervalMs, performance.now());
       const key = keys[drawIndex(random, keys.length)]!;
-      const isRead = random() < readShare;
-      const outcome = isRead
-        ? await readRecorded(subject, recorded, key)
-        : await writeRecorded(subject, recorded, key, `${client}-${n}`);
+      const [draw, value] = [random(), `${client}-${n}`];
+      let outcome: Outcome;
+      if (draw < readShare) {
+        outcome = await readRecorded(subject, recorded, key);
+      } else if (subject.compareAndSet) {
+        outcome = await (draw < (1 + readShare) / 2
+          ? swapRecorded(subject, recorded, key, this.#latest.get(key) ?? null, value)
+          : writeRecorded(subject, recorded, key, value));
+        if (outcome === 'ok') this.#latest.set(key, value);
+      } else {
+        outcome = await writeRecorded(subject, recorded, key, value);
+      }
       this.counts[outcome]++;
       if (outcome !== 'ok') await pause(afterFailureMs, this.#signal);
     }
@@ -120,9 +132,31 @@ export async function changeRecorded(
     recorded.ok(value, tag);
     return 'ok';
   } catch (error) {
-    if (!(error instanceof SynodError)) throw error;
-    const outcome = error.definite ? 'fail' : 'info';
-    recorded[outcome]();
-    return outcome;
+    return recordFailure(recorded, error);
   }
+}
+
+async function swapRecorded(
+  subject: Subject,
+  recorded: RecordedClient,
+  key: string,
+  expected: string | null,
+  value: string,
+): Promise<Outcome> {
+  recorded.invoke('cas', key, [expected, value]);
+  try {
+    const isSwapped = await subject.compareAndSet!(key, expected, value);
+    if (isSwapped) recorded.ok([expected, value]);
+    else recorded.mismatch();
+    return isSwapped ? 'ok' : 'fail';
+  } catch (error) {
+    return recordFailure(recorded, error);
+  }
+}
+
+function recordFailure(recorded: RecordedClient, error: unknown): Outcome {
+  if (!(error instanceof SynodError)) throw error;
+  const outcome = error.definite ? 'fail' : 'info';
+  recorded[outcome]();
+  return outcome;
 }

@@ -1,7 +1,7 @@
 import { renderJudgement } from '../check/render-judgement.js';
 import { table } from '../../shell/menu/table.js';
 import { count, seconds, showFaults } from '../record/render-summary.js';
-import { secondsForAllFailpoints, type ReplicaCounts, type TortureReport } from './report.js';
+import { secondsForAllFailpoints, type KvCounts, type ReplicaCounts, type TortureReport } from './report.js';
 
 /** What a torture found, as lines of text. */
 export function renderReport(report: TortureReport): string[] {
@@ -14,26 +14,37 @@ export function renderReport(report: TortureReport): string[] {
     `  outcomes: ${outcomes.join(', ')}`,
     `  completed: ${count(perSecond)} per second, longest gap: ${seconds(longestGapMs)}`,
     `  faults: ${showFaults(faults)}`,
-    ...(report.replica ? [renderCounts(report.replica)] : []),
+    ...(report.replica ? [renderCounts(report.replica, system)] : []),
+    ...(report.kv ? renderKv(report.kv) : []),
     ...(hits.length > 0 ? table(['killed at failpoint', 'times'], hits, [1]) : []),
     ...renderVerdict(report),
   ];
 }
 
-function renderCounts(counts: ReplicaCounts): string {
+function renderCounts(counts: ReplicaCounts, system: TortureReport['system']): string {
   return (
     `  leader changes: ${count(counts.leaderChanges)}, snapshots installed: ${count(counts.snapshotsInstalled)}, ` +
-    `membership changes: ${count(counts.membershipChanges)}, orderly stops: ${count(counts.orderlyStops)}, ` +
-    `repeated ids: ${count(counts.repeats)}`
+    `membership changes: ${count(counts.membershipChanges)}, orderly stops: ${count(counts.orderlyStops)}` +
+    (system === 'replica' ? `, repeated ids: ${count(counts.repeats)}` : '')
   );
 }
 
-function renderVerdict({ never, lost, judgement, problems, verdict, kept }: TortureReport): string[] {
+function renderKv(kv: KvCounts): string[] {
+  return [
+    `  compare-and-set: ${count(kv.swaps)} written, ${count(kv.mismatches)} found another value`,
+    `  locks: ${count(kv.holds)} held, ${count(kv.locksLost)} lost; ` +
+      `guarded writes: ${count(kv.increments)} accepted, ${count(kv.fenced)} refused`,
+    `  revisions: ${count(kv.revisionsWatched)} watched, ${count(kv.revisionsMissed)} compacted before a watcher saw them`,
+  ];
+}
+
+function renderVerdict({ never, missing = [], lost, judgement, problems, verdict, kept }: TortureReport): string[] {
   return [
     ...(never.length > 0 ? [`  never killed at: ${never.join(', ')}`] : []),
     ...(never.length > 0 && verdict === 'good'
       ? [`  (not a failure in runs shorter than ${secondsForAllFailpoints} s)`]
       : []),
+    ...(missing.length > 0 ? [`  never happened: ${missing.join(', ')}`] : []),
     ...(lost && lost.servers.length > 0
       ? [`  disks lost: ${lost.servers.join(', ')}, and ${count(lost.transfers)} transfers stored only on them`]
       : []),

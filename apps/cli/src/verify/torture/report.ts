@@ -4,7 +4,7 @@ import { faultClasses, type FaultClass } from '../nemesis/fault.js';
 import type { FaultEvent } from '../nemesis/nemesis.js';
 import type { RecordingSummary } from '../record/summary.js';
 
-/** What `--faults` accepts for the replica only: orderly stops, and servers that join and leave. */
+/** What `--faults` accepts for `replica` and `kv` only: orderly stops, and servers that join and leave. */
 export const replicaFaultClasses = ['stop', 'membership'] as const;
 export type ReplicaFaultClass = (typeof replicaFaultClasses)[number];
 
@@ -25,14 +25,14 @@ export interface TortureOptions {
 }
 
 /**
- * `incomplete`: nothing is wrong, but there are failpoints at which no server was killed. `unknown`: the search for an
- * order of the operations ended at its limit.
+ * `incomplete`: nothing is wrong, but there are failpoints at which no server was killed, or something is
+ * `missing`. `unknown`: the search for an order of the operations ended at its limit.
  */
 export type TortureVerdict = 'good' | 'violated' | 'incomplete' | 'unknown';
 
 /** What a torture found; with `--json`, as it is printed (docs/reference/formats.md). */
 export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | 'longestGapMs' | 'faults'> {
-  readonly system: 'register' | 'ledger' | 'replica';
+  readonly system: 'register' | 'ledger' | 'replica' | 'kv';
   readonly seed: number;
   readonly servers: number;
   /** By outcome. */
@@ -46,6 +46,9 @@ export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | '
   /** Servers whose disk is lost for good, and how many acknowledged transfers with them. */
   readonly lost?: { readonly servers: readonly NodeId[]; readonly transfers: number };
   readonly replica?: ReplicaCounts;
+  readonly kv?: KvCounts;
+  /** What the run had to exercise, and did not. */
+  readonly missing?: readonly string[] | undefined;
   /** The linearizability verdict. Absent for the ledger. */
   readonly judgement?: Judgement;
   /** What else is wrong. */
@@ -64,6 +67,37 @@ export interface ReplicaCounts {
   readonly orderlyStops: number;
   /** Answers to a command whose id had been submitted before. */
   readonly repeats: number;
+}
+
+/** What was judged in a key-value store. */
+export interface KvCounts {
+  /** Calls of `compareAndSet` that wrote, and that found another value. */
+  readonly swaps: number;
+  readonly mismatches: number;
+  /** How often a lock was held, and how often its holder lost it. */
+  readonly holds: number;
+  readonly locksLost: number;
+  /** Writes under a lock that were acknowledged, and that the guard refused. */
+  readonly increments: number;
+  readonly fenced: number;
+  /** Revisions that a watcher saw, and that were compacted before any did. */
+  readonly revisionsWatched: number;
+  readonly revisionsMissed: number;
+}
+
+/** Problems of one kind that are reported. The first usually causes the others. */
+const maxProblems = 5;
+
+/** Collects the first few problems of each kind. */
+export function problemList(): { report: (kind: string, detail: string) => void; list: () => string[] } {
+  const problems = new Map<string, string[]>();
+  return {
+    report: (kind, detail) => {
+      const details = problems.get(kind) ?? [];
+      if (details.length < maxProblems) problems.set(kind, [...details, `${kind}: ${detail}`]);
+    },
+    list: () => [...problems.values()].flat(),
+  };
 }
 
 /** From so many seconds on a server must be killed at every failpoint. */
@@ -85,9 +119,9 @@ export function reportOf(findings: Findings, seconds: number): TortureReport {
   return { ...findings, never, verdict: verdictOf(findings, seconds >= secondsForAllFailpoints ? never : []) };
 }
 
-function verdictOf({ judgement, problems }: Findings, never: readonly string[]): TortureVerdict {
+function verdictOf({ judgement, problems, missing = [] }: Findings, never: readonly string[]): TortureVerdict {
   const isViolated = judgement && (judgement.verdict === 'violated' || judgement.tags.violated.length > 0);
   if (isViolated || problems.length > 0) return 'violated';
   if (judgement?.verdict === 'unknown') return 'unknown';
-  return never.length > 0 ? 'incomplete' : 'good';
+  return never.length + missing.length > 0 ? 'incomplete' : 'good';
 }

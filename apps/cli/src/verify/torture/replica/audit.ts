@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '@synod/kernel';
+import { problemList } from '../report.js';
 import type { Receipt, StoreState } from './key-value-store.js';
 
 /** One call of `apply` on one server. The log of these outlives crashes, snapshots and lost disks. */
@@ -15,9 +16,6 @@ export interface WriteOutcome {
   /** The last error, if every attempt was refused with `definite: true`. */
   refusal?: string;
 }
-
-/** Problems of one kind that are reported. The first usually causes the others. */
-const maxProblems = 5;
 
 /** The newline comes first, so that a line torn by SIGKILL does not spoil the next one. */
 export function applyLogLine(applied: Applied): string {
@@ -36,11 +34,7 @@ export async function audit(
   writes: ReadonlyMap<string, WriteOutcome>,
   states: ReadonlyMap<NodeId, StoreState>,
 ): Promise<string[]> {
-  const problems = new Map<string, string[]>();
-  const report = (kind: string, detail: string) => {
-    const details = problems.get(kind) ?? [];
-    if (details.length < maxProblems) problems.set(kind, [...details, `${kind}: ${detail}`]);
-  };
+  const { report, list } = problemList();
   const byCount = new Map<number, Applied>();
   const byValue = new Map<string, Applied>();
   let last: Receipt = { count: 0, digest: '0' };
@@ -67,7 +61,7 @@ export async function audit(
     if (state.digest === last.digest && isDeepStrictEqual(state, first)) continue;
     report('wrong final state', `${server} has ${JSON.stringify(state)} after write ${last.count} (${last.digest})`);
   }
-  return [...problems.values()].flat();
+  return list();
 }
 
 function show({ server, value, count, digest }: Applied): string {

@@ -14,8 +14,7 @@ import { monotonicTime } from '../../record/monotonic-time.js';
 import { pause } from '../../record/pause.js';
 import { lastingAtMost } from '../lasting.js';
 import { openClasses, type TortureOptions } from '../report.js';
-import { callHost } from './host-protocol.js';
-import { stepTimeoutMs, type Host, type LocalReplicas } from './local-replicas.js';
+import { stepTimeoutMs, type Host, type LocalReplicas, type Member } from './local-replicas.js';
 
 const roundSeconds = 6;
 const replaceTimeoutMs = 10_000;
@@ -30,8 +29,8 @@ export interface FaultRoundsOptions extends TortureOptions {
   readonly local: LocalReplicas;
   /** The failpoints to arm in the next round. */
   readonly failpoints: () => readonly string[];
-  /** Returns a server with a new id that joins through these addresses. */
-  readonly newHost: (addresses: readonly string[]) => Promise<Host>;
+  /** Returns a server with a new id that joins through these members. */
+  readonly newHost: (members: readonly Member[]) => Promise<Host>;
 }
 
 /**
@@ -85,9 +84,8 @@ export class FaultRounds {
     const expected = local.servers.toSorted().join();
     for (const server of local.servers) {
       await this.#local.retry(`${server} did not serve`, async () => {
-        const write = { key: 'progress', value: `${server}-${monotonicTime()}` };
-        await callHost(local.portOf(server), 'write', { write });
-        const { members } = (await callHost(local.portOf(server), 'report', null)).status;
+        await local.commitWrite(server);
+        const { members } = await local.statusOf(server);
         const found = members.map(({ id, role }) => (role === 'voter' ? id : `${id} (${role})`)).sort();
         if (found.join() !== expected) throw new SynodError('not_ready', `its members are ${found.join(', ')}`);
       });
@@ -166,16 +164,16 @@ export class FaultRounds {
 
   async #addHost(): Promise<NodeId> {
     const local = this.#local;
-    const host = await this.#options.newHost(shuffled(this.#random, local.servers).map((id) => this.#addressOf(id)));
+    const host = await this.#options.newHost(shuffled(this.#random, local.servers).map((id) => this.#member(id)));
     local.addHost(host);
-    return host.options.id;
+    return host.id;
   }
 
   /** The new server asks to join. In half of the cases a member is asked to add it at the same time. */
   async #join(id: NodeId): Promise<void> {
     this.#options.tell(`add ${id}`);
     this.membershipChanges++;
-    const add = () => callHost(this.#portOfAny(id), 'add', { id, address: this.#addressOf(id) });
+    const add = () => this.#local.addMember(this.#anyServer(id), this.#member(id));
     await settleAll([
       this.faulty.start(id),
       ...(this.#random() < 0.5 ? [this.#local.retry(`${id} was not added`, add)] : []),
@@ -196,7 +194,7 @@ export class FaultRounds {
     this.membershipChanges++;
     local.leaving.add(server);
     await this.#local.retry(`${server} was not removed`, () =>
-      callHost(this.#portOfAny(), 'remove', server).catch((error: unknown) => {
+      local.removeMember(this.#anyServer(), server).catch((error: unknown) => {
         // An earlier attempt with an unknown outcome has removed it.
         if (!(error instanceof SynodError) || error.code !== 'unknown_server') throw error;
       }),
@@ -219,9 +217,13 @@ export class FaultRounds {
     return this.#random() < 0.5 && leader !== undefined && servers.includes(leader) ? leader : any;
   }
 
-  #portOfAny(except?: NodeId): number {
+  #anyServer(except?: NodeId): NodeId {
     const servers = this.#local.servers.filter((server) => server !== except);
-    return this.#local.portOf(drawOne(this.#random, servers));
+    return drawOne(this.#random, servers);
+  }
+
+  #member(id: NodeId): Member {
+    return { id, address: this.#addressOf(id) };
   }
 
   #addressOf(server: NodeId): string {

@@ -12,7 +12,7 @@ export interface HostOptions extends Pick<ReplicaOptions<Write, Receipt>, 'id' |
   readonly applyLog: string;
 }
 
-export interface HostReport {
+interface HostReport {
   readonly status: ReplicaStatus;
   readonly state: StoreState;
   /** Snapshots that this process has restored since its replica started. */

@@ -1,47 +1,64 @@
-import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId } from '@synod/kernel';
+import type { ReplicaStatus } from '@synod/replica';
 import { LocalServers } from '../../../cluster/local-cluster/local-servers.js';
 import { StatusBoard } from '../../../cluster/status-board.js';
 import type { LocalMachines } from '../../nemesis/local-machines.js';
 import { pause } from '../../record/pause.js';
-import { callHost, type HostOptions, type HostReport } from './host-protocol.js';
 
 /** How long a server may take for any step when no fault is in its way, on a busy machine. */
 export const stepTimeoutMs = 60_000;
 const pollMs = 100;
+const removedWords = /^removed: | (was removed from|is not a member of) the cluster/;
 
-/** A server of the cluster: the address of its replica, and the options of its process. */
-export interface Host {
+export interface Member {
+  readonly id: NodeId;
+  /** The `host:port` of its replica. */
   readonly address: string;
-  readonly options: HostOptions;
 }
 
-/** Processes of this machine that each embed a replica, and what they report. */
-export class LocalReplicas extends LocalServers implements LocalMachines {
-  readonly board = new StatusBoard<HostReport>((server, signal) => this.#poll(server, signal));
+/** A server of the cluster. It starts with the same options every time. */
+export interface Host extends Member {
+  /** The loopback port for its clients. */
+  readonly port: number;
+  readonly isFounder: boolean;
+  /** For a founder, all founders. Otherwise the members through which it joins. */
+  readonly servers: readonly Member[];
+}
+
+/** What each server runs. */
+interface Program {
+  readonly module: string;
+  readonly args: (host: Host, dataDirectory: string) => readonly string[];
+}
+
+/** Processes of this machine that each embed a replica, and what they report. A subclass knows how to call them. */
+export abstract class LocalReplicas extends LocalServers implements LocalMachines {
+  readonly board = new StatusBoard<ReplicaStatus>((server, signal) => this.#poll(server, signal));
   /** Servers whose removal has been requested. */
   readonly leaving = new Set<NodeId>();
   /** The server that most recently became the leader. */
   leader: NodeId | undefined;
   leaderChanges = 0;
-  snapshotsInstalled = 0;
+  /** Snapshots that running servers have received from a peer. */
+  abstract readonly snapshotsInstalled: number;
   readonly #hosts: Map<NodeId, Host>;
   #isStopped = false;
 
   /** Starts nothing. `directory` holds one data directory per server. */
-  constructor(directory: string, founders: readonly Host[]) {
+  constructor(directory: string, founders: readonly Host[], { module, args }: Program) {
     const hosts = new Map<NodeId, Host>();
-    super({
-      servers: [],
-      module: createRequire(import.meta.url).resolve('@synod/cli/replica-host'),
-      args: (id, data) => ['--data', data, '--options', JSON.stringify(hosts.get(id)!.options)],
-      directory,
-    });
+    super({ servers: [], module, args: (id, data) => args(hosts.get(id)!, data), directory });
     this.#hosts = hosts;
     for (const host of founders) this.addHost(host);
     this.onEnd(({ server }) => this.board.forget(server));
   }
+
+  // Each of these calls one server, and rejects with `SynodError` within seconds if it does not answer.
+  abstract statusOf(server: NodeId): Promise<ReplicaStatus>;
+  abstract commitWrite(server: NodeId): Promise<void>;
+  abstract addMember(through: NodeId, member: Member): Promise<void>;
+  abstract removeMember(through: NodeId, id: NodeId): Promise<void>;
 
   /** All servers that were ever added, removed ones too. */
   get hosts(): ReadonlyMap<NodeId, Host> {
@@ -49,12 +66,12 @@ export class LocalReplicas extends LocalServers implements LocalMachines {
   }
 
   addHost(host: Host): void {
-    this.#hosts.set(host.options.id, host);
-    this.add(host.options.id, host.address);
+    this.#hosts.set(host.id, host);
+    this.add(host.id, host.address);
   }
 
   portOf(server: NodeId): number {
-    return this.#hosts.get(server)!.options.port;
+    return this.#hosts.get(server)!.port;
   }
 
   launch(server: NodeId, flags: readonly string[] = []): void {
@@ -72,7 +89,7 @@ export class LocalReplicas extends LocalServers implements LocalMachines {
   }
 
   wasRemoved(server: NodeId): boolean {
-    return this.leaving.has(server) && this.lastEnd(server)?.reason.startsWith('removed: ') === true;
+    return this.leaving.has(server) && removedWords.test(this.lastEnd(server)?.reason ?? '');
   }
 
   /** Sends SIGTERM, on which the host calls `stop()`. Rejects unless it exits cleanly, or is killed at a failpoint. */
@@ -93,16 +110,16 @@ export class LocalReplicas extends LocalServers implements LocalMachines {
   }
 
   untilTakingPart(server: NodeId): Promise<void> {
-    return this.board.until([server], ({ status }) => status.hasMajority, 'reach a majority', stepTimeoutMs);
+    return this.board.until([server], (status) => status.hasMajority, 'reach a majority', stepTimeoutMs);
   }
 
   untilWritten(server: NodeId): Promise<void> {
-    const height = this.board.get(server)?.status.height ?? 0;
-    return this.board.until([server], ({ status }) => status.height > height, 'commit a block', stepTimeoutMs);
+    const height = this.board.get(server)?.height ?? 0;
+    return this.board.until([server], (status) => status.height > height, 'commit a block', stepTimeoutMs);
   }
 
   untilLinked(server: NodeId): Promise<void> {
-    const isLinked = ({ status }: HostReport) =>
+    const isLinked = (status: ReplicaStatus) =>
       this.servers.every((peer) => peer === server || status.members.some((it) => it.id === peer && it.connected));
     return this.board.until([server], isLinked, 'connect', stepTimeoutMs);
   }
@@ -127,17 +144,15 @@ export class LocalReplicas extends LocalServers implements LocalMachines {
     return super.stop();
   }
 
-  async *#poll(server: NodeId, signal: AbortSignal): AsyncIterable<HostReport> {
+  async *#poll(server: NodeId, signal: AbortSignal): AsyncIterable<ReplicaStatus> {
     for (; !signal.aborted; await pause(pollMs, signal)) {
-      const report = await callHost(this.portOf(server), 'report', null);
+      const status = await this.statusOf(server);
       if (signal.aborted) return;
-      const before = this.board.get(server);
-      this.snapshotsInstalled += report.installed - (before?.installed ?? 0);
-      if (report.status.leader === server && before?.status.leader !== server && this.leader !== server) {
+      if (status.leader === server && this.board.get(server)?.leader !== server && this.leader !== server) {
         if (this.leader !== undefined) this.leaderChanges++;
         this.leader = server;
       }
-      yield report;
+      yield status;
     }
   }
 }
