@@ -79,11 +79,13 @@ for (const { name, start, isAvailable } of places) {
     test('deletes a key when its TTL or its lease ends', async () => {
       const [lease, watch] = [await kv.lease(long), kv.watch('e/', { prefix: true })];
       await kv.put('e/leased', '', { lease });
+      expect(await kv.leases()).toContain(lease.id);
+      expect(await kv.timeToLive(lease)).toMatchObject({ ttl: 600 });
       await lease.revoke();
       await kv.put('e/timed', '', { ttl: 1 });
       const events = (await take(watch, 4)).map(({ type, key }) => `${type} ${key}`);
       expect(events).toEqual(['put e/leased', 'delete e/leased', 'put e/timed', 'delete e/timed']);
-      expect(lease.signal.aborted).toBe(true);
+      expect([lease.signal.aborted, await kv.timeToLive(lease)]).toEqual([true, undefined]);
       await expect(kv.put('e/late', '', { lease })).rejects.toMatchObject({ code: 'unknown_lease', definite: true });
     });
 

@@ -110,6 +110,7 @@ export interface WatchOptions {
 /** One change of one key. */
 export type WatchEvent = {
   readonly key: string;
+  readonly keyBytes: Uint8Array;
   readonly revision: number;
   /** True for the last event of its revision. After it, a new watch can resume at `revision + 1`. */
   readonly last: boolean;

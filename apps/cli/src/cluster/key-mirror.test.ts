@@ -17,9 +17,16 @@ function entry(key: string | Buffer, value: string | Buffer, createRevision = 2,
 }
 
 const put = (mirror: KeyMirror, entry: Entry) =>
-  mirror.apply({ type: 'put', key: entry.key, entry, revision: 9, last: true });
-const remove = (mirror: KeyMirror, key: string) =>
-  mirror.apply({ type: 'delete', key, entry: undefined, revision: 9, last: true });
+  mirror.apply({ type: 'put', key: entry.key, keyBytes: entry.keyBytes, entry, revision: 9, last: true });
+const remove = (mirror: KeyMirror, key: string | Buffer) =>
+  mirror.apply({
+    type: 'delete',
+    key: String(key),
+    keyBytes: Buffer.from(key),
+    entry: undefined,
+    revision: 9,
+    last: true,
+  });
 const pairs = (mirror: KeyMirror) => mirror.state().keys.map(({ key, value }) => `${key}=${value}`);
 
 test('keeps the keys in order through puts and deletes', () => {
@@ -37,7 +44,8 @@ test('cuts a long value between characters, and escapes bytes that are not UTF-8
     entry(Buffer.of(98, 255), ''),
   ]);
   expect(pairs(mirror)).toEqual([`a=${'語'.repeat(85)}…`, 'b\\xfe=\\x00\\xff', 'b\\xff=']);
-  expect(remove(mirror, 'b\ufffd')).toBe(false);
+  remove(mirror, Buffer.of(98, 254));
+  expect(pairs(mirror).slice(1)).toEqual(['b\xff=']);
 });
 
 test('the oldest contender holds a lock, and other keys below its name do not count', () => {

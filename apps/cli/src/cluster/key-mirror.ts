@@ -29,12 +29,9 @@ export class KeyMirror {
     for (const entry of entries) this.#put(entry);
   }
 
-  /** Returns false if the keys must be listed again: a delete names its key as text, which loses invalid UTF-8. */
-  apply({ key, entry }: WatchEvent): boolean {
+  apply({ keyBytes, entry }: WatchEvent): void {
     if (entry) this.#put(entry);
-    else if (key.includes('\ufffd')) return false;
-    else this.#changes.set(Buffer.from(key).toString('latin1'), undefined);
-    return true;
+    else this.#changes.set(Buffer.from(keyBytes).toString('latin1'), undefined);
   }
 
   state(): MirroredState {

@@ -56,30 +56,29 @@ export async function* stateAndChanges(
   signal: AbortSignal,
 ): AsyncGenerator<WatchEvent> {
   const known = new Map<string, bigint>();
-  const note = (events: readonly Event[]): void => {
+  const idOf = ({ key }: KeyValue): string => key.toString('latin1');
+  const noted = (events: readonly Event[], listedAt?: number): WatchEvent[] => {
     for (const { type, kv } of events) {
-      if (type === EventType.PUT) known.set(kv!.key.toString('latin1'), kv!.modRevision);
-      else known.delete(kv!.key.toString('latin1'));
+      if (type === EventType.PUT) known.set(idOf(kv!), kv!.modRevision);
+      else known.delete(idOf(kv!));
     }
+    return eventsOf(events, listedAt);
+  };
+  const differenceTo = (kvs: readonly KeyValue[]): Event[] => {
+    const listed = new Set(kvs.map(idOf));
+    const gone = [...known.keys()].filter((id) => !listed.has(id)).map((id) => ({ key: Buffer.from(id, 'latin1') }));
+    const written = kvs.filter((kv) => known.get(idOf(kv)) !== kv.modRevision);
+    return [
+      ...gone.map((kv) => ({ type: EventType.DELETE, kv: kv as KeyValue, prevKv: undefined })),
+      ...written.map((kv) => ({ type: EventType.PUT, kv, prevKv: undefined })),
+    ];
   };
   for (let listing: Listing | undefined = first; !signal.aborted; listing = undefined) {
     try {
       const { kvs, revision }: Listing = listing ?? (await scan(backend, rangeOf(keys), { signal }));
-      const gone = new Set(known.keys());
-      const puts = kvs.filter(({ key, modRevision }) => {
-        gone.delete(key.toString('latin1'));
-        return known.get(key.toString('latin1')) !== modRevision;
-      });
-      const difference = [
-        ...[...gone].map((key) => ({ type: EventType.DELETE, kv: { key: Buffer.from(key, 'latin1') } as KeyValue })),
-        ...puts.map((kv) => ({ type: EventType.PUT, kv })),
-      ] as Event[];
-      note(difference);
-      yield* eventsOf(difference, revision);
-      for await (const events of backend.watch(watchOf(keys, revision), signal)) {
-        note(events);
-        yield* eventsOf(events);
-      }
+      // The listing is emptied, or it would stay in memory for as long as the watch.
+      yield* noted(differenceTo(kvs.splice(0)), revision);
+      for await (const events of backend.watch(watchOf(keys, revision), signal)) yield* noted(events);
     } catch (error) {
       if (!hasCode(error, 'compacted')) throw error;
     }
@@ -94,10 +93,10 @@ function watchOf(keys: Keys, after: number): pb.WatchCreateRequest {
 function eventsOf(events: readonly Event[], listedAt?: number): WatchEvent[] {
   const revisionAt = (place: number): number => listedAt ?? Number(events[place]!.kv!.modRevision);
   return events.map(({ type, kv }, place) => {
-    const [key, revision] = [kv!.key.toString(), revisionAt(place)];
+    const [keyBytes, key, revision] = [kv!.key, kv!.key.toString(), revisionAt(place)];
     const last = place === events.length - 1 || revisionAt(place + 1) !== revision;
     return type === EventType.PUT
-      ? { type: 'put', key, revision, last, entry: new StoredEntry(kv!) }
-      : { type: 'delete', key, revision, last, entry: undefined };
+      ? { type: 'put', key, keyBytes, revision, last, entry: new StoredEntry(kv!) }
+      : { type: 'delete', key, keyBytes, revision, last, entry: undefined };
   });
 }

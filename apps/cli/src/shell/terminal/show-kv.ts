@@ -94,7 +94,7 @@ class KvMonitor {
         const mirror = (this.#mirror = new KeyMirror(await kv.list('', { revision, signal })));
         this.#keysProblem = undefined;
         for await (const event of kv.watch('', { prefix: true, fromRevision: revision + 1, signal })) {
-          if (!mirror.apply(event)) break;
+          mirror.apply(event);
         }
       } catch (error) {
         this.#keysProblem = `cannot read the keys: ${(error as Error).message}`;
