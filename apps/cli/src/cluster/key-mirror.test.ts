@@ -45,7 +45,7 @@ test('cuts a long value between characters, and escapes bytes that are not UTF-8
   ]);
   expect(pairs(mirror)).toEqual([`a=${'語'.repeat(85)}…`, 'b\\xfe=\\x00\\xff', 'b\\xff=']);
   remove(mirror, Buffer.of(98, 254));
-  expect(pairs(mirror).slice(1)).toEqual(['b\xff=']);
+  expect(pairs(mirror).slice(1)).toEqual(['b\\xff=']);
 });
 
 test('the oldest contender holds a lock, and other keys below its name do not count', () => {

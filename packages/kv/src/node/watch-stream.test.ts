@@ -53,7 +53,7 @@ test('a watcher that keeps up gets every change once and in order, whatever is c
     watch('b');
     for (let number = 0; number < 200; number += 5) {
       const block = Array.from({ length: 4 }, (_, i) => randomCommand(random, number + i));
-      await commit(...block, compact(node.machine.state.store.revision + 1));
+      await commit(...block, compact(node.machine.state.store.revision + 2));
       await uncompacted.commit(
         ...block.map((command) => (command.type === 'compact' ? compact(-1) : command)),
         compact(-1),
