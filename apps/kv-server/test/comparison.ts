@@ -148,7 +148,7 @@ export class Comparison {
       events.length === 1 && this.#unawaited.has(events[0]!.kv.mod_revision);
     const [expected, actual] = this.#sides.map((side) => {
       const due = side.responses.splice(0).filter((response) => !isPeriodic(response) && !isUnawaited(response));
-      return due.sort((a, b) => a.watch_id.localeCompare(b.watch_id));
+      return due.sort((a, b) => sourceOf(a).localeCompare(sourceOf(b)));
     }) as [WatchResponse[], WatchResponse[]];
     for (let i = 0; i < Math.max(expected.length, actual.length); i++) this.#compare(actual[i], expected[i]);
     for (const response of expected) {
@@ -206,6 +206,11 @@ export class Comparison {
       );
     }
   }
+}
+
+/** Refusals and progress replies have the id -1, and so may a watcher, whose events they can overtake. */
+function sourceOf({ watch_id, events }: WatchResponse): string {
+  return watch_id === '-1' && events.length === 0 ? 'stream' : watch_id;
 }
 
 /** Synod sends these every 5 seconds, and etcd every 10 minutes. */

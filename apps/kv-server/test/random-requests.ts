@@ -112,16 +112,18 @@ export class RandomRequests {
   watch(): Message {
     const past = this.chance(30) ? String(this.compacted - this.below(2)) : this.#revision();
     const start = this.chance(50) ? past : '0';
+    const watch_id = this.chance(40) ? '0' : this.watchId();
     const filters = this.chance(70) ? [] : this.pick([[0], [1], [0, 1], [1, 1], [7]]);
     return {
       ...this.#span(),
       // Until its first real compaction, etcd may neither serve nor cancel a watcher with a negative start.
       start_revision: Number(start) < 0 && this.compacted === 0 ? '0' : start,
-      progress_notify: this.chance(20),
+      // With the id -1, a periodic notification would look like the reply to a progress request.
+      progress_notify: this.chance(20) && watch_id !== '-1',
       // etcd loses the deletes of the compacted revision, so they are filtered out.
       filters: this.compacted > 0 && Number(start) === this.compacted ? [...filters, 1] : filters,
       prev_kv: this.chance(50),
-      watch_id: this.chance(40) ? '0' : this.watchId(),
+      watch_id,
       fragment: this.chance(20),
     };
   }
