@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError, type IKeyValue, type Watcher } from 'etcd3';
+import { ConnectionPool } from 'etcd3/lib/connection-pool.js';
 import { ForeignClient, methods } from '../test/foreign-client.js';
 import { Servers } from '../test/servers.js';
 
@@ -110,8 +111,9 @@ test('exactly the methods that the manual lists answer UNIMPLEMENTED', async () 
 test("etcd3's watch, lock and election go on when their server, the leader, is killed", async () => {
   const leader = await servers.leader();
   const others = servers.ids.filter((id) => id !== leader).map((id) => servers.endpointOf(id));
-  // It uses the first endpoint until that fails.
-  const [client, survivor] = [connect([servers.endpointOf(leader), ...others]), connect(others)];
+  // etcd3 picks a random endpoint for each call. Until the kill, it picks the last one.
+  ConnectionPool.deterministicOrder = true;
+  const [client, survivor] = [connect([...others, servers.endpointOf(leader)]), connect(others)];
   const watcher = await client.watch().key('news').create();
   const events = eventsOf(watcher);
   await survivor.put('news').value('before');
@@ -123,6 +125,7 @@ test("etcd3's watch, lock and election go on when their server, the leader, is k
   const bobElected = bob.wait();
   while ((await survivor.getAll().prefix('election/chair/').count()) < 2) await sleep(20);
 
+  ConnectionPool.deterministicOrder = false;
   await servers.kill(leader);
   await servers.leader();
   await survivor.put('news').value('after');
