@@ -115,3 +115,17 @@ test.each([
     message: expect.stringContaining(text),
   });
 });
+
+test('a write that waits for a new watch to start obeys its own timeout and signal', async () => {
+  const { cluster, a } = await startCluster();
+  await a.put('k', 'old');
+  cluster.partition([a.id]);
+  a.watch('k');
+  const controller = new AbortController();
+  const cancelled = a.put('k', 'new', { signal: controller.signal });
+  await expect(a.put('k', 'new', { timeoutMs: 10 })).rejects.toMatchObject({ code: 'deadline', definite: true });
+  controller.abort();
+  await expect(cancelled).rejects.toMatchObject({ code: 'cancelled', definite: true });
+  cluster.heal();
+  expect((await a.get('k'))?.value).toBe('old');
+});

@@ -7,7 +7,7 @@ import { elect, holderOf, lock, type LockContext } from './lock.js';
 import { invalid, keysOf, keyValuesOf, leaseIdOf, optionCheck, putOf, rangeOf, revisionOf } from './requests.js';
 import { StoredEntry, txnOf, wholeNumber } from './requests.js';
 import { changesAfter, scan, stateAndChanges, type Listing } from './scans.js';
-import { follow } from './signals.js';
+import { follow, waitWithin } from './signals.js';
 
 const defaultTtl = 10;
 /** How long `close` waits for the tasks of locks, and for revocations. */
@@ -37,12 +37,13 @@ const check = {
 /** Implements {@link api.Kv} on any backend. */
 export class KvClient implements api.Kv {
   readonly #backend: Backend;
+  readonly #defaultTimeoutMs: number | undefined;
   readonly #locks: LockContext;
   readonly #closing = new AbortController();
   /** The leases that are not revoked yet, those of locks included. */
   readonly #leases = new Set<RenewedLease>();
-  /** The reads with which new watches find their first revision. Writes wait for them. */
-  readonly #startingWatches = new Set<Promise<unknown>>();
+  /** Resolves when the new watches have found their first revision. Writes wait for it. */
+  #watchesStarted: Promise<void> | undefined;
   #onLastLease = (): void => {};
   #closed: Promise<void> | undefined;
 
@@ -54,6 +55,7 @@ export class KvClient implements api.Kv {
       call: (method, request, options) =>
         backend.call(method, request, { ...options, timeoutMs: options.timeoutMs ?? defaultTimeoutMs }),
     };
+    this.#defaultTimeoutMs = defaultTimeoutMs;
     this.#locks = { backend: this.#backend, closing: this.#closing.signal, newLease: (ttl) => this.#newLease(ttl) };
   }
 
@@ -135,8 +137,10 @@ export class KvClient implements api.Kv {
       fromRevision === undefined
         ? scan(backend, rangeOf(initial ? keys : keysOf(keys.key), { countOnly: !initial }), { signal })
         : Promise.resolve({ kvs: [], revision: fromRevision - 1 });
-    const started: Promise<unknown> = start.catch(() => {}).then(() => this.#startingWatches.delete(started));
-    this.#startingWatches.add(started);
+    const started: Promise<void> = Promise.allSettled([this.#watchesStarted, start]).then(() => {
+      if (this.#watchesStarted === started) this.#watchesStarted = undefined;
+    });
+    this.#watchesStarted = started;
     const events = (async function* () {
       try {
         const listing = await start;
@@ -239,8 +243,9 @@ export class KvClient implements api.Kv {
   }
 
   #write<M extends Method>(method: M, request: Request<M>, options: CallOptions): Promise<Response<M>> {
-    if (this.#startingWatches.size === 0) return this.#backend.call(method, request, options);
-    return Promise.all(this.#startingWatches).then(() => this.#backend.call(method, request, options));
+    if (!this.#watchesStarted) return this.#backend.call(method, request, options);
+    const limits = { signal: options.signal, timeoutMs: options.timeoutMs ?? this.#defaultTimeoutMs };
+    return waitWithin(this.#watchesStarted, limits).then((rest) => this.#backend.call(method, request, rest));
   }
 
   /** A lease that nobody renews. */

@@ -1,4 +1,6 @@
 import { setMaxListeners } from 'node:events';
+import { SynodError } from '@synod/kernel';
+import type { CallOptions } from '@synod/replica';
 import { invalid } from './requests.js';
 
 export function checkSignal(signal: AbortSignal | undefined): void {
@@ -20,6 +22,22 @@ export function follow(
     if (signal.aborted) abort();
   }
   return () => present.forEach((signal) => signal.removeEventListener('abort', abort));
+}
+
+/** Waits for `ready` within the limits of a call that has sent nothing yet. Resolves to the limits that are left. */
+export async function waitWithin(ready: Promise<void>, { signal, timeoutMs }: CallOptions): Promise<CallOptions> {
+  const began = performance.now();
+  const isLimited = typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs < 2 ** 31;
+  let [timer, unfollow]: [NodeJS.Timeout | undefined, () => void] = [undefined, () => {}];
+  await new Promise<void>((resolve, reject) => {
+    const cancel = (cause: unknown): void =>
+      reject(new SynodError('cancelled', 'cancelled; nothing was done', { cause }));
+    const expire = (): void => reject(new SynodError('deadline', `no answer within ${timeoutMs} ms; nothing was done`));
+    unfollow = follow({ abort: cancel }, signal);
+    if (isLimited) timer = setTimeout(expire, timeoutMs);
+    void ready.then(resolve);
+  }).finally(() => (clearTimeout(timer), unfollow()));
+  return { signal, timeoutMs: isLimited ? Math.max(1, Math.ceil(timeoutMs - (performance.now() - began))) : timeoutMs };
 }
 
 /**
