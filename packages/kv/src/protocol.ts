@@ -28,6 +28,8 @@ export type Response<M extends Method> = Calls[M][1];
 export interface BackendOptions extends CallOptions {
   /** The request may be sent again when its outcome is unknown. Reads always may. */
   readonly isIdempotent?: boolean;
+  /** Such a request goes to the next server at the latest when this one has answered nothing for so long. */
+  readonly maxSilenceMs?: number;
 }
 
 /** Where a client's requests go: to a replica in this process, or to servers. */

@@ -3,7 +3,7 @@ import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Lease } from '../api.js';
 import { hasCode } from '../errors.js';
-import { newLeaseId, type Backend } from '../protocol.js';
+import { newLeaseId, type Backend, type BackendOptions } from '../protocol.js';
 import { invalid } from './requests.js';
 import { checkedController } from './signals.js';
 
@@ -132,7 +132,8 @@ export class RenewedLease implements Lease {
     while (!this.signal.aborted) {
       try {
         // A short limit leaves time for other servers if this one hangs.
-        const sentAt = await this.#keepAlive({ timeoutMs: Math.min(this.#ttlMs / 4, 10_000), signal: this.signal });
+        const limits = { maxSilenceMs: this.#ttlMs / 6, timeoutMs: Math.min(this.#ttlMs, 10_000) };
+        const sentAt = await this.#keepAlive({ ...limits, signal: this.signal });
         if (!sentAt || this.signal.aborted) return;
         this.#renewedAt = sentAt;
         return this.#schedule();
@@ -143,7 +144,7 @@ export class RenewedLease implements Lease {
   }
 
   /** Resolves to when it was sent, unless the lease is gone. */
-  async #keepAlive(options: CallOptions): Promise<Moment | undefined> {
+  async #keepAlive(options: BackendOptions): Promise<Moment | undefined> {
     const sentAt = now();
     const { TTL } = await this.#backend.call('leaseKeepAlive', { ID: this.id }, { ...options, isIdempotent: true });
     if (TTL > 0) return sentAt;

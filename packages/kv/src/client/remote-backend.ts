@@ -3,17 +3,21 @@ import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { Connection, type Method as WireMethod } from '@synod/rpc/internal/connection/connection';
 import { fromServiceError } from '@synod/rpc/internal/errors/wire-errors';
-import { errorIn, EtcdError, isTransient } from '../errors.js';
+import { errorIn, EtcdError, hasCode, isTransient } from '../errors.js';
 import type { RemoteOptions } from '../options.js';
 import { isRead, pb } from '../protocol.js';
 import type { Backend, BackendOptions, Event, Method, Request, Response } from '../protocol.js';
 import { invalid, optionCheck } from './requests.js';
-import { checkSignal } from './signals.js';
+import { checkSignal, follow } from './signals.js';
 
 const timing = {
   callMs: 10_000,
-  /** A server has this long to accept a connection, or to answer a request that can be repeated. The latter doubles. */
+  /** A server has this long to accept a connection. */
   attemptMs: 1_500,
+  /** A request that can be repeated leaves a server that answers no request for this long. It doubles each round. */
+  silenceMs: 1_500,
+  /** Silence is counted in so many timer ticks, so that a stall of this process counts as only one. */
+  silenceTicks: 5,
   /** The pause after all servers have failed. */
   pauseMs: 50,
 };
@@ -30,6 +34,8 @@ export class RemoteBackend implements Backend {
   readonly #connections: readonly Connection[];
   /** The open watch streams. They move with the calls, which notice a hanging server sooner. */
   readonly #streams = new Set<{ cancel(): void }>();
+  /** How many requests that need a majority each server has answered. */
+  readonly #answers = new Map<Connection, number>();
   #current = 0;
   #isClosed = false;
 
@@ -46,7 +52,7 @@ export class RemoteBackend implements Backend {
   }
 
   async call<M extends Method>(method: M, request: Request<M>, options: BackendOptions): Promise<Response<M>> {
-    const { signal, timeoutMs = timing.callMs } = options;
+    const { signal, timeoutMs = timing.callMs, maxSilenceMs = Infinity } = options;
     if (!(typeof timeoutMs === 'number' && timeoutMs > 0))
       throw invalid('timeoutMs', 'be a positive number', timeoutMs);
     checkSignal(signal);
@@ -60,14 +66,20 @@ export class RemoteBackend implements Backend {
     for (let attempt = 0; ; attempt++) {
       const connection = this.#connection();
       const round = Math.floor(attempt / this.#connections.length);
-      const limitMs = Math.max(
-        1,
-        Math.min(deadline - performance.now(), mayRepeat ? timing.attemptMs * 2 ** round : Infinity),
-      );
+      const silenceMs = Math.min(timing.silenceMs * 2 ** round, maxSilenceMs, 2 ** 30);
+      const silence = mayRepeat ? this.#watchSilence(connection, silenceMs, signal) : undefined;
       try {
-        return await connection.unary(wire, request, { readOnly, timeoutMs: limitMs, signal, metadata });
+        const limits = { timeoutMs: Math.max(1, deadline - performance.now()), signal: silence?.signal ?? signal };
+        const response = await connection.unary(wire, request, { readOnly, metadata, ...limits });
+        if (!isLocal) this.#answers.set(connection, (this.#answers.get(connection) ?? 0) + 1);
+        return response;
       } catch (thrown) {
-        const error = translate(thrown);
+        const isSilent = hasCode(thrown, 'cancelled') && silence?.signal.aborted && !signal?.aborted;
+        const error = isSilent
+          ? new SynodError('deadline', `${connection.address} does not answer`, {
+              definite: (thrown as SynodError).definite,
+            })
+          : translate(thrown);
         if (!isTransient(error)) throw error;
         definite &&= error.definite || readOnly;
         await this.#leave(connection, attempt);
@@ -75,6 +87,8 @@ export class RemoteBackend implements Backend {
         const reason = error.message.replace(/; (nothing was done|the outcome is unknown)$/, '');
         const outcome = definite ? 'nothing was done' : 'the outcome is unknown';
         throw new SynodError(error.code, `${method} failed: ${reason}; ${outcome}`, { definite, cause: error });
+      } finally {
+        silence?.stop();
       }
     }
   }
@@ -132,6 +146,22 @@ export class RemoteBackend implements Backend {
       this.#streams.delete(stream);
       cancel();
     }
+  }
+
+  /**
+   * A signal that fires with the caller's, or when the server has answered nothing for some time. A server that is only
+   * busy is not left, because repeating its requests elsewhere would multiply the load.
+   */
+  #watchSilence(connection: Connection, ms: number, caller?: AbortSignal): { signal: AbortSignal; stop(): void } {
+    const controller = new AbortController();
+    const unfollow = follow(controller, caller);
+    let [seen, ticks] = [this.#answers.get(connection), 0];
+    const timer = setInterval(() => {
+      const answers = this.#answers.get(connection);
+      [seen, ticks] = [answers, answers === seen ? ticks + 1 : 0];
+      if (ticks >= timing.silenceTicks) controller.abort();
+    }, ms / timing.silenceTicks);
+    return { signal: controller.signal, stop: () => (clearInterval(timer), unfollow()) };
   }
 
   #connection(): Connection {
