@@ -1,7 +1,14 @@
-import { Server, ServerCredentials, type handleUnaryCall, type UntypedServiceImplementation } from '@grpc/grpc-js';
+import {
+  Server,
+  ServerCredentials,
+  type handleBidiStreamingCall,
+  type handleUnaryCall,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { gate } from '../../test/cluster.js';
+import { gate, startCluster } from '../../test/cluster.js';
 import { pb } from '../protocol.js';
+import { EtcdServices } from '../server/etcd-services.js';
 import { RemoteBackend } from './remote-backend.js';
 import { keysOf, rangeOf } from './requests.js';
 
@@ -46,4 +53,23 @@ test('a slow read stays with a server that answers others, and leaves it when it
   }
   jest.advanceTimersByTime(1_000);
   expect(await slow).toBe(2n);
+});
+
+test.each(['return', 'signal'])('a watch that ends by its %s does not reset its stream', async (way) => {
+  const { a } = await startCluster();
+  const startRevision = BigInt(await a.put('k', ''));
+  const etcd = new EtcdServices(a.node, 'http');
+  cleanups.push(() => etcd.close());
+  const { definition, implementation } = etcd.services.find(({ name }) => name.endsWith('Watch'))!;
+  const endedByServer = gate<boolean>();
+  const watch: handleBidiStreamingCall<unknown, unknown> = (call) => {
+    call.once('cancelled', () => endedByServer.open(call.writableEnded));
+    (implementation.watch as typeof watch)(call);
+  };
+  const [backend, controller] = [connect(await serve(definition, { watch })), new AbortController()];
+  const events = backend.watch(pb.WatchCreateRequest.create({ ...keysOf('k'), startRevision }), controller.signal);
+  await events.next();
+  const last = way === 'return' ? events.return(undefined) : events.next();
+  if (way === 'signal') controller.abort();
+  expect([(await last).done, await endedByServer]).toEqual([true, true]);
 });

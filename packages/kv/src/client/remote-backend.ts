@@ -18,6 +18,8 @@ const timing = {
   silenceMs: 1_500,
   /** Silence is counted in so many timer ticks, so that a stall of this process counts as only one. */
   silenceTicks: 5,
+  /** A watch stream is reset if the server has not ended it this long after its watcher. etcd never does. */
+  endMs: 5_000,
   /** The pause after all servers have failed. */
   pauseMs: 50,
 };
@@ -131,20 +133,30 @@ export class RemoteBackend implements Backend {
     signal: AbortSignal,
   ): AsyncGenerator<pb.WatchResponse> {
     const stream = await connection.duplex(pb.WatchService.watch, timing.attemptMs, needsLeader);
-    const cancel = (): void => stream.cancel();
+    let isOpen = true;
+    // Node closes a connection on which many streams are reset, so the server is first asked to end this one.
+    const end = (): void => {
+      if (!isOpen || !this.#streams.delete(stream)) return;
+      stream.end({ requestUnion: { $case: 'cancelRequest', value: { watchId: 0n } } });
+      stream.push(pb.WatchResponse.create({ canceled: true })); // wakes the reader
+      const timer = setTimeout(() => stream.cancel(), timing.endMs).unref();
+      stream.once('status', () => clearTimeout(timer));
+    };
     stream.on('error', () => {}); // its own cancellation arrives when nobody reads any more
-    signal.addEventListener('abort', cancel);
+    stream.once('status', () => (isOpen = false));
+    signal.addEventListener('abort', end);
     this.#streams.add(stream);
     try {
       if (signal.aborted) return;
       stream.write({ requestUnion: { $case: 'createRequest', value } });
-      yield* stream;
+      yield* stream.iterator({ destroyOnReturn: false });
     } catch (error) {
       throw fromServiceError(error as ServiceError, { readOnly: true, cancelled: false });
     } finally {
-      signal.removeEventListener('abort', cancel);
+      signal.removeEventListener('abort', end);
+      end();
       this.#streams.delete(stream);
-      cancel();
+      stream.resume();
     }
   }
 

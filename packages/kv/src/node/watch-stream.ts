@@ -60,6 +60,10 @@ export class WatchStream {
     return this.#unreadBytes >= limits.unreadBytes;
   }
 
+  get isEmpty(): boolean {
+    return this.#watchers.size === 0;
+  }
+
   /** Whether a watcher starts after the next revision. Its client may have seen a newer state on another server. */
   get isAhead(): boolean {
     const { revision } = this.#source.index.store;

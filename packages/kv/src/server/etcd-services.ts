@@ -105,6 +105,7 @@ export class EtcdServices {
     });
     if (!this.#open(call, stream)) return;
     // The watchers go on after the client's last request.
+    call.on('end', () => void (stream.isEmpty && this.#streams.delete(call) && call.end()));
     call.on('data', ({ requestUnion: request }: pb.WatchRequest) => {
       if (!this.#streams.has(call)) return;
       if (request?.$case === 'createRequest') {
