@@ -129,3 +129,10 @@ test('a write that waits for a new watch to start obeys its own timeout and sign
   cluster.heal();
   expect((await a.get('k'))?.value).toBe('old');
 });
+
+test('a compareAndSet with a TTL that does not write leaves no lease behind', async () => {
+  const { a } = await startCluster();
+  const claim = () => a.compareAndSet('k', undefined, '', { ttl: 600 });
+  expect([await claim(), await claim()]).toEqual([true, false]);
+  expect(await a.leases()).toEqual([(await a.get('k'))?.lease]);
+});

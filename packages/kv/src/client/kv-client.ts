@@ -107,8 +107,12 @@ export class KvClient implements api.Kv {
     const request = txnOf({ if: [condition], then: [operation] });
     const step = request.success[0]!.request!.value as pb.PutRequest;
     step.prevKv = false;
-    if (options.ttl !== undefined && value !== undefined) step.lease = await this.#grantFor(options);
-    return (await this.#write('txn', request, options)).succeeded;
+    const hasOwnLease = options.ttl !== undefined && value !== undefined;
+    if (hasOwnLease) step.lease = await this.#grantFor(options);
+    const { succeeded } = await this.#write('txn', request, options);
+    // An unused lease would count against the quota for its whole TTL. If the revocation fails, it expires.
+    if (hasOwnLease && !succeeded) await this.#backend.call('leaseRevoke', { ID: step.lease }, options).catch(() => {});
+    return succeeded;
   }
 
   async transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {
