@@ -13,6 +13,13 @@ const rows = {
   duplicateKey: [status.INVALID_ARGUMENT, 'duplicate key given in txn request', 'invalid_argument'],
   tooManyOps: [status.INVALID_ARGUMENT, 'too many operations in txn request', 'invalid_argument', 'the limit is 128'],
   tooLarge: [status.INVALID_ARGUMENT, 'request is too large', 'invalid_argument', "Synod's limit is 1 MiB"],
+  // This one is Synod's own.
+  resultTooLarge: [
+    status.INVALID_ARGUMENT,
+    'txn response is too large',
+    'invalid_argument',
+    'read less in one transaction',
+  ],
   compacted: [status.OUT_OF_RANGE, 'mvcc: required revision has been compacted', 'compacted'],
   futureRevision: [status.OUT_OF_RANGE, 'mvcc: required revision is a future revision', 'invalid_argument'],
   noSpace: [

@@ -2,6 +2,8 @@ import { expect, test } from '@jest/globals';
 import { startCluster } from '../../test/cluster.js';
 import type { Kv, WatchEvent } from '../api.js';
 import { openKv } from '../open-kv.js';
+import type { Backend } from '../protocol.js';
+import { KvClient } from './kv-client.js';
 
 test('a read on a server that is cut off waits, unless it may be stale', async () => {
   const { cluster, a, b } = await startCluster();
@@ -48,6 +50,17 @@ test('behind a compaction, a plain watch fails and one with `initial` continues 
     ...['put changed 4', 'put gone 4', 'put kept 4.'],
     ...['delete gone 6', 'put changed 6.'],
   ]);
+});
+
+test('a list begins again if a compaction passes it between two pages', async () => {
+  const { a } = await startCluster();
+  await a.transaction({ then: Array.from({ length: 40 }, (_, i) => ({ put: `k${i}`, value: '' })) });
+  let calls = 0;
+  const call: Backend['call'] = async (method, request, options) => {
+    if (++calls === 2) await a.compact(await a.put('later', ''));
+    return a.node.call(method, request, options);
+  };
+  expect(await new KvClient({ call } as Backend, undefined).list('')).toHaveLength(41);
 });
 
 test('a watch that waits ends by its signal, by return and by close', async () => {

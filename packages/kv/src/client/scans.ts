@@ -7,6 +7,7 @@ import { rangeOf, revisionOf, StoredEntry, type Keys } from './requests.js';
 
 /** A page is sized to take about this much, and a response must stay below 64 MiB. */
 const page = { bytes: 4 << 20, firstKeys: 32, overheadBytes: 64 };
+const maxAttempts = 3;
 
 export interface Listing {
   readonly kvs: KeyValue[];
@@ -15,6 +16,17 @@ export interface Listing {
 
 /** Reads a range at one revision: in pages if it is in the order of the keys, and otherwise at once. */
 export async function scan(backend: Backend, request: pb.RangeRequest, options: CallOptions): Promise<Listing> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await readPages(backend, request, options);
+    } catch (error) {
+      // A compaction has passed the revision of the first page.
+      if (!hasCode(error, 'compacted') || request.revision !== 0n || attempt === maxAttempts) throw error;
+    }
+  }
+}
+
+async function readPages(backend: Backend, request: pb.RangeRequest, options: CallOptions): Promise<Listing> {
   const isPaged =
     request.sortTarget === pb.RangeRequest_SortTarget.KEY && request.sortOrder === pb.RangeRequest_SortOrder.NONE;
   const wanted = Number(request.limit) || Infinity;

@@ -88,6 +88,22 @@ test('a transaction that is refused in its last step changes nothing', () => {
   expect([machine.contents(), machine.state.store.revision]).toEqual([[], 1]);
 });
 
+test.each([
+  ['a stored value', [put('a', 'x'.repeat(900_000))], []],
+  ['its own write', [], [{ put: 'a', value: 'x'.repeat(900_000) }]],
+])('a transaction that would return %s hundreds of times is refused, and writes nothing', (_, before, writes) => {
+  const machine = new TestMachine();
+  for (const command of before) machine.run(command);
+  const { revision } = machine.state.store;
+  const then = (count: number) => [
+    { put: 'b', value: '' },
+    ...writes,
+    ...Array.from({ length: count }, () => ({ get: 'a' })),
+  ];
+  expect([machine.run(txn({ then: then(200) })), machine.state.store.revision]).toEqual(['resultTooLarge', revision]);
+  expect(machine.run(txn({ then: then(3) }))).toHaveProperty('succeeded', true);
+});
+
 test('at the quota only what grows the store is refused, and a delete with a compaction frees it', () => {
   const machine = new TestMachine();
   const quota = 2 * (overheadBytes + 2);

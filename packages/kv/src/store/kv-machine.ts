@@ -3,7 +3,7 @@ import type { Position } from '@synod/replica';
 import type { Refusal } from '../errors.js';
 import { headerAt, spanOf, type pb, type Response } from '../protocol.js';
 import type { Command, LoggedMethod } from './commands.js';
-import { holds, range, refuseRange } from './reads.js';
+import { holds, range, refuseRange, refuseResults } from './reads.js';
 import { overheadBytes, toKeyValue, type Change } from './revisions.js';
 import { emptyState, readSnapshot, record, writeSnapshot, type Lease, type State } from './state.js';
 
@@ -94,7 +94,9 @@ export class KvMachine {
     const cost = puts.reduce((sum, put) => sum + this.#costOf(put), 0);
     let refusal: Refusal | undefined = this.#exceeds(quotaBytes, cost) ? 'noSpace' : undefined;
     for (const put of puts) refusal ??= this.#refusePut(put);
-    for (const step of steps) if (step.$case === 'requestRange') refusal ??= refuseRange(store, step.value, true);
+    const ranges = steps.flatMap((step) => (step.$case === 'requestRange' ? [step.value] : []));
+    for (const each of ranges) refusal ??= refuseRange(store, each, true);
+    refusal ??= refuseResults(store, ranges, cost);
     return refusal ?? { ...this.#run(plan, store.revision + 1), header: headerAt(store.revision) };
   }
 

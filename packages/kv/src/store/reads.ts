@@ -1,7 +1,7 @@
 // Ranges and comparisons, with etcd's results in every corner.
 import type { Refusal } from '../errors.js';
 import { headerAt, pb, spanOf } from '../protocol.js';
-import { toKeyValue, type Change, type Revisions } from './revisions.js';
+import { sizeOf, toKeyValue, type Change, type Revisions } from './revisions.js';
 
 const { RangeRequest_SortOrder: Order, RangeRequest_SortTarget: SortTarget } = pb;
 const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = pb;
@@ -22,6 +22,9 @@ const comparedFields: Partial<Record<number, readonly [keyof Change, string]>> =
   [Target.LEASE]: ['lease', 'lease'],
 };
 
+/** The bound of `refuseResults`. Servers must agree on it. */
+const maxResultBytes = 160 << 20;
+
 const missing: Change = { key: '', value: '', create: 0, mod: 0, version: 0, lease: 0n };
 
 /** Why the revision of a range cannot be read, if it cannot. A negative one means the latest, except in a transaction. */
@@ -31,6 +34,33 @@ export function refuseRange(store: Revisions, { revision }: pb.RangeRequest, isI
 }
 
 export function range(store: Revisions, request: pb.RangeRequest): pb.RangeResponse {
+  const { changes, more, count } = select(store, request);
+  const kvs = changes.map((change) => toKeyValue(change, request.keysOnly));
+  return { header: headerAt(store.revision), kvs, more, count: BigInt(count) };
+}
+
+/**
+ * Refuses the ranges of a transaction if their results are too large together. A small request can repeat a range
+ * thousands of times, and every server builds the results of a logged one, also on replay. `putBytes` is what the
+ * transaction writes: any range may return that too.
+ */
+export function refuseResults(
+  store: Revisions,
+  ranges: readonly pb.RangeRequest[],
+  putBytes: number,
+): Refusal | undefined {
+  if (ranges.length < 2) return undefined; // one range returns no more than the store holds
+  let bytes = 0;
+  for (const request of ranges) {
+    bytes += putBytes;
+    for (const change of select(store, request).changes)
+      bytes += sizeOf(change) - (request.keysOnly ? change.value.length : 0);
+    if (bytes > maxResultBytes) return 'resultTooLarge';
+  }
+  return undefined;
+}
+
+function select(store: Revisions, request: pb.RangeRequest): { changes: Change[]; more: boolean; count: number } {
   const { sortOrder, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   const limit = request.limit > 0 ? Number(request.limit) : Infinity;
   const field = sortFields[request.sortTarget];
@@ -51,8 +81,7 @@ export function range(store: Revisions, request: pb.RangeRequest): pb.RangeRespo
   const direction = sortOrder === Order.DESCEND ? -1 : 1;
   if (field) found.sort((a, b) => direction * order(a[field], b[field]));
   else if (direction < 0) found.reverse();
-  const kvs = found.slice(0, limit).map((change) => toKeyValue(change, request.keysOnly));
-  return { header: headerAt(store.revision), kvs, more: found.length > limit, count: BigInt(count) };
+  return { changes: found.slice(0, limit), more: found.length > limit, count };
 }
 
 export function holds(store: Revisions, compare: pb.Compare): boolean {

@@ -17,7 +17,7 @@ const schemes = ['9d29aee30c', '9d29ad1718'].map((hex) => Buffer.from(hex, 'hex'
 const hpack = { authorityLiteral: 0x41, huffmanBit: 0x80 };
 const frame = { headerBytes: 9, headersType: 1 };
 /** A connection without a call is passed on after `idleMs`. One that does not begin as HTTP/2 demands is closed. */
-const limits = { idleMs: 2_000, openingMs: 30_000, bytes: 4 << 20 };
+const limits = { idleMs: 2_000, openingMs: 30_000, bytes: 1 << 20 };
 
 /** Makes an HTTP/2 listener accept a URL as the authority of a connection's calls. */
 export function acceptUrlAuthority(listener: Listener): void {
