@@ -6,6 +6,7 @@ import { openKv, type Entry, type Kv, type WatchEvent } from '@synod/kv';
 import { drawFrom, seededRandom } from '@synod/simulator';
 import { settleAll } from '../../../settle-all.js';
 import { shuffled } from '../../nemesis/draw-fault.js';
+import { monotonicTime } from '../../record/monotonic-time.js';
 import { pause } from '../../record/pause.js';
 import type { Recorder } from '../../record/recorder.js';
 import { Workload, type Subject } from '../../record/workload.js';
@@ -48,6 +49,7 @@ class KvClients implements Clients {
   readonly #open = new Set<Kv>();
   readonly #workers: Worker[] = [];
   readonly #holds: Hold[] = [];
+  readonly #deletions = new Map<string, bigint>();
   readonly #audit = new WatchAudit();
   readonly #compared = { swaps: 0, mismatches: 0 };
   #isCompacted = false;
@@ -129,6 +131,7 @@ class KvClients implements Clients {
       return auditLock(
         this.#holds.filter((hold) => hold.lock === lock),
         counter,
+        this.#deletions,
       );
     });
     return { problems: [...ofLocks, ...this.#audit.problems(this.#final)], kv: this.#counts };
@@ -236,6 +239,7 @@ class KvClients implements Clients {
     const events: WatchEvent[] = [];
     try {
       for await (const event of kv.watch('', { prefix: true, fromRevision: this.#audit.next(watcher), signal })) {
+        if (!event.entry && !this.#deletions.has(event.key)) this.#deletions.set(event.key, monotonicTime());
         events.push(event);
         if (!event.last) continue;
         this.#audit.saw(watcher, event.revision, events.splice(0));

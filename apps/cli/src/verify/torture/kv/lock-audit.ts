@@ -3,6 +3,8 @@ import { problemList } from '../report.js';
 /** One turn of one client with a lock. Times are nanoseconds on the machine's monotonic clock. */
 export interface Hold {
   readonly lock: string;
+  /** The holder's key in the store. */
+  readonly key: string;
   readonly token: number;
   readonly start: bigint;
   /** The last moment at which the task ran and its signal had not fired. Undefined if it had fired at the start. */
@@ -16,8 +18,13 @@ export interface Hold {
  * Returns the problems in the turns with one lock.
  *
  * @param counter - The final value of the counter that its holders increment, if it could be read.
+ * @param deletions - By key: when a watcher first saw that it was deleted.
  */
-export function auditLock(holds: readonly Hold[], counter: number | undefined): string[] {
+export function auditLock(
+  holds: readonly Hold[],
+  counter: number | undefined,
+  deletions: ReadonlyMap<string, bigint>,
+): string[] {
   const { report, list } = problemList();
   const held = holds.filter(({ end }) => end !== undefined).sort((a, b) => Number(a.start - b.start));
   let longest: Hold | undefined;
@@ -28,6 +35,9 @@ export function auditLock(holds: readonly Hold[], counter: number | undefined): 
       const ms = (Number(longest.end! - hold.start) / 1e6).toFixed(1);
       report('two holders', `${show(hold)} began ${ms} ms before ${show(longest)} ended`);
     }
+    // On a slow machine, the next holder may begin too late to show this as an overlap.
+    const earlyMs = Number(hold.end! - (deletions.get(hold.key) ?? hold.end!)) / 1e6;
+    if (earlyMs > 0) report('expired early', `${show(hold)} was deleted ${earlyMs.toFixed(1)} ms before it ended`);
     if (!longest || hold.end! > longest.end!) longest = hold;
   }
 

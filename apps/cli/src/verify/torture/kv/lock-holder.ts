@@ -26,6 +26,15 @@ const delays = ['stall', 'cut off', 'work'] as const;
 const delayShare = 0.06;
 const turnsPerClient = 10;
 
+/** What a holder does in one turn. */
+interface Plan {
+  readonly lock: string;
+  readonly delay: (typeof delays)[number] | undefined;
+  readonly ms: number;
+  /** A cut follows a renewal. Only then does an early expiry show, because a connected holder notices it in time. */
+  readonly cutAfterMs: number;
+}
+
 /** Relays connections to the servers. While it is cut it holds all bytes back, so that they arrive late. */
 class Network {
   readonly #relays: Server[] = [];
@@ -82,7 +91,7 @@ async function compete(lock: string): Promise<void> {
         const ttl = drawOne(random, [2, 3]);
         const task = (held: Held) => {
           const ms = delay ? ttl * 1000 + drawFrom(random, [300, 1200]) : drawFrom(random, [0, 30]);
-          const plan = { lock, delay, ms };
+          const plan = { lock, delay, ms, cutAfterMs: ttl * drawFrom(random, [400, 900]) };
           delay = random() < delayShare ? drawOne(random, delays) : undefined;
           return increment(kv, network, held, plan);
         };
@@ -104,9 +113,9 @@ async function increment(
   kv: Kv,
   network: Network,
   { signal, token, guard }: Held,
-  { lock, delay, ms }: { lock: string; delay: (typeof delays)[number] | undefined; ms: number },
+  { lock, delay, ms, cutAfterMs }: Plan,
 ): Promise<void> {
-  const hold: Hold = { lock, token, start: monotonicTime() };
+  const hold: Hold = { lock, key: String(guard.key), token, start: monotonicTime() };
   const look = () => {
     // The clock comes first, because the thread may be descheduled between the two.
     const now = monotonicTime();
@@ -118,7 +127,7 @@ async function increment(
   try {
     const key = `counter/${lock}`;
     const count = Number((await kv.get(key))?.value ?? 0) + 1;
-    network.setCut(delay === 'cut off');
+    if (delay === 'cut off') await sleep(cutAfterMs).then(() => network.setCut(true));
     if (delay === 'stall') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
     else await sleep(ms);
     look();
