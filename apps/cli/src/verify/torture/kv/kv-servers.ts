@@ -64,15 +64,15 @@ export class KvServers extends LocalReplicas {
     await this.connection(through).replica.removeServer(id, limit);
   }
 
-  /** A restored snapshot came from a peer, unless the server has logged it before. */
+  /** A restored snapshot came from a peer, if it is ahead of the log with which the process started. */
   #readLog(server: NodeId): void {
     const file = join(this.directoryOf(server), 'server.log');
     if (!existsSync(file)) return;
-    const known = new Set<string>();
-    const events = readFileSync(file, 'utf8').matchAll(/^.*"(stored|restored) the snapshot of block (\d+)/gm);
-    for (const [line, verb, height] of events) {
-      if (verb === 'restored' && !known.has(height!)) this.#installs.add(`${server} ${line}`);
-      known.add(height!);
+    let started = 0;
+    const events = /^.*"kind":"(server-started|snapshot-restored)".*"height":"(\d+)"/gm;
+    for (const [line, kind, height] of readFileSync(file, 'utf8').matchAll(events)) {
+      if (kind === 'server-started') started = Number(height);
+      else if (Number(height) > started) this.#installs.add(line);
     }
   }
 }
