@@ -111,7 +111,6 @@ class Contender {
   /** Resolves to whether it holds the lock. */
   async queue(value: Buffer, mayWait: boolean): Promise<boolean> {
     const { signal } = this;
-    await this.#lease.start({ signal });
     const last = queueOf(this.#name, { sortOrder: DESCEND, keysOnly: true });
     const request: pb.TxnRequest = {
       compare: [compareOf({ key: this.#key, createRevision: 0 })],
@@ -121,7 +120,15 @@ class Contender {
       ],
       failure: [{ request: { $case: 'requestRange', value: rangeOf(keysOf(this.#key)) } }],
     };
-    const response = await this.#backend.call('txn', request, { signal, isIdempotent: true });
+    const enqueue = (): Promise<pb.TxnResponse> => this.#backend.call('txn', request, { signal, isIdempotent: true });
+    // It follows the grant without waiting, to save a commit, and is repeated if it has overtaken the grant.
+    const [, early] = await Promise.all([
+      this.#lease.start({ signal }),
+      enqueue().catch((error: unknown) => {
+        if (!hasCode(error, 'unknown_lease')) throw error;
+      }),
+    ]);
+    const response = early ?? (await enqueue());
     const [found] = keyValuesOf(response.responses[0]!);
     this.#token = response.succeeded ? revisionOf(response) : Number(found!.createRevision);
     if (!found) return true;

@@ -20,8 +20,9 @@ const timing = {
   silenceTicks: 5,
   /** A watch stream is reset if the server has not ended it this long after its watcher. etcd never does. */
   endMs: 5_000,
-  /** The pause after all servers have failed. */
+  /** The pause after all servers have failed. It grows by as much with each round, up to `maxPauses` times. */
   pauseMs: 50,
+  maxPauses: 6,
 };
 /** A renewal is a stream of one request and one response, which looks like a unary call on the wire. */
 const methods = { ...pb.KVService, ...pb.LeaseService, ...pb.MaintenanceService };
@@ -188,7 +189,8 @@ export class RemoteBackend implements Backend {
       this.#current = (this.#current + 1) % count;
       for (const stream of this.#streams) stream.cancel();
     }
-    if ((attempt + 1) % count === 0) await sleep(timing.pauseMs);
+    const rounds = (attempt + 1) / count;
+    if (Number.isInteger(rounds)) await sleep(timing.pauseMs * Math.min(rounds, timing.maxPauses));
   }
 }
 

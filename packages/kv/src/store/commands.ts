@@ -5,9 +5,8 @@ import { pb, type Request } from '../protocol.js';
 /** Names the format of commands and snapshots, and the behaviour of `apply`. */
 export const format = 'kv-1';
 
-/** The requests that are logged. A request's place here is its type in the log. */
+/** The requests that are logged as Protobuf. A request's place here is its type in the log. */
 const requests = [
-  ['put', pb.PutRequest],
   ['deleteRange', pb.DeleteRangeRequest],
   ['txn', pb.TxnRequest],
   ['compact', pb.CompactionRequest],
@@ -15,9 +14,10 @@ const requests = [
   ['leaseRevoke', pb.LeaseRevokeRequest],
   ['leaseKeepAlive', pb.LeaseKeepAliveRequest],
 ] as const;
-const [expireType, advertiseType] = [7, 8];
+/** A put is packed by hand, because the generated code allocates several buffers for each. */
+const [putType, expireType, advertiseType] = [6, 7, 8];
 
-export type LoggedMethod = (typeof requests)[number][0];
+export type LoggedMethod = 'put' | (typeof requests)[number][0];
 
 /** A client's request. It carries the quota of the server that took it, so that all servers judge it alike. */
 type RequestCommand = {
@@ -36,6 +36,18 @@ export type Command =
 export const commandCodec: Codec<Command> = {
   encode(command) {
     const writer = new ByteWriter();
+    if (command.type === 'put') {
+      const { key, value, lease, prevKv, ignoreValue, ignoreLease } = command.request;
+      writer.number(putType).number(command.quotaBytes).uint64(BigInt.asUintN(64, lease));
+      return writer
+        .boolean(prevKv)
+        .boolean(ignoreValue)
+        .boolean(ignoreLease)
+        .number(key.length)
+        .raw(key)
+        .raw(value)
+        .finish();
+    }
     if (command.type === 'expire') {
       return writer.number(expireType).uint64(BigInt.asUintN(64, command.id)).number(command.renewal).finish();
     }
@@ -48,6 +60,7 @@ export const commandCodec: Codec<Command> = {
   decode(bytes) {
     const reader = new ByteReader(bytes);
     const type = reader.number();
+    if (type === putType) return readPut(reader, bytes);
     if (type === expireType)
       return { type: 'expire', id: BigInt.asIntN(64, reader.uint64()), renewal: reader.number() };
     if (type === advertiseType) return { type: 'advertise', server: reader.text(), url: reader.text() };
@@ -57,3 +70,12 @@ export const commandCodec: Codec<Command> = {
     return { type: name, quotaBytes, request: message.decode(bytes.subarray(reader.at)) } as Command;
   },
 };
+
+function readPut(reader: ByteReader, bytes: Uint8Array): Command {
+  const [quotaBytes, lease] = [reader.number(), BigInt.asIntN(64, reader.uint64())];
+  const [prevKv, ignoreValue, ignoreLease] = [reader.boolean(), reader.boolean(), reader.boolean()];
+  const keyEnd = reader.number() + reader.at;
+  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes);
+  const [key, value] = [buffer.subarray(reader.at, keyEnd), buffer.subarray(keyEnd)];
+  return { type: 'put', quotaBytes, request: { key, value, lease, prevKv, ignoreValue, ignoreLease } };
+}

@@ -41,7 +41,9 @@ export class Revisions {
   /** The changes from `compacted` on, in order. It is only appended to; a compaction replaces it. */
   log: Change[] = [];
   /** The changes of each key, oldest first. */
-  readonly #index = new sortedBtree.default<string, Change[]>(undefined, (a, b) => (a < b ? -1 : a > b ? 1 : 0));
+  readonly #index = newIndex();
+  /** The part of the index whose keys exist now. A range of a lock would otherwise walk over all its past holders. */
+  readonly #live = newIndex();
 
   /** The key at a revision; undefined if it did not exist. */
   get(key: string, revision: number = this.revision): Change | undefined {
@@ -52,7 +54,7 @@ export class Revisions {
   /** Visits the keys that existed at a revision, in order. `visit` must not change the store. */
   forEach({ from, to }: Span, revision: number, visit: (change: Change) => void): void {
     if (from >= to) return;
-    this.#index.forRange(from, to, false, (_, changes) => {
+    (revision === this.revision ? this.#live : this.#index).forRange(from, to, false, (_, changes) => {
       const change = liveAt(changes, revision);
       if (change) visit(change);
     });
@@ -60,11 +62,15 @@ export class Revisions {
 
   /** Adds a change at the current revision or a later one. */
   append(change: Change): void {
-    const changes = this.#index.get(change.key);
-    this.liveBytes += (change.version > 0 ? sizeOf(change) : 0) - sizeOf(changes && liveAt(changes, Infinity));
-    this.bytes += sizeOf(change);
+    const { key, version } = change;
+    let changes = this.#index.get(key);
+    const previous = changes && liveAt(changes, Infinity);
     if (changes) changes.push(change);
-    else this.#index.set(change.key, [change]);
+    else this.#index.set(key, (changes = [change]));
+    if (version === 0) this.#live.delete(key);
+    else if (!previous) this.#live.set(key, changes);
+    this.liveBytes += (version > 0 ? sizeOf(change) : 0) - sizeOf(previous);
+    this.bytes += sizeOf(change);
     this.log.push(change);
     this.revision = Math.max(this.revision, change.mod);
   }
@@ -93,6 +99,10 @@ export class Revisions {
     this.#index.forEachPair((_, [first]) => void (first!.mod < this.compacted && older.push(first!)));
     return older.concat(this.log);
   }
+}
+
+function newIndex(): sortedBtree.default<string, Change[]> {
+  return new sortedBtree.default(undefined, (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0));
 }
 
 function liveAt(changes: readonly Change[], revision: number): Change | undefined {
