@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
-import { newLeaseId, pb, type Backend, type Method, type Request, type Response } from '../protocol.js';
+import { newLeaseId, pb, type Backend, type Method } from '../protocol.js';
 import { checkTtl, grant, RenewedLease } from './lease.js';
 import { elect, holderOf, lock, type LockContext } from './lock.js';
 import { invalid, keysOf, keyValuesOf, leaseIdOf, optionCheck, putOf, rangeOf, revisionOf } from './requests.js';
@@ -12,6 +12,7 @@ import { follow, waitWithin } from './signals.js';
 const defaultTtl = 10;
 /** How long `close` waits for the tasks of locks, and for revocations. */
 const closeMs = 3_000;
+const changesKeys: readonly Method[] = ['put', 'deleteRange', 'txn', 'leaseRevoke'];
 
 const { RangeRequest_SortOrder: Order, RangeRequest_SortTarget: Target } = pb;
 const sortTargets = {
@@ -37,7 +38,6 @@ const check = {
 /** Implements {@link api.Kv} on any backend. */
 export class KvClient implements api.Kv {
   readonly #backend: Backend;
-  readonly #defaultTimeoutMs: number | undefined;
   readonly #locks: LockContext;
   readonly #closing = new AbortController();
   /** The leases that are not revoked yet, those of locks included. */
@@ -52,10 +52,13 @@ export class KvClient implements api.Kv {
     this.#backend = {
       watch: (request, signal) => backend.watch(request, signal),
       close: () => backend.close(),
-      call: (method, request, options) =>
-        backend.call(method, request, { ...options, timeoutMs: options.timeoutMs ?? defaultTimeoutMs }),
+      call: (method, request, given) => {
+        const options = { ...given, timeoutMs: given.timeoutMs ?? defaultTimeoutMs };
+        if (!this.#watchesStarted || !changesKeys.includes(method)) return backend.call(method, request, options);
+        const waited = waitWithin(this.#watchesStarted, options);
+        return waited.then((rest) => backend.call(method, request, { ...options, ...rest }));
+      },
     };
-    this.#defaultTimeoutMs = defaultTimeoutMs;
     this.#locks = { backend: this.#backend, closing: this.#closing.signal, newLease: (ttl) => this.#newLease(ttl) };
   }
 
@@ -84,13 +87,13 @@ export class KvClient implements api.Kv {
     check.put(options);
     const request = putOf(key, value, options.lease);
     if (options.ttl !== undefined) request.lease = await this.#grantFor(options);
-    return revisionOf(await this.#write('put', request, options));
+    return revisionOf(await this.#backend.call('put', request, options));
   }
 
   async delete(key: api.Key, options: api.DeleteOptions = {}): Promise<number> {
     check.delete(options);
     return Number(
-      (await this.#write('deleteRange', { ...keysOf(key, options.prefix), prevKv: false }, options)).deleted,
+      (await this.#backend.call('deleteRange', { ...keysOf(key, options.prefix), prevKv: false }, options)).deleted,
     );
   }
 
@@ -109,7 +112,7 @@ export class KvClient implements api.Kv {
     step.prevKv = false;
     const hasOwnLease = options.ttl !== undefined && value !== undefined;
     if (hasOwnLease) step.lease = await this.#grantFor(options);
-    const { succeeded } = await this.#write('txn', request, options);
+    const { succeeded } = await this.#backend.call('txn', request, options);
     // An unused lease would count against the quota for its whole TTL. If the revocation fails, it expires.
     if (hasOwnLease && !succeeded) await this.#backend.call('leaseRevoke', { ID: step.lease }, options).catch(() => {});
     return succeeded;
@@ -120,7 +123,7 @@ export class KvClient implements api.Kv {
     // Without any operation, etcd would answer from a state that may be old. This one needs no access right.
     const isBare = request.success.length + request.failure.length === 0;
     if (isBare) request.success = [{ request: { $case: 'requestTxn', value: txnOf({}) } }];
-    const response = await this.#write('txn', request, options);
+    const response = await this.#backend.call('txn', request, options);
     const results = (isBare ? [] : response.responses).map((each) =>
       keyValuesOf(each).map((kv) => new StoredEntry(kv)),
     );
@@ -173,7 +176,7 @@ export class KvClient implements api.Kv {
   }
 
   async compact(revision: number, options: CallOptions = {}): Promise<void> {
-    await this.#write('compact', { revision: wholeNumber('revision', revision, 1), physical: false }, options);
+    await this.#backend.call('compact', { revision: wholeNumber('revision', revision, 1), physical: false }, options);
   }
 
   async lease(options: api.LeaseOptions = {}): Promise<api.Lease> {
@@ -244,12 +247,6 @@ export class KvClient implements api.Kv {
     this.#closing.abort(
       new SynodError(code, cause ? `the server has ended: ${cause.message}` : 'the client is closed', { cause }),
     );
-  }
-
-  #write<M extends Method>(method: M, request: Request<M>, options: CallOptions): Promise<Response<M>> {
-    if (!this.#watchesStarted) return this.#backend.call(method, request, options);
-    const limits = { signal: options.signal, timeoutMs: options.timeoutMs ?? this.#defaultTimeoutMs };
-    return waitWithin(this.#watchesStarted, limits).then((rest) => this.#backend.call(method, request, rest));
   }
 
   /** A lease that nobody renews. */
