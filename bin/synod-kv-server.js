@@ -3,6 +3,4 @@ import { existsSync } from 'node:fs';
 
 // A checkout runs its workspace; the installed package runs the copy that tools/prepare.mjs made.
 const workspace = new URL('../apps/kv-server/bin/synod-kv-server.js', import.meta.url);
-await import(
-  existsSync(workspace) ? workspace.href : '../dist/node_modules/@synod/kv-server/bin/synod-kv-server.js'
-);
+await import(existsSync(workspace) ? workspace.href : '../dist/node_modules/@synod/kv-server/bin/synod-kv-server.js');

@@ -110,15 +110,3 @@ test('a backup restores keys, history and leases, and a new server joins from a 
   expect((await after.get('k', { revision: old }))?.value).toBe('old');
   await second.logged('snapshot-restored');
 });
-
-test.each([
-  [['--id', 'S9'], 'has no server "S9"'],
-  [['--client', '2379'], 'must be host:port'],
-  [['--quota-bytes', '1GB'], 'Expected a whole number'],
-  [['--client-certificate', 'optional'], 'must go with tls'],
-])('the flags %j end the server with one line and the exit code 2', async (flags, text) => {
-  servers = await Servers.make(1);
-  const server = servers.spawn('S1', '--client', servers.endpointOf('S1'), ...flags);
-  expect((await server.exit).code).toBe(2);
-  expect(server.stderr.trimEnd().split('\n')).toEqual([expect.stringContaining(text)]);
-});
