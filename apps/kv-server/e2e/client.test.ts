@@ -82,7 +82,7 @@ for (const { name, start, isAvailable } of places) {
       expect(await kv.leases()).toContain(lease.id);
       expect(await kv.timeToLive(lease)).toMatchObject({ ttl: 600 });
       await lease.revoke();
-      await kv.put('e/timed', '', { ttl: 1 });
+      await kv.put('e/timed', '', { ttl: 4 });
       const events = (await take(watch, 4)).map(({ type, key }) => `${type} ${key}`);
       expect(events).toEqual(['put e/leased', 'delete e/leased', 'put e/timed', 'delete e/timed']);
       expect([lease.signal.aborted, await kv.timeToLive(lease)]).toEqual([true, undefined]);

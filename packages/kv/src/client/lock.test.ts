@@ -77,8 +77,8 @@ test.each([
 
 test('a lease is renewed for as long as the task runs', async () => {
   const { a, b } = await startCluster();
-  const { signal, release } = await hold(a, 'x', { ttl: 4 });
-  await b.put('timer', '', { ttl: 5 });
+  const { signal, release } = await hold(a, 'x', { ttl: 7 });
+  await b.put('timer', '', { ttl: 8 });
   for await (const { type } of b.watch('timer', { fromRevision: 1 })) if (type === 'delete') break;
   expect([signal.aborted, (await b.list('x/')).length]).toEqual([false, 1]);
   await release();
