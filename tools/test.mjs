@@ -14,7 +14,8 @@ const runFile = `${root}.nx/cache/run.json`;
 const totalsFile = `${root}.nx/totals.json`;
 
 const isRest = process.argv[2] === '--rest';
-const options = process.argv.slice(isRest ? 3 : 2);
+// Each e2e task runs three clusters at once. Three such tasks starve the servers on a slow machine with two cores.
+const options = isRest ? ['--parallel=2', ...process.argv.slice(3)] : process.argv.slice(2);
 const targets = isRest
   ? ['longest-e2e', ...suites.filter((suite) => suite !== 'test')]
   : ['compile', 'longest-test', 'test', 'eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];

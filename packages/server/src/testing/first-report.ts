@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
 
 /** How long anything may take before a test gives it up. */
-const timeoutMs = 20_000;
+const timeoutMs = 60_000;
 
 /** How long to wait before asking a server again that is not there yet. */
 const againMs = 50;
