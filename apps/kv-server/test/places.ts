@@ -46,5 +46,5 @@ async function onEtcd(instances: number): Promise<Place> {
 export const places = [
   { name: 'embedded', start: embedded, isAvailable: true },
   { name: "on Synod's servers", start: onSynod, isAvailable: true },
-  { name: 'on etcd', start: onEtcd, isAvailable: hasEtcd },
+  { name: 'on etcd (needs etcd)', start: onEtcd, isAvailable: hasEtcd },
 ];

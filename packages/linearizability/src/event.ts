@@ -18,7 +18,7 @@ export interface Event {
   readonly f: Operation['f'];
   readonly key: string | undefined;
   readonly value: Value;
-  /** Of a `cas`; undefined if its completion does not repeat the pair. */
+  /** The value that a `cas` compares with. Undefined on a completion that leaves out `[expected, value]`. */
   readonly expected?: Value | undefined;
   readonly mismatch?: boolean;
   readonly time: Instant | undefined;

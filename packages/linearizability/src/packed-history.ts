@@ -7,7 +7,7 @@ import { noWord, Words, type Word } from './words.js';
 export interface PackedOperation extends Pick<Operation, 'process' | 'f' | 'outcome' | 'start' | 'end' | 'mismatch'> {
   readonly key: Word;
   readonly value: Word;
-  /** Of its tag. A `cas` has no tag, and keeps the word of `expected` here. */
+  /** The counter of the operation's tag. A `cas` has no tag, and stores its encoded `expected` value here instead. */
   readonly counter: number | bigint;
   readonly writer: Word;
 }

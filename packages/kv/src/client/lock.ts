@@ -84,7 +84,6 @@ async function acquire(context: LockContext, name: string, task: unknown, option
 class Contender {
   readonly #backend: Backend;
   readonly #name: string;
-  readonly #prefix: string;
   readonly #lease: RenewedLease;
   readonly #key: string;
   readonly #controller = checkedController(() => this.isLost);
@@ -94,9 +93,9 @@ class Contender {
   constructor(context: LockContext, name: string, { ttl, signal }: LockOptions, limit: AbortSignal) {
     this.#backend = context.backend;
     this.#name = name;
-    this.#prefix = prefixOf(name);
+    const prefix = prefixOf(name);
     this.#lease = context.newLease(ttl);
-    this.#key = this.#prefix + this.#lease.id.toString(16);
+    this.#key = prefix + this.#lease.id.toString(16);
     this.#unfollow = follow(this.#controller, this.#lease.signal, context.closing, signal, limit);
   }
 
