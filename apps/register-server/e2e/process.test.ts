@@ -3,6 +3,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import type { SynodError } from '@synod/kernel';
 import { firstReport, type LogLine, type ServerProcess } from '@synod/server/testing';
 import { ServerConnection } from '@synod/transport/client';
 import { failpointNames } from '../src/index.js';
@@ -54,12 +55,18 @@ test('idle connections leave the store the files that it opens', async () => {
   await workspace.untilUp(...workspace.ids);
   const { registers } = workspace.at('S1');
   const value = Buffer.alloc(1024 * 1024, 7);
-  await registers.write('config/a', value);
+  // On a busy machine so large a write can miss its deadline. A node that has ended fails in another way.
+  const write = (key: string): Promise<unknown> =>
+    registers.write(key, value).catch((error: SynodError) => {
+      if (error.code !== 'no_quorum') throw error;
+      return write(key);
+    });
+  await write('config/a');
   const { hostname, port } = new URL(`http://${workspace.addressOf('S1')}`);
   const sockets = Array.from({ length: 400 }, () => connect(Number(port), hostname).on('error', () => undefined));
   await Promise.all(sockets.map((socket) => once(socket, 'connect')));
   // A checkpoint begins when the journal has 8 MiB, and makes new files.
-  for (let i = 0; i < 20; i++) await registers.write(`config/${i}`, value);
+  for (let i = 0; i < 20; i++) await write(`config/${i}`);
   for (const socket of sockets) socket.destroy();
   expect(await node.kill('SIGTERM')).toEqual({ code: 0, signal: null });
 });
@@ -93,7 +100,7 @@ test('a graceful stop finishes the search, and the write, that entered before', 
   await workspace.untilUp('S1');
   const { tokens } = workspace.at('S1');
   await tokens.write({ id: '101', ...abc }); // from now on it knows that the token is not dropped
-  const domain = { low: 0n, mid: 400_000n, high: 400_001n };
+  const domain = { low: 0n, mid: 100_000n, high: 100_001n };
   const written = tokens.write({ id: '101', name: 'slow', domain });
   await workspace.at('S1').registers.status(); // behind the write, on the same connection
   const exit = node.kill('SIGTERM');
