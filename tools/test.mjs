@@ -14,10 +14,10 @@ const runFile = `${root}.nx/cache/run.json`;
 const totalsFile = `${root}.nx/totals.json`;
 
 const isRest = process.argv[2] === '--rest';
-// Each e2e task runs three clusters at once. Three such tasks starve the servers on a slow machine with two cores.
-const options = isRest ? ['--parallel=2', ...process.argv.slice(3)] : process.argv.slice(2);
+// An e2e task runs three clusters at once, which fills two cores. Beside another task its servers miss their deadlines.
+const options = isRest ? ['--parallel=1', ...process.argv.slice(3)] : process.argv.slice(2);
 const targets = isRest
-  ? ['longest-e2e', ...suites.filter((suite) => suite !== 'test')]
+  ? suites.filter((suite) => suite !== 'test')
   : ['compile', 'longest-test', 'test', 'eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
 
 const none = { passed: 0, skipped: 0, failures: [] };
@@ -29,7 +29,7 @@ nx([...options, `--graph=${planFile}`], 'ignore');
 const exitCode = nx([...options, '--outputStyle=static-failures-only'], 'inherit');
 
 const tasks = Object.values(readJson(planFile)?.tasks.tasks ?? {});
-const planned = tasks.filter(({ target }) => !target.target.startsWith('longest-')); // these do nothing
+const planned = tasks.filter(({ target }) => target.target !== 'longest-test'); // it does nothing
 const statuses = new Map((readJson(runFile)?.tasks ?? []).map(({ taskId, status }) => [taskId, status]));
 
 let { passed, skipped } = before;
