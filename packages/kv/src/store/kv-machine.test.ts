@@ -4,15 +4,20 @@ import { buffer } from 'node:stream/consumers';
 import { expect, test } from '@jest/globals';
 import { simulateStateMachine } from '@synod/replica/testing';
 import { commands, randomCommand, seeded, TestMachine } from '../../test/commands.js';
+import { keysOf, rangeOf, txnOf } from '../client/requests.js';
+import { pb, spanOf } from '../protocol.js';
 import { commandCodec } from './commands.js';
 import { KvMachine } from './kv-machine.js';
 import { overheadBytes } from './revisions.js';
 
 const { put, txn, compact, grant, renew, revoke } = commands;
+const everyKey = keysOf('', true);
 
 function stateOf({ state: { store, leases, clientUrls }, bytes }: KvMachine) {
-  const { revision, compacted, liveBytes } = store;
-  return { revision, compacted, bytes, liveBytes, changes: store.capture(), leases, clientUrls };
+  const { revision, compacted, liveBytes, scanned } = store;
+  store.forEach(spanOf(everyKey), revision - 1, () => {});
+  const scanCost = store.scanned - scanned;
+  return { revision, compacted, bytes, liveBytes, scanCost, changes: store.capture(), leases, clientUrls };
 }
 
 test('a past revision reads as it did when it was current, until it is compacted', () => {
@@ -102,6 +107,26 @@ test.each([
   ];
   expect([machine.run(txn({ then: then(200) })), machine.state.store.revision]).toEqual(['resultTooLarge', revision]);
   expect(machine.run(txn({ then: then(3) }))).toHaveProperty('succeeded', true);
+});
+
+test.each([
+  [
+    'counts',
+    { success: [{ request: { $case: 'requestRange', value: { ...rangeOf(everyKey, {}), countOnly: true } } }] },
+  ],
+  ['compares', { compare: [{ ...everyKey, result: pb.Compare_CompareResult.GREATER }] }],
+] as const)('a transaction that %s all keys thousands of times is refused early, and writes nothing', (_, nested) => {
+  const machine = new TestMachine();
+  const keys = 5_000;
+  for (let i = 0; i < keys; i++) machine.run(put(`k${i}`, ''));
+  const { store } = machine.state;
+  const scan = { request: { $case: 'requestTxn', value: pb.TxnRequest.create(nested as never) } } as const;
+  const run = (times: number) => {
+    const success = [...txnOf({ then: [{ put: 'a', value: '' }] }).success, ...Array<pb.RequestOp>(times).fill(scan)];
+    return machine.run({ type: 'txn', request: { compare: [], success, failure: [] }, quotaBytes: Infinity });
+  };
+  expect([run(20_000), store.revision, store.scanned]).toEqual(['tooManyKeys', 1 + keys, 10_000_000 + keys]);
+  expect(run(3)).toHaveProperty('succeeded', true);
 });
 
 test('at the quota only what grows the store is refused, and a delete with a compaction frees it', () => {

@@ -3,7 +3,7 @@ import type { Position } from '@synod/replica';
 import type { Refusal } from '../errors.js';
 import { headerAt, spanOf, type pb, type Response } from '../protocol.js';
 import type { Command, LoggedMethod } from './commands.js';
-import { holds, range, refuseRange, refuseResults } from './reads.js';
+import { holds, maxScannedKeys, range, refuseRange, refuseRanges } from './reads.js';
 import { overheadBytes, toKeyValue, type Change } from './revisions.js';
 import { emptyState, readSnapshot, record, writeSnapshot, type Lease, type State } from './state.js';
 
@@ -88,7 +88,9 @@ export class KvMachine {
   /** Outside `apply`, call it only for a transaction that changes nothing. */
   txn(request: pb.TxnRequest, quotaBytes = Infinity): pb.TxnResponse | Refusal {
     const { store } = this.state;
-    const plan = this.#plan(request);
+    const scanLimit = store.scanned + maxScannedKeys;
+    const plan = this.#plan(request, scanLimit);
+    if (store.scanned > scanLimit) return 'tooManyKeys';
     const steps = stepsOf(plan);
     const puts = steps.flatMap((step) => (step.$case === 'requestPut' ? [step.value] : []));
     const cost = puts.reduce((sum, put) => sum + this.#costOf(put), 0);
@@ -96,7 +98,7 @@ export class KvMachine {
     for (const put of puts) refusal ??= this.#refusePut(put);
     const ranges = steps.flatMap((step) => (step.$case === 'requestRange' ? [step.value] : []));
     for (const each of ranges) refusal ??= refuseRange(store, each, true);
-    refusal ??= refuseResults(store, ranges, cost);
+    refusal ??= refuseRanges(store, ranges, cost, scanLimit);
     return refusal ?? { ...this.#run(plan, store.revision + 1), header: headerAt(store.revision) };
   }
 
@@ -108,11 +110,14 @@ export class KvMachine {
     this.state = await readSnapshot(data);
   }
 
-  /** All comparisons see the state before the transaction, those of nested transactions too. */
-  #plan({ compare, success, failure }: pb.TxnRequest): Plan {
-    const succeeded = compare.every((each) => holds(this.state.store, each));
+  /** All comparisons see the state before the transaction, those of nested transactions too. None runs past `scanLimit`. */
+  #plan({ compare, success, failure }: pb.TxnRequest, scanLimit: number): Plan {
+    const { store } = this.state;
+    const succeeded = compare.every((each) => store.scanned <= scanLimit && holds(store, each));
     const steps = (succeeded ? success : failure).map(({ request }) =>
-      request!.$case === 'requestTxn' ? { $case: request!.$case, value: this.#plan(request!.value) } : request!,
+      request!.$case === 'requestTxn'
+        ? { $case: request!.$case, value: this.#plan(request!.value, scanLimit) }
+        : request!,
     );
     return { succeeded, steps };
   }

@@ -22,8 +22,10 @@ const comparedFields: Partial<Record<number, readonly [keyof Change, string]>> =
   [Target.LEASE]: ['lease', 'lease'],
 };
 
-/** The bound of `refuseResults`. Servers must agree on it. */
+// The bounds of a transaction. A small request can repeat a range or a comparison thousands of times, and every server
+// runs a logged one, also on replay. Servers must agree on them.
 const maxResultBytes = 160 << 20;
+export const maxScannedKeys = 10_000_000;
 
 const missing: Change = { key: '', value: '', create: 0, mod: 0, version: 0, lease: 0n };
 
@@ -40,22 +42,23 @@ export function range(store: Revisions, request: pb.RangeRequest): pb.RangeRespo
 }
 
 /**
- * Refuses the ranges of a transaction if their results are too large together. A small request can repeat a range
- * thousands of times, and every server builds the results of a logged one, also on replay. `putBytes` is what the
- * transaction writes: any range may return that too.
+ * Refuses the ranges of a transaction if their results are too large together, or if they take `store.scanned` beyond
+ * `scanLimit`. `putBytes` is what the transaction writes: any range may return that too.
  */
-export function refuseResults(
+export function refuseRanges(
   store: Revisions,
   ranges: readonly pb.RangeRequest[],
   putBytes: number,
+  scanLimit: number,
 ): Refusal | undefined {
-  if (ranges.length < 2) return undefined; // one range returns no more than the store holds
+  if (ranges.length < 2) return undefined; // one range costs no more than the store holds
   let bytes = 0;
   for (const request of ranges) {
     bytes += putBytes;
     for (const change of select(store, request).changes)
       bytes += sizeOf(change) - (request.keysOnly ? change.value.length : 0);
     if (bytes > maxResultBytes) return 'resultTooLarge';
+    if (store.scanned > scanLimit) return 'tooManyKeys';
   }
   return undefined;
 }

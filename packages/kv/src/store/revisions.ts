@@ -38,6 +38,8 @@ export class Revisions {
   /** The size of all stored changes, and of those that are current. */
   bytes = 0;
   liveBytes = 0;
+  /** How many keys `forEach` has walked over. Only its growth within one command is the same on all servers. */
+  scanned = 0;
   /** The changes from `compacted` on, in order. It is only appended to; a compaction replaces it. */
   log: Change[] = [];
   /** The changes of each key, oldest first. */
@@ -55,6 +57,7 @@ export class Revisions {
   forEach({ from, to }: Span, revision: number, visit: (change: Change) => void): void {
     if (from >= to) return;
     (revision === this.revision ? this.#live : this.#index).forRange(from, to, false, (_, changes) => {
+      this.scanned++;
       const change = liveAt(changes, revision);
       if (change) visit(change);
     });
