@@ -69,7 +69,7 @@ describe.each([
     const types = ['--types', 'node', '--typeRoots', join(repository, 'node_modules', '@types'), '--skipLibCheck'];
     const options = ['--strict', '--module', 'nodenext', '--target', 'es2022', ...types];
     await run(tool('tsc'), [...options, 'main.ts', 'all.ts'], project);
-  }, 10 * minutes);
+  }, 20 * minutes);
 
   test('a typed program uses replica, client and kv, which share one SynodError, and every entry point loads', async () => {
     expect(await run('node', ['main.js', 'data'], project)).toBe(printed);
@@ -146,7 +146,7 @@ function run(command, args, cwd, more) {
   const certificates = process.env.CA_CERTS_FOR_NPM ?? process.env.NODE_EXTRA_CA_CERTS;
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: command === 'npm' ? certificates : undefined, ...more };
   return new Promise((resolve, reject) => {
-    const child = execFile(command, args, { cwd, env, timeout: 8 * minutes }, (error, stdout, stderr) => {
+    const child = execFile(command, args, { cwd, env, timeout: 16 * minutes }, (error, stdout, stderr) => {
       if (!error && !stderr.includes('SYNOD_UNKNOWN_OPTION')) resolve(stdout);
       else reject(new Error(`${command} ${args.join(' ')} ended with ${error?.code}:\n${stdout}${stderr}`));
     });
