@@ -1,0 +1,2 @@
+/** The released commits, oldest first. Everything that one of them offered must keep working. */
+export const releases = ['d69f717', 'df7de959'];
