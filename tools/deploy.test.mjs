@@ -7,10 +7,11 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from '@jest/globals';
 import { parse, parseAllDocuments } from 'yaml';
+import { until } from '@synod/kernel/testing';
 import { parseArguments as ledgerFlags } from '../apps/paxos-server/src/arguments.ts';
 import { parseArguments as registerFlags } from '../apps/register-server/src/arguments.ts';
 import { exitCodes } from '../packages/server/src/process/exit-codes.ts';
-import { freePorts, run, until } from './versus/processes.mjs';
+import { freePorts, run } from './versus/processes.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const read = (path) => readFileSync(join(root, path), 'utf8');
@@ -83,7 +84,9 @@ test('a pod without peers starts on its volumes, is live but not ready, and stop
       stdio: ['ignore', 'ignore', 'inherit'],
     });
     const exited = once(server, 'exit');
-    await until(async () => (await probe(container.startupProbe)) === 200, 'the startup probe succeeds', 60_000);
+    await until(async () => (await probe(container.startupProbe)) === 200, 'the startup probe succeeds', {
+      ignoreErrors: true,
+    });
     expect([await probe(container.livenessProbe), await probe(container.readinessProbe)]).toEqual([200, 503]);
     server.kill('SIGTERM');
     expect(await exited).toEqual([exitCodes.stopped, null]);

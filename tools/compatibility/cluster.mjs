@@ -5,10 +5,10 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { until } from '@synod/kernel/testing';
 
 /** @typedef {{ id: string, address: string, admin: string }} Member */
 /** @typedef {Awaited<ReturnType<typeof startCluster>>} Cluster */
@@ -18,13 +18,6 @@ export const ids = ['S1', 'S2', 'S3'];
 /** Imports `@synod/<name>` as built in `checkout`. @param {string} checkout @param {string} name */
 export function load(checkout, name) {
   return import(pathToFileURL(createRequire(join(checkout, 'package.json')).resolve(`@synod/${name}`)).href);
-}
-
-/** Polls until `holds` resolves to true. @param {string} what @param {() => Promise<boolean>} holds */
-export async function until(what, holds) {
-  for (const end = Date.now() + 60_000; !(await holds()); await sleep(25)) {
-    if (Date.now() > end) throw new Error(`timed out waiting until ${what}`);
-  }
 }
 
 /**
@@ -54,7 +47,7 @@ export async function startCluster({ checkout, directory, system, files, replace
     ...(id === 'S3' && joins && { ...members[2], join: [members[0]?.address] }),
   }));
 
-  if (replacedAt) await until(`${replacedAt} is free`, () => isFree(replacedAt)); // another test run may hold it
+  if (replacedAt) await until(() => isFree(replacedAt), `${replacedAt} is free`); // another test run may hold it
 
   // S3 starts first: if its address is taken after all, nobody dials it.
   const task = { checkout, system, config: join(directory, 'cluster.yaml'), servers: servers.toReversed() };
@@ -96,7 +89,7 @@ export async function startCluster({ checkout, directory, system, files, replace
     }
     for (const { id, admin } of members) {
       const health = () => Promise.race([fetch(`http://${admin}/health`), failed]);
-      await until(`${id} is ready`, async () => (await health()).ok);
+      await until(async () => (await health()).ok, `${id} is ready`);
     }
     return cluster;
   } catch (error) {

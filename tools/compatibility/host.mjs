@@ -1,7 +1,7 @@
 // A process that runs servers of one system from a built checkout, so that they can be killed. See cluster.mjs.
 import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '@synod/kernel/testing';
 import { load } from './cluster.mjs';
 
 const { checkout, system, config, servers } = JSON.parse(process.argv[2] ?? '');
@@ -83,9 +83,7 @@ const starters = {
         await kv.compact(await kv.revision());
         await kv.put(`${prefix}bytes`, Uint8Array.of(0, 255, 128), { ttl: 1_000_000 });
         await kv.compareAndSet('last', await kv.get('last'), prefix);
-        const untilExpired = async () => {
-          while (await kv.get(`${prefix}expired`)) await sleep(50);
-        };
+        const untilExpired = () => until(async () => !(await kv.get(`${prefix}expired`)), 'the key has expired');
         await kv.lock(`${prefix}lock`, untilExpired, { ttl: 3, value: 'holder' });
       },
       /** Resolves to the key's new version. @param {string} key */

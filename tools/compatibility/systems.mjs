@@ -1,7 +1,8 @@
 // For each system: its configuration, what a fixture writes (`write`, once for each phase), and all that can be read
 // back (`observe`). Existing fixtures depend on the configuration and on what `observe` asks: only add to them.
 import { isDeepStrictEqual } from 'node:util';
-import { ids, until } from './cluster.mjs';
+import { until } from '@synod/kernel/testing';
+import { ids } from './cluster.mjs';
 
 /**
  * @typedef {object} System
@@ -116,14 +117,15 @@ export const systems = {
     files: (servers) => ({ 'cluster.yaml': { cluster: 'fixture', servers } }),
     async write({ call }, phase) {
       const status = async (/** @type {string} */ id) => /** @type {ReplicaStatus} */ (await call(id, 'status'));
-      await until('S3 votes', async () =>
-        (await status('S3')).members.some(({ id, role }) => id === 'S3' && role === 'voter'),
+      await until(
+        async () => (await status('S3')).members.some(({ id, role }) => id === 'S3' && role === 'voter'),
+        'S3 votes',
       );
       await call('S3', 'submit', { id: `${phase}-before the snapshot` });
       for (let i = 0; i < 20; i++) await call(ids[i % ids.length] ?? '', 'submit', i);
       await call('S1', 'submit', { refuse: `${phase} refusal` });
       await call('S2', 'submit', { id: `${phase}-after the snapshot` });
-      for (const id of ids) await until(`${id} has deleted blocks`, async () => (await status(id)).firstHeight > 1);
+      for (const id of ids) await until(async () => (await status(id)).firstHeight > 1, `${id} has deleted blocks`);
     },
     observe: async ({ call }) => ({
       applied: await agreed((id) => call(id, 'applied')),
@@ -162,10 +164,10 @@ export function plain(value) {
 async function agreed(read) {
   /** @type {unknown[]} */
   let found = [];
-  await until('the servers agree', async () => {
+  await until(async () => {
     found = Object.values(plain(await each(ids, read)));
     return found.every((one) => isDeepStrictEqual(one, found[0]));
-  });
+  }, 'the servers agree');
   return found[0];
 }
 

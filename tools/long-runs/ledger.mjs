@@ -1,8 +1,8 @@
 // Two of three homes execute transfers, from time to time one wants them committed; the third is away all the time. Then
 // it comes back, far behind: it goes on from a snapshot and fills in the blocks.
 import assert from 'node:assert/strict';
-import { setTimeout as delay } from 'node:timers/promises';
 import { MemoryNetwork } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { ledgerMachine } from '@synod/ledger';
 import { mustBeFlat, storeMiB, tell } from './figures.mjs';
 import { random, startNode } from './node.mjs';
@@ -25,10 +25,7 @@ export async function runLedger({ directory, transfers, committed, limits, windo
     return startNode({ self, definition, directory: `${directory}/${self}`, transport: network.transport(self) });
   };
   const nodes = { S1: await start('S1'), S2: await start('S2'), S3: await start('S3') };
-  await until(
-    () => statuses(nodes),
-    (status) => status.ready,
-  );
+  await untilAll(nodes, 'are ready', (status) => status.ready);
 
   await nodes.S3.stop();
   network.leave('S3');
@@ -62,18 +59,16 @@ export async function runLedger({ directory, transfers, committed, limits, windo
 
   const before = performance.now();
   nodes.S3 = await start('S3');
-  await until(
-    () => statuses(nodes),
+  await untilAll(
+    nodes,
+    'have the same height',
     ({ height, catchingUp }, all) => !catchingUp && height === all[0].height,
   );
   tell('a server that was away takes part', {
     afterMs: Math.round(performance.now() - before),
     missing: (await statusOf(nodes.S3)).missing,
   });
-  await until(
-    () => statuses(nodes),
-    (status) => status.missing === undefined,
-  );
+  await untilAll(nodes, 'have every block', (status) => status.missing === undefined);
   tell('it has filled in the blocks', { afterMs: Math.round(performance.now() - before) });
   const [first, ...rest] = await Promise.all(Object.values(nodes).map((node) => node.ask({ type: 'balance-map' })));
   const committedOf = ({ map }) => map.balances.map((one) => one.committed);
@@ -106,14 +101,10 @@ async function statusOf(node) {
   return (await node.ask({ type: 'status' })).status;
 }
 
-function statuses(nodes) {
-  return Promise.all(Object.values(nodes).map(statusOf));
-}
-
-async function until(look, holds) {
-  for (;;) {
-    const all = await look();
-    if (all.every((one) => holds(one, all))) return;
-    await delay(20);
-  }
+function untilAll(nodes, what, holds) {
+  const allHold = async () => {
+    const all = await Promise.all(Object.values(nodes).map(statusOf));
+    return all.every((one) => holds(one, all));
+  };
+  return until(allHold, `all servers ${what}`, { timeoutMs: 3_600_000 });
 }

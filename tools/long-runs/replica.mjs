@@ -7,8 +7,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freeAddresses } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
 import { storeMiB } from './figures.mjs';
 
 const [scenario, size] = [process.argv[2], Number(process.argv[3])];
@@ -16,6 +16,7 @@ assert(
   (scenario === 'history' || scenario === 'transfer') && Number.isInteger(size) && size > 0,
   'usage: replica.mjs history COMMANDS | transfer MIB',
 );
+const patience = { timeoutMs: 600_000 };
 const directory = mkdtempSync(join(tmpdir(), 'synod-long-run-'));
 const addresses = await freeAddresses(4);
 const servers = addresses.slice(0, 3).map((address, i) => ({ id: `S${i + 1}`, address }));
@@ -26,13 +27,6 @@ const kills = [];
 const print = (what, figures) => console.log(JSON.stringify({ what, ...figures }));
 /** @param {number} start */
 const secondsSince = (start) => Math.round((performance.now() - start) / 100) / 10;
-
-/** @param {string} what @param {() => Promise<boolean> | boolean} holds */
-async function until(what, holds) {
-  for (const end = Date.now() + 600_000; !(await holds()); await sleep(50)) {
-    assert(Date.now() < end, `timed out waiting until ${what}`);
-  }
-}
 
 /** @param {string} id @param {object} options */
 async function start(id, options) {
@@ -96,15 +90,18 @@ async function transfer() {
   let began = performance.now();
   await S1.call('flood', snapshotEvery);
   await S1.call('beginTrickle');
-  await until('all have a snapshot', () => allHave(founders, ({ firstHeight }) => firstHeight > 1));
+  await until(() => allHave(founders, ({ firstHeight }) => firstHeight > 1), 'all have a snapshot', patience);
   print('written', { seconds: secondsSince(began), ...(await S1.call('endTrickle')), ...(await usage(founders)) });
 
   await S1.call('beginTrickle');
   began = performance.now();
   const S4 = await start('S4', { address: addresses[3], join: [addresses[0]], snapshotEvery });
   const all = [...founders, S4];
-  await until('S4 votes and has restored the state', () =>
-    allHave([S4], ({ members, lag }) => lag < 10 && members.some(({ id, role }) => id === 'S4' && role === 'voter')),
+  await until(
+    () =>
+      allHave([S4], ({ members, lag }) => lag < 10 && members.some(({ id, role }) => id === 'S4' && role === 'voter')),
+    'S4 votes and has restored the state',
+    patience,
   );
   const [seconds, waits] = [secondsSince(began), await S1.call('endTrickle')];
   assert.equal(await S4.call('total'), await S1.call('total'));
@@ -114,10 +111,14 @@ async function transfer() {
   await S1.call('resize', 0);
   await S1.call('flood', snapshotEvery);
   began = performance.now();
-  await until('the large snapshot has left the disks', async () => {
-    const isReplaced = await allHave(all, ({ snapshot }) => (snapshot?.bytes ?? Infinity) < 2 ** 20);
-    return isReplaced && all.every(({ tablesMiB }) => tablesMiB() < 24);
-  });
+  await until(
+    async () => {
+      const isReplaced = await allHave(all, ({ snapshot }) => (snapshot?.bytes ?? Infinity) < 2 ** 20);
+      return isReplaced && all.every(({ tablesMiB }) => tablesMiB() < 24);
+    },
+    'the large snapshot has left the disks',
+    patience,
+  );
   print('emptied', { seconds: secondsSince(began), ...(await usage(all)) });
 }
 

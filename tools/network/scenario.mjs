@@ -9,6 +9,7 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { until } from '@synod/kernel/testing';
 import { Hosts, nameOf } from './hosts.mjs';
 import { ids, ledger, registers, replica } from './systems.mjs';
 
@@ -107,21 +108,16 @@ class Server {
 }
 
 /** @type {(what: string, some: Server[], isSo: (server: Server) => boolean | Promise<boolean>) => Promise<void>} */
-async function until(what, some, isSo) {
-  const end = performance.now() + stepLimitMs;
-  for (const server of some) {
-    while (!(await Promise.resolve(isSo(server)).catch(() => false))) {
-      assert(performance.now() < end, `timed out waiting until ${what}: ${server.description}`);
-      await sleep(50);
-    }
-  }
+async function step(what, some, isSo) {
+  const options = { timeoutMs: stepLimitMs, ignoreErrors: true };
+  await Promise.all(some.map((server) => until(() => isSo(server), `${what}: ${server.description}`, options)));
   console.log(`${(performance.now() / 1000).toFixed(1)} s: ${what}`);
 }
 
 /** Waits for four more successes at each of these servers. @type {(what: string, some: Server[]) => Promise<void>} */
 function progress(what, some) {
   const now = performance.now();
-  return until(what, some, (server) => server.since(now).succeeded >= 4);
+  return step(what, some, (server) => server.since(now).succeeded >= 4);
 }
 
 const bank = ledger(directory);
@@ -133,7 +129,7 @@ const beside = (/** @type {string} */ host) => servers.filter(({ id }) => id !==
 
 for (const id of ids) hosts.add(id);
 for (const server of servers) server.start();
-await until('the servers run before their names resolve', servers, ({ log }) =>
+await step('the servers run before their names resolve', servers, ({ log }) =>
   log.includes('the name does not resolve'),
 );
 hosts.publish();
@@ -149,7 +145,7 @@ for (const [host, direction] of /** @type {const} */ ([
   // What was delivered just before the cut may still be processed.
   await progress(`the majority works without ${host}`, beside(host));
   const cut = performance.now();
-  await until(`${host} fails its clients`, on(host), (server) => server.since(cut).failed > 0);
+  await step(`${host} fails its clients`, on(host), (server) => server.since(cut).failed > 0);
   for (const server of on(host)) assert.equal(server.since(cut).succeeded, 0, `${server.description} answered alone`);
   hosts.heal(host);
   await progress(`the partition of ${host} has healed`, servers);
@@ -160,15 +156,15 @@ for (const host of ids) {
   hosts.move(host);
   for (const server of on(host)) server.start();
   await progress(`the majority works while ${host} restarts`, beside(host));
-  await until(`${host} runs, and its name is out of date`, on(host), ({ log }) => log.includes('serving on'));
+  await step(`${host} runs, and its name is out of date`, on(host), ({ log }) => log.includes('serving on'));
   hosts.publish();
-  await until(`${host} is ready at its new address`, on(host), (server) => server.isReady());
+  await step(`${host} is ready at its new address`, on(host), (server) => server.isReady());
   await progress(`${host} serves again`, on(host));
 }
 
 stopping.abort();
 await load;
-await until(
+await step(
   'the ledger holds every transfer once',
   servers.filter(({ system }) => system === bank),
   ({ id }) => bank.isBalanced(id),

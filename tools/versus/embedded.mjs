@@ -6,8 +6,9 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { json, text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { until } from '@synod/kernel/testing';
 import { withFailover } from './failover.mjs';
-import { freePorts, run, Service, until } from './processes.mjs';
+import { freePorts, run, Service } from './processes.mjs';
 
 /**
  * @typedef {{ warmUp: number, seconds: number }} Times
@@ -105,11 +106,15 @@ async function startMembers([command, ...args], count, directory) {
   const roles = async () => {
     /** @type {Member[]} */
     let leaders = [];
-    await until(async () => {
-      const leads = await Promise.all(members.map(({ ask }) => ask('/leads')));
-      leaders = members.filter((_, i) => leads[i]);
-      return leaders.length === 1;
-    }, 'the members have one leader');
+    await until(
+      async () => {
+        const leads = await Promise.all(members.map(({ ask }) => ask('/leads')));
+        leaders = members.filter((_, i) => leads[i]);
+        return leaders.length === 1;
+      },
+      'the members have one leader',
+      { ignoreErrors: true },
+    );
     return { leader: first(leaders), followers: members.filter((member) => !leaders.includes(member)) };
   };
   try {

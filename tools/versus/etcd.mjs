@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
+import { until } from '@synod/kernel/testing';
 import { closedLoop, keyCount, randomKey, randomValue } from './closed-loop.mjs';
 import { withFailover } from './failover.mjs';
 import { grpcBody, h2load } from './h2load.mjs';
-import { freePorts, keepToCores, Service, until } from './processes.mjs';
+import { freePorts, keepToCores, Service } from './processes.mjs';
 
 const includeDirs = [fileURLToPath(new URL('../../proto', import.meta.url))];
 const { etcdserverpb } = grpc.loadPackageDefinition(
@@ -91,7 +92,9 @@ async function startEtcd(count, directory, callsTo = 'leader') {
  */
 export async function untilLeader({ services, addresses }) {
   let leader;
-  const found = until(async () => (leader = await leaderOf(addresses)) !== undefined, 'the servers have a leader');
+  const found = until(async () => (leader = await leaderOf(addresses)) !== undefined, 'the servers have a leader', {
+    ignoreErrors: true,
+  });
   await Promise.all(services.map((service) => service.until(found)));
   return leader;
 }

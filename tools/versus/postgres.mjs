@@ -3,8 +3,9 @@
 import { chmodSync, chownSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import pg from 'pg';
+import { until } from '@synod/kernel/testing';
 import { closedLoop } from './closed-loop.mjs';
-import { findProgram, freePorts, postgresFolders, run, Service, until } from './processes.mjs';
+import { findProgram, freePorts, postgresFolders, run, Service } from './processes.mjs';
 
 const accounts = 1000;
 const transfer = `
@@ -75,7 +76,7 @@ async function startPostgres(directory) {
   };
   const address = { host: '127.0.0.1', port: primaryPort, user: 'postgres', database: 'postgres' };
   try {
-    await services[0].until(until(() => ask(address, 'SELECT 1'), 'PostgreSQL answers'));
+    await services[0].until(until(() => ask(address, 'SELECT 1'), 'PostgreSQL answers', { ignoreErrors: true }));
     const from = ['-h', '127.0.0.1', '-p', String(primaryPort), '-U', 'postgres'];
     await run(
       program('pg_basebackup'),
@@ -85,7 +86,7 @@ async function startPostgres(directory) {
     services.push(new Service(program('postgres'), ['-D', standby, '-p', String(standbyPort)], options));
     const isSynchronous = async () =>
       (await ask(address, `SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'`)).rowCount > 0;
-    await services[1].until(until(isSynchronous, 'PostgreSQL has its standby'));
+    await services[1].until(until(isSynchronous, 'PostgreSQL has its standby', { ignoreErrors: true }));
     return { address, stop };
   } catch (error) {
     await stop();

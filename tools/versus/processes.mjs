@@ -130,13 +130,3 @@ export function postgresFolders() {
     return [];
   }
 }
-
-/** Rejects with the last problem if it is not so in time. */
-export async function until(isSo, what, patienceMs = 30_000) {
-  const end = Date.now() + patienceMs;
-  let problem;
-  while (!(await isSo().catch((error) => void (problem = error)))) {
-    if (Date.now() > end) throw new Error(`${what}: not so after ${patienceMs / 1000} s`, { cause: problem });
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}

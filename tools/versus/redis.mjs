@@ -3,8 +3,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
+import { until } from '@synod/kernel/testing';
 import { closedLoop, randomKey, randomValue } from './closed-loop.mjs';
-import { freePorts, Service, until } from './processes.mjs';
+import { freePorts, Service } from './processes.mjs';
 
 /** Writes that one connection has under way. */
 const pipelined = 16;
@@ -32,7 +33,7 @@ export async function withRedis({ servers, inFlight }, directory, use) {
   try {
     const first = connect();
     const hasReplicas = async () => (await first.info('replication')).split('state=online').length === servers;
-    await services[0].until(until(hasReplicas, 'Redis has its replicas'));
+    await services[0].until(until(hasReplicas, 'Redis has its replicas', { ignoreErrors: true }));
     const size = Math.min(pipelined, inFlight);
     const free = Array.from({ length: Math.ceil(inFlight / size) }, connect);
     const operate = async () => {

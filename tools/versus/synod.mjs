@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
+import { until } from '@synod/kernel/testing';
 import { keyCount, randomValue } from './closed-loop.mjs';
 import { grpcBody, h2load } from './h2load.mjs';
-import { freePorts, keepToCores, Service, until } from './processes.mjs';
+import { freePorts, keepToCores, Service } from './processes.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 export const benchModule = 'apps/cli/dist/bench.js';
@@ -74,7 +75,7 @@ async function startRegisters(count, directory, checkout) {
   const stop = () => Promise.all(services.map((service) => service.stop()));
   try {
     for (const [i, address] of addresses.entries()) {
-      await services[i].until(until(() => write(address), `${ids[i]} takes part`));
+      await services[i].until(until(() => write(address), `${ids[i]} takes part`, { ignoreErrors: true }));
     }
     await keepToCores(services);
     return { addresses, stop };

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
 import { freeAddresses, loadCluster } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
 import { multiKeys } from '@synod/paxos/multi';
 import { paxosKeys } from '@synod/paxos';
 import { startPaxosServer } from '@synod/paxos-server';
@@ -51,12 +52,6 @@ function newClient() {
   const client = connect({ servers, timeoutMs });
   keep({ stop: () => client.close() });
   return client;
-}
-
-async function until(holds: () => Promise<boolean> | boolean) {
-  for (const end = Date.now() + timeoutMs; !(await holds()); await sleep(20)) {
-    if (Date.now() > end) throw new Error(`timed out: ${String(holds)}`);
-  }
 }
 
 function untilReady(service: 'ledger' | 'registers') {

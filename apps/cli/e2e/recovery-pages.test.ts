@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
 import { RegisterConnection } from '@synod/transport/client';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -55,11 +55,16 @@ test('the commands of the pages on backups, a damaged store, a lost server and a
 async function untilUp({ child, address, waits }: { child: ChildProcess; address: string; waits: boolean }) {
   const connection = new RegisterConnection(address);
   try {
-    for (; child.exitCode === null && !child.killed; await sleep(50)) {
-      const report = await connection.status().catch(() => undefined);
-      if (report && (report.ready || waits)) return;
-    }
-    throw new Error(`the server at ${address} exited with ${child.exitCode}`);
+    await until(
+      async () => {
+        if (child.exitCode !== null || child.killed)
+          throw new Error(`the server at ${address} exited with ${child.exitCode}`);
+        const report = await connection.status().catch(() => undefined);
+        return report && (report.ready || waits);
+      },
+      `the server at ${address} is up`,
+      { timeoutMs: 300_000 },
+    );
   } finally {
     connection.close();
   }

@@ -1,6 +1,6 @@
-import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { checkHistory, checkTags } from '@synod/linearizability';
 import type { LocalRegisters } from '../src/cluster/local-cluster/local-registers.js';
 import { settleAll } from '../src/settle-all.js';
@@ -74,10 +74,10 @@ test('a writer that is killed at any point of a write, and started again, never 
       await writeAll();
       const killed = local.ended(writer);
       await arm(local, name);
-      while (local.isRunning(writer)) {
+      await until(async () => {
         await writeAll();
-        await turn(); // what is refused at once takes no turn of its own
-      }
+        return !local.isRunning(writer);
+      }, `${writer} has reached ${name}`);
       expect(`${name}: ${await killed}`).toBe(`${name}: signal SIGKILL`);
       await look();
       for (const key of keys) await readRecorded(serverSubject(local, 'S2'), clients[0]!, key);

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { setTimeout as pause } from 'node:timers/promises';
+import { until } from '@synod/kernel/testing';
 import { Workbench } from '../test/workbench.js';
 
 let bench: Workbench;
@@ -24,7 +24,7 @@ describe.each(['SIGINT', 'SIGTERM'] as const)('%s', (signal) => {
 
 test('a signal while servers start leaves none of them, and no data', async () => {
   const synod = bench.start('run');
-  while (bench.servers().length === 0) await pause(5);
+  await until(() => bench.servers().length > 0);
   expect(await synod.kill('SIGTERM')).toEqual({ code: 1, signal: null });
   expect(synod.stderr).toBe('synod: terminated by SIGTERM\n');
   expect(bench.servers()).toEqual([]);

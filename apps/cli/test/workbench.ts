@@ -2,9 +2,9 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { until } from '@synod/kernel/testing';
 import { Pty, type PtyOptions } from '@synod/pty';
 import { logWithoutTimes } from './without-times.js';
 
@@ -127,7 +127,7 @@ export class Workbench {
 
   /** Waits until no server is left: the children of a process that was killed are gone a moment later. */
   async untilNoServers(): Promise<void> {
-    while (this.servers().length > 0) await pause(20);
+    await until(() => this.servers().length === 0);
   }
 
   /** Ends whatever still runs, and removes the folder. */

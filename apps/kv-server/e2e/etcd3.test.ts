@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError, type IKeyValue, type Watcher } from 'etcd3';
 import { ConnectionPool } from 'etcd3/lib/connection-pool.js';
+import { until } from '@synod/kernel/testing';
 import { ForeignClient, methods } from '../test/foreign-client.js';
 import { Servers } from '../test/servers.js';
 
@@ -123,7 +123,7 @@ test("etcd3's watch, lock and election go on when their server, the leader, is k
   await ann.wait();
   const bob = survivor.election('chair').campaign('bob');
   const bobElected = bob.wait();
-  while ((await survivor.getAll().prefix('election/chair/').count()) < 2) await sleep(20);
+  await until(async () => (await survivor.getAll().prefix('election/chair/').count()) >= 2);
 
   ConnectionPool.deterministicOrder = false;
   await servers.kill(leader);

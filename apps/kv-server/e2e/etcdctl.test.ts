@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { openKv, type Kv } from '@synod/kv';
 import { hasEtcd, Servers, spawnEtcd } from '../test/servers.js';
 
@@ -55,7 +55,7 @@ async function etcdctl(...args: ConstructorParameters<typeof Etcdctl>): Promise<
 
 /** Waits until so many hold a lock or wait for it. */
 async function untilQueued(name: string, count: number): Promise<void> {
-  while ((await kv.list(`${name}/`)).length < count) await sleep(20);
+  await until(async () => (await kv.list(`${name}/`)).length >= count);
 }
 
 (hasEtcd ? describe : describe.skip)('etcdctl on three servers (needs etcdctl)', () => {

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { until } from '@synod/kernel/testing';
 import { freeAddresses, newPlace, ServerWorkspace, type Place, type ServerProcess } from '@synod/server/testing';
 import { ForeignClient, type Certificates } from './foreign-client.js';
 
@@ -132,13 +133,11 @@ export async function startEtcd(...flags: string[]): Promise<Etcd> {
   };
   const client = new ForeignClient(endpoint);
   const isServing = async (): Promise<boolean> => {
-    for (const deadline = Date.now() + electionTimeoutMs; Date.now() < deadline; await sleep(50)) {
-      if (child.exitCode !== null) break;
-      if (!(await client.call('KV.Range', { key: Buffer.of(0) })).error) return true;
-    }
-    return false;
+    if (child.exitCode !== null) throw new Error('etcd has ended');
+    return !(await client.call('KV.Range', { key: Buffer.of(0) })).error;
   };
-  const hasStarted = await Promise.race([isServing(), ended.then(() => false)]).finally(() => client.close());
+  const serving = until(isServing, 'etcd serves', { timeoutMs: electionTimeoutMs }).catch(() => false);
+  const hasStarted = await Promise.race([serving, ended.then(() => false)]).finally(() => client.close());
   if (hasStarted) return { endpoint, close };
   await close();
   throw new Error(`etcd did not start: ${log}`);

@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { cleanup, render } from 'ink-testing-library';
+import { until } from '@synod/kernel/testing';
 import { App } from './app.js';
 import { Keyboard } from './keyboard.js';
 import { sizeOf } from './terminal.js';
@@ -23,11 +24,6 @@ function open(isColoured = false) {
   new Keyboard(app.stdin as unknown as NodeJS.ReadStream, (key) => session.press(key)).take();
   const tell = (...news: readonly Input['news'][]) => deliver(news.map((one) => ({ timeMs: noonMs, news: one })));
   return { session, commands, app, tell, left: () => left };
-}
-
-/** Ink takes keys and draws in turns of its own. */
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
 test('draws what a session shows, in as many lines as it may', async () => {

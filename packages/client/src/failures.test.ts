@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import type { Bank } from '@synod/transport/testing';
 import type { LedgerClient } from './ledger/ledger-client.js';
 import type { SynodClient } from './synod-client.js';
@@ -10,7 +11,7 @@ const transfer = { id: 't', from: 'S1', to: 'S2', amount: 10n };
 
 async function arrived(bank: Bank, count: number): Promise<void> {
   const transfers = (): number => bank.commands.filter(({ type }) => type === 'transfer').length;
-  while (transfers() < count) await new Promise(setImmediate);
+  await until(() => transfers() >= count);
 }
 
 /** A ledger that knows its homes, so that only transfers meet what a test prepares. */

@@ -1,8 +1,9 @@
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import type { StandNode } from '@synod/transport/testing';
-import { asked, stands, text, three, until } from '../test/stand.js';
+import { asked, stands, text, three } from '../test/stand.js';
 
 const stand = stands(afterEach);
 

@@ -1,6 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { afterEach, expect, test } from '@jest/globals';
-import { asked, stands, three, until } from '../test/stand.js';
+import { until } from '@synod/kernel/testing';
+import { asked, stands, three } from '../test/stand.js';
 
 const stand = stands(afterEach);
 

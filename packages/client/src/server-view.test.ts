@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { connect } from './index.js';
 import { stands, text, three } from '../test/stand.js';
 
@@ -60,9 +61,10 @@ describe('what one server of registers holds and tells', () => {
     await expect(one.registers.status('S2')).rejects.toMatchObject({ code: 'unavailable' });
     await node('S2').serve({ address: '127.0.0.1:0' });
     const { address } = node('S2');
-    while (!one.servers.some((server) => server.address === address)) {
-      await one.registers.status('S2').catch(() => new Promise(setImmediate));
-    }
+    await until(async () => {
+      await one.registers.status('S2').catch(() => {});
+      return one.servers.some((server) => server.address === address);
+    });
     expect(await one.registers.status('S2')).toMatchObject({ node: 'S2' });
   });
 

@@ -1,10 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { cleanup, Relay } from '@synod/transport/testing';
 import { connect } from './connect.js';
 import { clusters } from '../test/cluster.js';
-import { stands, three, until } from '../test/stand.js';
+import { stands, three } from '../test/stand.js';
 
 const keep = cleanup(afterEach);
 const cluster = clusters(afterEach);

@@ -46,11 +46,6 @@ export function asked(node: StandNode, type: string): number {
   return node.commands.filter((command) => command.type === type).length;
 }
 
-/** Resolves when a condition holds; looks at every turn of the event loop. */
-export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise(setImmediate);
-}
-
 export function text(value: Uint8Array | undefined): string | undefined {
   return value && Buffer.from(value).toString();
 }

@@ -1,4 +1,5 @@
 import { invariant, MemoryNetwork, MemoryStorage, NodeLoop, systemClock, type NodeId } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { nodesUpTo } from '@synod/simulator';
 import type { PaxosMessage } from '@synod/paxos';
 import { ledgerMachine } from '../src/machine.js';
@@ -76,11 +77,13 @@ export class MemoryBank {
   /** Waits until this holds of every server. */
   async until(holds: (status: LedgerStatus) => boolean): Promise<void> {
     for (const server of this.#loops.keys()) {
-      for (;;) {
-        const result = await this.ask(server, { type: 'status' });
-        if (result.type === 'status' && holds(result.status)) break;
-        await new Promise((resolve) => setImmediate(resolve));
-      }
+      await until(
+        async () => {
+          const result = await this.ask(server, { type: 'status' });
+          return result.type === 'status' && holds(result.status);
+        },
+        `${String(holds)} holds for ${server}`,
+      );
     }
   }
 

@@ -3,9 +3,10 @@ import { buffer } from 'node:stream/consumers';
 import { inspect } from 'node:util';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
-import { structuredCodec, type ReplicaOptions, type ReplicaStatus } from './index.js';
+import { until } from '@synod/kernel/testing';
+import { structuredCodec, type ReplicaOptions } from './index.js';
 import { Results } from './results.js';
-import { WordCluster, type Words } from '../test/words.js';
+import { WordCluster } from '../test/words.js';
 
 let cluster: WordCluster;
 afterEach(() => cluster.close());
@@ -13,10 +14,6 @@ afterEach(() => cluster.close());
 async function alone(options: Partial<ReplicaOptions<never, unknown>> = {}) {
   cluster = await WordCluster.make(1);
   return cluster.start('S1', options as never);
-}
-
-async function until(replica: Words, holds: (status: ReplicaStatus) => boolean) {
-  while (!holds(replica.status())) await once(replica as never, 'status');
 }
 
 /** A counter whose snapshots are made by `snapshot`. */
@@ -116,7 +113,7 @@ describe('a snapshot', () => {
   ])('made of %s is restored at the next start, and only the commands after it are replayed', async (_, snapshot) => {
     const first = await alone(counter(snapshot).options);
     for (let i = 0; i < 4; i++) await first.submit('a');
-    await until(first, (status) => status.snapshot !== undefined);
+    await until(() => first.status().snapshot !== undefined);
     await first.stop();
     const { state, options } = counter(snapshot);
     await cluster.start('S1', options);
@@ -130,7 +127,7 @@ describe('a snapshot', () => {
     const { options } = counter((total) => (calls++ === 0 ? 'text' : total()));
     const first = await alone({ ...(options as object), logger });
     for (let i = 0; i < 6; i++) await first.submit('a');
-    await until(first, (status) => status.snapshot?.index === 6);
+    await until(() => first.status().snapshot?.index === 6);
     await first.stop();
     expect(errors).toEqual(['snapshot failed, so the log is kept: expected a Uint8Array, got string']);
     await expect(cluster.start('S1')).rejects.toThrow('restore: is missing');
@@ -143,7 +140,7 @@ describe('a snapshot', () => {
   test('whose `restore` does not wait for its own read fails the start', async () => {
     const first = await alone(counter((total) => total()).options);
     for (let i = 0; i < 3; i++) await first.submit('a');
-    await until(first, (status) => status.snapshot !== undefined);
+    await until(() => first.status().snapshot !== undefined);
     await first.stop();
     const restore = (data: AsyncIterable<Uint8Array>) => void buffer(data);
     await expect(cluster.start('S1', { restore })).rejects.toThrow('it returned while it was still reading');
@@ -174,7 +171,7 @@ test('a cluster grows from one server to five and shrinks to three under load, a
   })();
   const later = await Promise.all([1, 2, 3].map(start));
   for (const [i, address] of addresses.entries()) await s1.addServer({ id: `S${i + 2}`, address });
-  await until(s2, ({ members }) => members.filter(({ role }) => role === 'voter').length === 5);
+  await until(() => s2.status().members.filter(({ role }) => role === 'voter').length === 5);
   await s1.removeServer('S1');
   await s2.removeServer('S5');
   expect(await Promise.all([s1.ended, later[2]!.ended])).toMatchObject([{ code: 'removed' }, { code: 'removed' }]);

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { until } from '@synod/kernel/testing';
 import { content, put, TemporaryStore } from '../test/temporary-store.js';
 
 let store: TemporaryStore;
@@ -54,7 +55,7 @@ test('files copied while writes are in flight hold a prefix of the calls', async
       acknowledged++;
     }
   });
-  while (acknowledged < 40) await new Promise(setImmediate);
+  await until(() => acknowledged >= 40);
   const atLeast = acknowledged;
   const copy = await store.crash();
   copied = true;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { StorageWrite } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { content, IDENTITY, put, TemporaryStore } from '../test/temporary-store.js';
 import { openDatabase } from './database.js';
 import { LevelStorage } from './level-storage.js';
@@ -32,7 +33,7 @@ test('removed values leave the disk of a store that is idle, and the others stay
   await storage.checkpoint();
   expect(tableBytes(directory)).toBeGreaterThan(20 * MiB);
   await put(storage, Object.fromEntries(keys.map((key) => [key, undefined])));
-  while (tableBytes(directory) > MiB) await sleep(20);
+  await until(() => tableBytes(directory) <= MiB);
   await storage.close();
   expect(await content(await place.open())).toEqual(kept);
 }, 60_000);

@@ -4,10 +4,10 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { connect as connectClient } from '@synod/client';
 import { defaultCluster, freeAddresses } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
 import { startPaxosServer } from '@synod/paxos-server';
 import { startReplica } from '@synod/replica';
 import { RegisterServers } from '../../test/register-servers.js';
@@ -29,12 +29,12 @@ afterEach(async () => {
 });
 
 /** Runs `synod status --json` until it exits with this code, and with servers in these states. */
-async function until(code: number, states: string, ...flags: string[]): Promise<ClusterStatus> {
-  for (; ; await sleep(50)) {
+function untilStatus(code: number, states: string, ...flags: string[]): Promise<ClusterStatus> {
+  return until(async () => {
     const ran = await runMain('status', '--json', ...flags);
     const status = JSON.parse(ran.stdout) as ClusterStatus;
-    if (ran.code === code && status.servers?.map(({ state }) => state).join(' ') === states) return status;
-  }
+    return ran.code === code && status.servers?.map(({ state }) => state).join(' ') === states && status;
+  }, `the exit code is ${code} and the servers are ${states}`);
 }
 
 /** Returns the lines of `/metrics` without the label `server`. Where promtool is installed, it checks them. */
@@ -61,7 +61,7 @@ test(
     );
     cleanUp.push(...servers.map((server) => () => server.stop()));
     const connect = ['--connect', servers[0]!.address];
-    expect((await until(0, 'ready ready ready', ...connect)).health).toBe('healthy');
+    expect((await untilStatus(0, 'ready ready ready', ...connect)).health).toBe('healthy');
     const client = connectClient({ servers: addresses });
     cleanUp.push(() => client.close());
     await client.ledger.transfer({ from: 'S1', to: 'S2', amount: 1n }, { durability: 'committed', timeoutMs });
@@ -78,11 +78,11 @@ test(
     const hung = createServer((socket) => sockets.push(socket.on('error', () => {})));
     cleanUp.push(() => [hung.close(), sockets.map((socket) => socket.destroy())]);
     await once(hung.listen(Number(servers[2]!.address.split(':')[1]), '127.0.0.1'), 'listening');
-    expect((await until(1, 'ready ready down', ...connect, '--timeout', '1')).health).toBe('degraded');
+    expect((await untilStatus(1, 'ready ready down', ...connect, '--timeout', '1')).health).toBe('degraded');
     hung.close();
 
     await servers[1]!.stop();
-    await until(5, 'not-ready down down', ...connect);
+    await untilStatus(5, 'not-ready down down', ...connect);
     const { stdout } = await runMain('status', ...connect);
     expect(stdout.split('\n').map((line) => line.replace(/127\S+ +|address +/, '').replace(/; S2.*/, ''))).toEqual([
       `cluster ${cluster.id}: no majority`,
@@ -102,9 +102,11 @@ test(
     const servers = await RegisterServers.start({ tokens: ['101'] });
     cleanUp.push(() => servers.close());
     const config = ['--config', join(servers.folder, 'cluster.yaml')];
-    await until(0, 'ready ready ready', ...config);
+    await untilStatus(0, 'ready ready ready', ...config);
     await servers.stop('S3'); // shares `pair` with S2 alone
-    expect((await until(1, 'ready not-ready down', ...config)).servers[1]).toMatchObject({ problem: 'no majority' });
+    expect((await untilStatus(1, 'ready not-ready down', ...config)).servers[1]).toMatchObject({
+      problem: 'no majority',
+    });
   },
   timeoutMs,
 );
@@ -123,7 +125,7 @@ test(
     cleanUp.push(...replicas.map((replica) => () => replica.stop()));
     const connect = ['--connect', addresses[0]!];
     await replicas[0]!.submit('hello', { timeoutMs });
-    await until(0, 'ready ready ready', ...connect);
+    await untilStatus(0, 'ready ready ready', ...connect);
     const lines = await scrape(admin!);
     expect(lines).toEqual(
       expect.arrayContaining([
@@ -137,7 +139,7 @@ test(
     expect(alerts.match(/synod_\w+/g)!.filter((name) => !served.includes(name))).toEqual([]);
 
     await Promise.all(replicas.slice(1).map((replica) => replica.stop()));
-    await until(5, 'not-ready down down', ...connect);
+    await untilStatus(5, 'not-ready down down', ...connect);
     expect((await fetch(`http://${admin}/readyz`)).status).toBe(503);
   },
   timeoutMs,

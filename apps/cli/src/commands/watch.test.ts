@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { RegisterConnection } from '@synod/transport/client';
 import { exitCodes } from '../exit-codes.js';
 import { main } from '../main.js';
@@ -28,7 +29,7 @@ describe('the current value, then newer ones; --count ends it', () => {
 
   /** Resolves when so many lines have been told. */
   async function told(lines: number): Promise<void> {
-    while (output.stdout.split('\n').length <= lines) await new Promise(setImmediate);
+    await until(() => output.stdout.split('\n').length > lines);
   }
 
   test.each<[string, string, () => string[]]>([

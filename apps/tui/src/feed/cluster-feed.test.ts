@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { cleanup, Relay } from '@synod/transport/testing';
 import { frame } from '../../test/frame.js';
 import { servedBanks } from '../../test/served-banks.js';
@@ -100,7 +101,7 @@ describe('what servers tell', () => {
     const delivered = feed.inputs.length;
     banks[0]!.commit();
     banks[0]!.emit('late');
-    while (banks.some(({ watchers }) => watchers > 0)) await new Promise(setImmediate);
+    await until(() => banks.every(({ watchers }) => watchers === 0));
     expect(feed.inputs.length).toBe(delivered);
   });
 });

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
+import { until } from '@synod/kernel/testing';
 import { cleanup, RegisterStand, type Bank } from '@synod/transport/testing';
 import { servedBanks } from '../../test/served-banks.js';
 import { viewFrame } from '../../test/frame.js';
@@ -76,7 +77,7 @@ describe('what the screen wants of every server', () => {
     await feed.untilStates('S1 up, S2 down');
     const before = asked(banks[1]!, 'balance-map');
     await start(1);
-    while (asked(banks[1]!, 'balance-map') === before) await new Promise(setImmediate);
+    await until(() => asked(banks[1]!, 'balance-map') !== before);
   });
 
   test('performance is asked of the one server', async () => {
@@ -122,7 +123,7 @@ describe('blocks', () => {
     await feed.untilStates(up('S1', 'S2'));
     banks[1]!.hold();
     feed.want({ type: 'blocks', from: 1, to: 3 });
-    while (asked(banks[1]!, 'blocks') === 0) await new Promise(setImmediate);
+    await until(() => asked(banks[1]!, 'blocks') > 0);
     await stop(1);
     await feed.until(({ chain }) => chain.blocks.length === 3);
     expect(feed.news('blocks').map(({ server }) => server)).toEqual(['S1']);
@@ -135,7 +136,7 @@ describe('blocks', () => {
     await feed.untilStates('S1 up');
     banks[0]!.hold();
     feed.want({ type: 'blocks', from: 1, to: 3 });
-    while (asked(banks[0]!, 'blocks') === 0) await new Promise(setImmediate);
+    await until(() => asked(banks[0]!, 'blocks') > 0);
     feed.want(undefined);
     banks[0]!.release();
     const events = feed.model.eventLog.events.length;

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { asked, stands, text, three, until } from '../../test/stand.js';
+import { until } from '@synod/kernel/testing';
+import { asked, stands, text, three } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { connect } from '../index.js';
-import { asked, stands, text, three, until } from '../../test/stand.js';
+import { asked, stands, text, three } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 const readFrom = 'replicas';

@@ -1,9 +1,10 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import type { RegisterValue } from '@synod/transport/client';
 import { ClientCore } from '../client-core.js';
 import { watchRegister } from './register-watch.js';
-import { asked, stands, text, three, until } from '../../test/stand.js';
+import { asked, stands, text, three } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 const cores: ClientCore[] = [];

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import type { TokenScheme } from '@synod/tokens';
-import { asked, stands, three, until } from '../../test/stand.js';
+import { asked, stands, three } from '../../test/stand.js';
 
 const stand = stands(afterEach);
 

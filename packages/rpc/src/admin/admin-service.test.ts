@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { Connection } from '../connection/connection.js';
 import { AdminServiceService, SilentPhase, type SilenceRequest } from '../gen/synod/admin/v1/admin_service.js';
 import { GrpcHost } from '../host/grpc-host.js';
@@ -184,6 +185,6 @@ describe('silences', () => {
 test('a shutdown is answered before it begins', async () => {
   const { recorder, admin } = await setUp(false);
   await admin.shutdown();
-  while (recorder.told.length === 0) await new Promise(setImmediate);
+  await until(() => recorder.told.length > 0);
   expect(recorder.told).toEqual([['shutdown']]);
 });

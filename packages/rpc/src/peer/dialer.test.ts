@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { standingOf } from '@synod/kernel/testing';
+import { standingOf, until } from '@synod/kernel/testing';
 import { Dialer } from './dialer.js';
 import { helloTo } from './handshake.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
@@ -142,5 +142,5 @@ test('drops messages while more than its queue holds wait, and sends again when 
   await setImmediate();
   expect(dialer.send([message], 1)).toBe(false);
   stream.read();
-  while (!dialer.send([message], 1)) await setImmediate();
+  await until(() => dialer.send([message], 1));
 });

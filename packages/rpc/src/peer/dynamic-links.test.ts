@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { Station } from '@synod/kernel/testing';
+import { Station, until } from '@synod/kernel/testing';
 import { GrpcHost } from '../host/grpc-host.js';
 import type { LinkEvent } from './link-event.js';
 import { PeerLinks, type PeerLinksOptions } from './peer-links.js';
@@ -57,7 +57,7 @@ describe('a guest', () => {
     await S1.station.linkedTo([]);
     expect(S1.links.missing).toEqual([]);
     await S2.stop();
-    while (S1.links.allowed.length > 0) await new Promise(setImmediate);
+    await until(() => S1.links.allowed.length === 0);
   });
 
   test('that cannot be dialled back is told why', async () => {
@@ -77,7 +77,7 @@ describe('a guest', () => {
     S1.list({});
     await S1.station.linkedTo([]);
     const isRefused = () => S2.events.some(({ message }) => message.includes("S1 knows no node 'S2'"));
-    while (!isRefused()) await new Promise(setImmediate);
+    await until(isRefused);
   });
 
   test('beyond the limit waits for a free place', async () => {
@@ -110,7 +110,7 @@ test('a removed peer stays linked while it is connected, and is not dialled afte
   S1.station.send([{ to: 'S2', message: 'removed' }]);
   expect(await S2.station.receivedFrom('S1', 1)).toEqual(['removed']);
   await S2.stop();
-  while (S1.links.allowed.length > 0) await new Promise(setImmediate);
+  await until(() => S1.links.allowed.length === 0);
   expect(S1.station.linkEvents).toEqual(['S2 up', 'S2 down']);
 });
 

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import type { PeerLinksOptions } from './peer-links.js';
 import { PeerNetwork } from './testing/peer-network.js';
 
@@ -14,7 +14,7 @@ async function start(options: Record<string, Partial<PeerLinksOptions<string>>>)
 
 /** Waits until a node says this of its first peer. */
 async function says(node: string, problem: string | undefined): Promise<void> {
-  while (network.links(node).health.states[0]!.problem !== problem) await sleep(5);
+  await until(() => network.links(node).health.states[0]!.problem === problem);
 }
 
 test('each link uses the highest version that both ends speak, and the lowest of them is common to all', async () => {

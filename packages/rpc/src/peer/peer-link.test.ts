@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { credentials } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { standingOf, Station } from '@synod/kernel/testing';
+import { standingOf, Station, until } from '@synod/kernel/testing';
 import { PeerServiceClient } from '../gen/synod/peer/v1/peer.js';
 import { helloTo } from './handshake.js';
 import { HandMadePeer } from './testing/hand-made-peer.js';
@@ -133,10 +133,10 @@ describe('a link is up only when both streams lead to the same life of the peer'
     const stream = await peer.next();
     stream.welcome(incarnation);
     stream.read();
-    while (stream.received === 0) {
-      S1.send([{ to: 'S2', message: 'welcome has come' }]);
-      await setTimeout(1);
-    }
+    await until(() => {
+      if (stream.received === 0) S1.send([{ to: 'S2', message: 'welcome has come' }]);
+      return stream.received > 0;
+    });
   }
 
   test('a second process is refused while the first one answers, and the link stays up', async () => {

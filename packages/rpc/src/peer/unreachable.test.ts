@@ -2,9 +2,8 @@ import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { Station } from '@synod/kernel/testing';
+import { Station, until } from '@synod/kernel/testing';
 import { cleanup } from '../testing/cleanup.js';
-import { until } from '../testing/until.js';
 import type { PeerLinksOptions } from './peer-links.js';
 import { PeerNetwork } from './testing/peer-network.js';
 

@@ -1,5 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { Backlog } from './backlog.js';
 
 const KiB = 1024;
@@ -23,10 +24,10 @@ test('who holds much is not kept out for ever by many who hold little', async ()
   backlog.begin(150 * KiB);
   expect([backlog.admits(65 * KiB), backlog.admits(1)]).toEqual([false, true]);
   // As one ends another would begin, and there would never be less under way.
-  while (backlog.admits(1)) {
-    await turn();
+  await until(() => {
     expect(backlog.admits(65 * KiB)).toBe(false);
-  }
+    return !backlog.admits(1);
+  });
   backlog.answered(51 * KiB, 0);
   expect(backlog.admits(65 * KiB)).toBe(true);
   backlog.begin(65 * KiB);

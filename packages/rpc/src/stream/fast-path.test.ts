@@ -12,10 +12,10 @@ import {
 } from '@grpc/grpc-js';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
+import { until } from '@synod/kernel/testing';
 import { GrpcHost } from '../host/grpc-host.js';
 import { cleanup } from '../testing/cleanup.js';
 import { grpcMessage } from '../testing/raw-streams.js';
-import { until } from '../testing/until.js';
 import { readFast, writeFast } from './fast-path.js';
 import { http2StreamOf } from './layers.js';
 

@@ -1,4 +1,6 @@
-/** Waits for what happens by itself within this process, without a guess how long it takes. */
+import { until as untilTruthy } from '@synod/kernel/testing';
+
+/** @deprecated Import `until` from `@synod/kernel/testing`. */
 export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise(setImmediate);
+  await untilTruthy(condition);
 }

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
 import { GrpcHost } from '@synod/rpc/server';
 import type { Progress } from '../application.js';
 import { Counters } from '../testing/counters.js';
@@ -87,11 +87,11 @@ test('a server that runs elsewhere than its cluster says has a page of its own t
 });
 
 async function untilReadyz(status: number, text: string): Promise<void> {
-  for (;;) {
+  const response = await until(async () => {
     const response = await get('/readyz');
-    if ((await response.text()) === text) return expect(response.status).toBe(status);
-    await sleep(20);
-  }
+    return (await response.text()) === text && response;
+  }, `/readyz answers ${text}`);
+  expect(response.status).toBe(status);
 }
 
 test('/readyz follows the majority, also if a peer only falls silent, while /health and /livez stay 200', async () => {

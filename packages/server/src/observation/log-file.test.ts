@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'n
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { LogFile, type LogFileOptions } from './log-file.js';
 
 let folder: string;
@@ -52,7 +52,7 @@ test('nothing is rotated with a size of 0, or behind a link', () => {
 test('off the event loop, lines go to the old file until the new one is open', async () => {
   const log = new LogFile({ file, maxBytes: 2, files: 1, sync: false });
   for (const letter of 'abcd') log.write(letter);
-  while (read('.1') !== 'abcd' || read() === undefined) await sleep(5);
+  await until(() => read('.1') === 'abcd' && read() !== undefined);
   log.close();
   expect(read()).toBe('');
 });

@@ -1,6 +1,7 @@
 import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import type { TransferCommand } from '@synod/ledger';
 import {
   LedgerServiceService,
@@ -199,7 +200,7 @@ test('above the limit of transfers under way new ones are refused, below it they
   const { bank, calls } = await setUp({ maxTransfersInFlight: 2 });
   bank.hold();
   const first = calls.transferBatch(['a', 'b', 'c'].map((id) => transfer(id, 1n)));
-  while (bank.commands.length < 2) await new Promise(setImmediate);
+  await until(() => bank.commands.length >= 2);
   await expect(calls.transfer(transfer('d', 1n))).rejects.toMatchObject({
     code: 'resource_exhausted',
     definite: true,
@@ -238,7 +239,7 @@ describe('giving up', () => {
     const given = new AbortController();
     const answer = calls.transfer(transfer('t', 1n), { signal: given.signal });
     const refused = expect(answer).rejects.toMatchObject({ code: 'cancelled', definite: false });
-    while (bank.commands.length < 1) await new Promise(setImmediate);
+    await until(() => bank.commands.length >= 1);
     given.abort();
     await refused;
     const early = calls.transfer(transfer('t', 1n), { signal: given.signal });
@@ -249,7 +250,7 @@ describe('giving up', () => {
     const { bank, calls } = await setUp();
     bank.hold();
     const refused = expect(calls.balance('S1')).rejects.toMatchObject({ code: 'cancelled' });
-    while (bank.commands.length < 1) await new Promise(setImmediate);
+    await until(() => bank.commands.length >= 1);
     calls.close();
     await refused;
   });

@@ -1,5 +1,6 @@
 import { Client, credentials } from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import type { TransferCommand } from '@synod/ledger';
 import { LedgerServiceService, type SessionResponse } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
@@ -19,7 +20,7 @@ function submit(session: LedgerSession, command: TransferCommand): Promise<Trans
 }
 
 async function arrived(bank: Bank, count: number): Promise<void> {
-  while (bank.commands.length < count) await new Promise(setImmediate);
+  await until(() => bank.commands.length >= count);
 }
 
 test('every transfer gets its own answer', async () => {

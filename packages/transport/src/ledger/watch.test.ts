@@ -1,11 +1,11 @@
 import { Client, credentials, type ClientReadableStream } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import {
   LedgerServiceService as methods,
   type WatchStatusResponse,
 } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { until } from '@synod/rpc/internal/testing/until';
 import { Bank, serveBank } from '../testing/index.js';
 import { LedgerConnection } from './ledger-connection.js';
 

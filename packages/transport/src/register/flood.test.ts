@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { status, type ClientDuplexStream, type ServiceError } from '@grpc/grpc-js';
 import type { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import {
   RegisterServiceService as methods,
   type SessionRequest,
@@ -9,7 +10,6 @@ import {
 import { Backlog } from '@synod/rpc/internal/session/backlog';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { grpcMessage, RawStreams } from '@synod/rpc/internal/testing/raw-streams';
-import { until } from '@synod/rpc/internal/testing/until';
 import { RegisterStand, type StandNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { OperationOutcome, RegisterOperation } from './operation.js';

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import type { KeyedCell } from '@synod/register';
 import { RegisterServiceService as methods } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { NodeConnection } from '@synod/rpc/internal/node/node-connection';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { until } from '@synod/rpc/internal/testing/until';
 import { RegisterStand, type StandNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { RegisterConnection } from './register-connection.js';

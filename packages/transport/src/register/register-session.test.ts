@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import {
   RegisterServiceService as methods,
   type SessionRequest,
   type SessionResponse,
 } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { until } from '@synod/rpc/internal/testing/until';
 import { RegisterStand, type StandNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { OperationOutcome, RegisterOperation } from './operation.js';

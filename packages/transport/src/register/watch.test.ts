@@ -1,13 +1,13 @@
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import type { RegisterCommand, RegisterResult } from '@synod/register';
 import {
   RegisterServiceService as methods,
   type WatchResponse,
 } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { until } from '@synod/rpc/internal/testing/until';
 import { RegisterStand, type StandNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { RegisterConnection } from './register-connection.js';

@@ -1,9 +1,9 @@
 import { constants } from 'node:http2';
 import { afterEach, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { LedgerServiceService as ledger } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { codeAtEnd, grpcMessage, RawStreams, statusOf } from '@synod/rpc/internal/testing/raw-streams';
-import { until } from '@synod/rpc/internal/testing/until';
 import type { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
 import type { GrpcLimits } from '@synod/rpc/internal/host/limits';
 import { LedgerConnection } from '../ledger/ledger-connection.js';

@@ -16,6 +16,7 @@ import {
 import { loadSync } from '@grpc/proto-loader';
 import { afterEach, expect, test } from '@jest/globals';
 import { protoPath, service as health } from 'grpc-health-check';
+import { until } from '@synod/kernel/testing';
 import { LedgerServiceService as ledger } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
@@ -86,7 +87,7 @@ test('a service may let its clients send more than 64 KiB in a round trip', asyn
     te: 'trailers',
   });
   while (client.remoteSettings.initialWindowSize !== windowBytes) await once(client, 'remoteSettings');
-  while (client.state.remoteWindowSize !== windowBytes) await new Promise(setImmediate);
+  await until(() => client.state.remoteWindowSize === windowBytes);
   client.destroy();
 });
 

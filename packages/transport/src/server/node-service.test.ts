@@ -1,11 +1,11 @@
 import { Client, credentials, type ClientReadableStream } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import {
   NodeServiceService as methods,
   type WatchEventsResponse,
 } from '@synod/rpc/internal/gen/synod/node/v1/node_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { until } from '@synod/rpc/internal/testing/until';
 import { NodeConnection } from '@synod/rpc/internal/node/node-connection';
 import { Bank, serveBank } from '../testing/index.js';
 

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { RegisterServiceService as registerMethods } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { until } from '@synod/rpc/internal/testing/until';
 import { ServerConnection } from '../client/server-connection.js';
 import { ledgerService } from '../ledger/ledger-service.js';
 import { Bank, RegisterStand, type StandNode } from '../testing/index.js';

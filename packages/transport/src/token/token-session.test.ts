@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import {
   TokenServiceService as methods,
   type Operation,
@@ -7,7 +8,6 @@ import {
 } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
 import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { until } from '@synod/rpc/internal/testing/until';
 import { RegisterStand } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { TokenOperation, TokenOutcome } from './operation.js';
@@ -71,7 +71,7 @@ beforeEach(async () => {
 });
 
 const read = (id: string): TokenOperation => ({ type: 'read', id });
-const begun = (count: number): Promise<void> => until(() => backend.signals.size === count);
+const begun = (count: number) => until(() => backend.signals.size === count);
 
 describe('nobody waits any more, and the search stops:', () => {
   test('of an operation of a session that is withdrawn; the others go on', async () => {

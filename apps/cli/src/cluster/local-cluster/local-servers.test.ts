@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { ObedientServers } from '../../../test/obedient-servers.js';
 import type { LocalServers } from './local-servers.js';
 
@@ -78,12 +78,12 @@ describe('a paused server', () => {
     const { pid } = await obedient.start('S1');
     const other = await obedient.start('S2');
     servers.pause('S1');
-    while (stateOf(pid) !== 'T') await turn();
+    await until(() => stateOf(pid) === 'T');
     other.socket.write('ping\n');
     expect(await other.says()).toBe('pong');
     expect(stateOf(pid)).toBe('T');
     servers.resume('S1');
-    while (stateOf(pid) === 'T') await turn();
+    await until(() => stateOf(pid) !== 'T');
   });
 
   test('can be crashed, and does not stay paused', async () => {

@@ -1,6 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
+import { until } from '@synod/kernel/testing';
 import type { TransferOutcome } from '@synod/ledger';
 import { readTransactionFile } from '@synod/ledger/file';
 import { StandInLedger } from '../../../test/stand-in-ledger.js';
@@ -37,7 +38,7 @@ test('fates are told as the answers come, and kept in the order of the file', as
   const told: string[] = [];
   const play = setOf('1,"(S1, S2, 5) ; (S3, S1, 5) ; (S2, S1, 5)","[S1, S2, S3]"', told);
   const playing = play.play();
-  while (answers.size < 2) await turn();
+  await until(() => answers.size >= 2);
   expect(told).toEqual(['1 of 3: 1-2 skipped']);
   const local = { status: 'local', reason: '', sequence: 1, height: 0 } as TransferOutcome;
   answers.get('1-3')!(local);

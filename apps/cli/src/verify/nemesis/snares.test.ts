@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import type { Failpoint } from '@synod/transport/client';
 import { FailpointHunt } from './failpoint-hunt.js';
 import { Snares } from './snares.js';
@@ -39,7 +40,7 @@ test('one that does not reach it in time is told so; until it knows, its death c
   let knows = false;
   const { told, snares } = setUp({ knows: () => knows });
   const set = snares.set('S1', 'nack:before-write', 1, never);
-  while (!told.includes('S1 nack:before-write off')) await new Promise(setImmediate);
+  await until(() => told.includes('S1 nack:before-write off'));
   expect(snares.isFree('S1')).toBe(false);
   expect(snares.caught('S1')).toBe(true);
   expect(await set).toBe(true);
@@ -50,7 +51,7 @@ test('one that does not reach it in time is told so; until it knows, its death c
 test('one that can not be told any more is not waited for when the servers end', async () => {
   const { told, snares } = setUp({ knows: () => false });
   const set = snares.set('S1', 'nack:before-write', 1, never);
-  while (!told.includes('S1 nack:before-write off')) await new Promise(setImmediate);
+  await until(() => told.includes('S1 nack:before-write off'));
   snares.close();
   expect(await set).toBe(false);
   expect(snares.isFree('S1')).toBe(true);

@@ -2,6 +2,7 @@ import { Writable } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { checkHistory, checkTags } from '@synod/linearizability';
 import { seededRandom } from '@synod/simulator';
 import { MemoryHistory } from '../../../test/memory-history.js';
@@ -167,7 +168,7 @@ test('a history that is written slowly holds the clients back', async () => {
   const registers = new MemoryRegisters(seededRandom(1));
   const { stop, workload } = workloadOn(registers, { output });
   const run = workload.run();
-  while (!output.writableNeedDrain) await turn();
+  await until(() => output.writableNeedDrain);
   const before = registers.asked.length;
   for (let i = 0; i < 200; i++) await turn();
   expect(registers.asked.length).toBeLessThanOrEqual(before + 10);
