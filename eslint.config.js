@@ -64,6 +64,16 @@ export default tseslint.config(
     },
   },
   {
+    // The key-value store and its client take time and timers only from their clock, so that tests can control them.
+    files: ['packages/kv/src/**'],
+    ignores: [...tests, 'packages/kv/src/clock.ts'],
+    rules: {
+      'no-restricted-globals': ['error', 'Date', 'performance', 'setTimeout', 'setInterval', 'setImmediate'],
+      'no-restricted-imports': ['error', 'node:timers', 'node:timers/promises', 'node:perf_hooks'],
+      'no-restricted-properties': ['error', { object: 'AbortSignal', property: 'timeout' }],
+    },
+  },
+  {
     files: ['packages/{register,paxos,ledger}/src/**'],
     ignores: [...tests, 'packages/ledger/src/file/**'],
     rules: {

@@ -76,17 +76,30 @@ for (const { name, start, isAvailable } of places) {
       ]);
     });
 
-    test('deletes a key when its TTL or its lease ends', async () => {
+    test('gives a key its lease or its TTL, and deletes it when the lease is revoked', async () => {
       const [lease, watch] = [await kv.lease(long), kv.watch('e/', { prefix: true })];
       await kv.put('e/leased', '', { lease });
       expect(await kv.leases()).toContain(lease.id);
       expect(await kv.timeToLive(lease)).toMatchObject({ ttl: 600 });
       await lease.revoke();
-      await kv.put('e/timed', '', { ttl: 4 });
-      const events = (await take(watch, 4)).map(({ type, key }) => `${type} ${key}`);
-      expect(events).toEqual(['put e/leased', 'delete e/leased', 'put e/timed', 'delete e/timed']);
+      await kv.put('e/timed', '', { ttl: 600 });
+      expect(await kv.timeToLive((await kv.get('e/timed'))!.lease!)).toMatchObject({ ttl: 600 });
+      const events = (await take(watch, 3)).map(({ type, key }) => `${type} ${key}`);
+      expect(events).toEqual(['put e/leased', 'delete e/leased', 'put e/timed']);
       expect([lease.signal.aborted, await kv.timeToLive(lease)]).toEqual([true, undefined]);
       await expect(kv.put('e/late', '', { lease })).rejects.toMatchObject({ code: 'unknown_lease', definite: true });
+    });
+
+    test('does not keep a key beyond its TTL', async () => {
+      const watch = kv.watch('brief');
+      // The TTL counts from the grant of the key's lease, so on a stalled machine it can end before the key is written.
+      const refusal = await kv.put('brief', '', { ttl: 1 }).then(
+        () => undefined,
+        (error: unknown) => error,
+      );
+      if (refusal) expect(refusal).toMatchObject({ code: 'unknown_lease', definite: true });
+      else expect(await take(watch, 2)).toMatchObject([{ type: 'put' }, { type: 'delete' }]);
+      expect(await kv.get('brief')).toBeUndefined();
     });
 
     test('lets one task at a time hold a lock, and signals a holder whose key is deleted', async () => {

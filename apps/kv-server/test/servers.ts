@@ -5,7 +5,6 @@ import { existsSync } from 'node:fs';
 import { appendFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { until } from '@synod/kernel/testing';
 import { freeAddresses, newPlace, ServerWorkspace, type Place, type ServerProcess } from '@synod/server/testing';
@@ -82,12 +81,13 @@ export class Servers extends ServerWorkspace {
     const ids = [...this.#running.keys()];
     const clients = ids.map((id) => new ForeignClient(this.endpointOf(id), this.#options.tls));
     try {
-      for (const deadline = Date.now() + electionTimeoutMs; ; await sleep(50)) {
+      const agreed = async (): Promise<string> => {
         const all = await Promise.all(clients.map((client) => client.call('Maintenance.Status')));
         const leader = all.findIndex(({ header }) => header && all.every(({ leader }) => leader === header.member_id));
-        if (leader >= 0) return ids[leader]!;
-        if (Date.now() > deadline) throw new Error(`the servers agree on no leader: ${JSON.stringify(all)}`);
-      }
+        if (leader < 0) throw new Error(`their status is ${JSON.stringify(all)}`);
+        return ids[leader]!;
+      };
+      return await until(agreed, 'the servers agree on a leader', { timeoutMs: electionTimeoutMs, ignoreErrors: true });
     } finally {
       for (const client of clients) client.close();
     }

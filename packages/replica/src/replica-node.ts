@@ -72,6 +72,10 @@ export class ReplicaNode<Command, Result> {
     return this.#options.quorumTimeoutMs;
   }
 
+  get clock(): Ports['clock'] {
+    return this.#options.clock;
+  }
+
   get report(): Ports['report'] {
     return this.#options.report;
   }

@@ -1,11 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { EventEmitter } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { checkCluster } from '@synod/cluster/check';
 import { SynodError, type EventLevel, type NodeId } from '@synod/kernel';
 import type { Change } from '@synod/paxos/multi';
 import type { CallOptions, SubmitOptions } from './options.js';
 import type { ReplicaNode } from './replica-node.js';
+import { sleep } from './sleep.js';
 import type { ReplicaEvents, ReplicaStatus } from './status.js';
 
 /** `addServer` looks this often whether the server has its vote, and takes one without a link for `absentMs` as not started. */
@@ -101,14 +101,15 @@ export class Replica<Command, Result> {
   async addServer(server: NewServer, options?: CallOptions): Promise<void> {
     const { id, address, learner } = checkNewServer(server);
     const { signal, timeoutMs = this.#node.quorumTimeoutMs } = optionsOf(options);
-    const deadline = performance.now() + timeoutMs;
+    const { clock } = this.#node;
+    const deadline = clock.now() + timeoutMs;
     await this.#change({ type: 'add', id, address, learner }, options);
-    for (let seenAt = performance.now(); performance.now() < Math.min(deadline, seenAt + joining.absentMs);) {
+    for (let seenAt = clock.now(); clock.now() < Math.min(deadline, seenAt + joining.absentMs);) {
       const { members, hasMajority } = this.status();
       const member = members.find((each) => each.id === id);
       if (member?.role !== 'joining' || !hasMajority || signal?.aborted) return;
-      if (member.connected) seenAt = performance.now();
-      await sleep(joining.pollMs);
+      if (member.connected) seenAt = clock.now();
+      await sleep(clock, joining.pollMs);
     }
   }
 

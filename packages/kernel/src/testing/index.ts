@@ -2,5 +2,6 @@ export { encoded } from './encoded.js';
 export type { StoragePlace, Survival } from './storage-place.js';
 export { storageSuite, type StorageSuite } from './storage-suite.js';
 export { Station, standingOf } from './station.js';
+export { TestClock } from './test-clock.js';
 export { transportSuite, type TransportNetwork, type TransportSuite } from './transport-suite.js';
 export { until } from './until.js';

@@ -5,29 +5,38 @@ import { openKv } from '../open-kv.js';
 import type { Backend } from '../protocol.js';
 import { KvClient } from './kv-client.js';
 
+/** How often the leader looks for history to compact. */
+const upkeepMs = 100;
+
 test('a read on a server that is cut off waits, unless it may be stale', async () => {
-  const { cluster, a, b } = await startCluster();
+  const { clock, cluster, a, b } = await startCluster();
   await a.put('k', 'old');
   cluster.partition([a.id]);
-  await b.put('k', 'new');
+  await clock.advanceUntil(b.put('k', 'new'));
   expect((await a.get('k', { stale: true }))?.value).toBe('old');
   const reads = [a.get('k'), a.transaction({ if: [{ key: 'k', value: 'new' }] })];
   cluster.heal();
-  expect(await Promise.all(reads)).toMatchObject([{ value: 'new' }, { succeeded: true, results: [] }]);
+  expect(await clock.advanceUntil(Promise.all(reads))).toMatchObject([
+    { value: 'new' },
+    { succeeded: true, results: [] },
+  ]);
 });
 
 test('the leader compacts to the revisions that it is to keep', async () => {
-  const { a } = await startCluster({ keepRevisions: 10 });
+  const { clock, a } = await startCluster({ keepRevisions: 10 });
   await Promise.all(Array.from({ length: 50 }, (_, i) => a.put('k', i)));
-  while (await a.get('k', { revision: 30 }).catch(() => undefined));
+  await clock.advance(upkeepMs);
   await expect(a.get('k', { revision: 30 })).rejects.toMatchObject({ code: 'compacted' });
   expect((await a.get('k', { revision: 41 }))?.value).toBe('39');
 });
 
 test('history is compacted to make room, and current keys above the quota get a clear refusal', async () => {
-  const { a } = await startCluster({ quotaBytes: 50_000, keepRevisions: 1_000 });
+  const { clock, a } = await startCluster({ quotaBytes: 50_000, keepRevisions: 1_000 });
   const value = 'x'.repeat(10_000);
-  for (let i = 0; i < 10; i++) while (!(await a.put('k', value).catch(() => a.get('none'))));
+  for (let i = 0; i < 10; i++) {
+    await a.put('k', value);
+    await clock.advance(upkeepMs);
+  }
   expect((await a.get('k'))?.version).toBe(10);
   const message = 'etcdserver: mvcc: database space exceeded; delete keys and compact, or raise the quota';
   await expect(a.put('more', value.repeat(4))).rejects.toMatchObject({
@@ -130,17 +139,20 @@ test.each([
 });
 
 test('a write that waits for a new watch to start obeys its own timeout and signal', async () => {
-  const { cluster, a } = await startCluster();
+  const { clock, cluster, a } = await startCluster();
   await a.put('k', 'old');
   cluster.partition([a.id]);
   a.watch('k');
   const controller = new AbortController();
   const cancelled = a.put('k', 'new', { signal: controller.signal });
-  await expect(a.put('k', 'new', { timeoutMs: 10 })).rejects.toMatchObject({ code: 'deadline', definite: true });
+  await expect(clock.advanceUntil(a.put('k', 'new', { timeoutMs: 10 }), 10)).rejects.toMatchObject({
+    code: 'deadline',
+    definite: true,
+  });
   controller.abort();
   await expect(cancelled).rejects.toMatchObject({ code: 'cancelled', definite: true });
   cluster.heal();
-  expect((await a.get('k'))?.value).toBe('old');
+  expect((await clock.advanceUntil(a.get('k')))?.value).toBe('old');
 });
 
 test('a compareAndSet with a TTL that does not write leaves no lease behind', async () => {

@@ -1,6 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
+import { after, realClock, type KvClock } from '../clock.js';
 import { newLeaseId, pb, type Backend, type Method } from '../protocol.js';
 import { checkTtl, grant, RenewedLease } from './lease.js';
 import { elect, holderOf, lock, type LockContext } from './lock.js';
@@ -38,6 +39,7 @@ const check = {
 /** Implements {@link api.Kv} on any backend. */
 export class KvClient implements api.Kv {
   readonly #backend: Backend;
+  readonly #clock: KvClock;
   readonly #locks: LockContext;
   readonly #closing = new AbortController();
   /** The leases that are not revoked yet, those of locks included. */
@@ -48,18 +50,24 @@ export class KvClient implements api.Kv {
   #closed: Promise<void> | undefined;
 
   /** `defaultTimeoutMs` applies to calls that have no limit of their own. */
-  constructor(backend: Backend, defaultTimeoutMs: number | undefined) {
+  constructor(backend: Backend, defaultTimeoutMs: number | undefined, clock: KvClock = realClock) {
+    this.#clock = clock;
     this.#backend = {
       watch: (request, signal) => backend.watch(request, signal),
       close: () => backend.close(),
       call: (method, request, given) => {
         const options = { ...given, timeoutMs: given.timeoutMs ?? defaultTimeoutMs };
         if (!this.#watchesStarted || !changesKeys.includes(method)) return backend.call(method, request, options);
-        const waited = waitWithin(this.#watchesStarted, options);
+        const waited = waitWithin(clock, this.#watchesStarted, options);
         return waited.then((rest) => backend.call(method, request, { ...options, ...rest }));
       },
     };
-    this.#locks = { backend: this.#backend, closing: this.#closing.signal, newLease: (ttl) => this.#newLease(ttl) };
+    this.#locks = {
+      backend: this.#backend,
+      clock,
+      closing: this.#closing.signal,
+      newLease: (ttl) => this.#newLease(ttl),
+    };
   }
 
   async get(key: api.Key, options: api.ReadOptions = {}): Promise<api.Entry | undefined> {
@@ -228,8 +236,9 @@ export class KvClient implements api.Kv {
     this.end();
     return (this.#closed ??= (async () => {
       await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, this.#leases.size > 0 ? closeMs : 0);
-        this.#onLastLease = () => resolve(clearTimeout(timer));
+        if (this.#leases.size === 0) return this.#clock.soon(resolve);
+        const cancel = after(this.#clock, closeMs, resolve);
+        this.#onLastLease = () => resolve(cancel());
       });
       // A task that is still running keeps others out until its lease expires.
       for (const lease of this.#leases) lease.lose('is no longer renewed, because the client has closed');
@@ -259,7 +268,7 @@ export class KvClient implements api.Kv {
 
   #newLease(ttl = defaultTtl): RenewedLease {
     this.#closing.signal.throwIfAborted();
-    const lease: RenewedLease = new RenewedLease(this.#backend, ttl, () => {
+    const lease: RenewedLease = new RenewedLease(this.#backend, this.#clock, ttl, () => {
       if (this.#leases.delete(lease) && this.#leases.size === 0) this.#onLastLease();
     });
     this.#leases.add(lease);

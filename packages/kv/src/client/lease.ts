@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Lease } from '../api.js';
+import { after, sleep, type KvClock } from '../clock.js';
 import { hasCode } from '../errors.js';
 import { newLeaseId, type Backend, type BackendOptions } from '../protocol.js';
 import { invalid } from './requests.js';
@@ -10,8 +10,6 @@ import { checkedController } from './signals.js';
 /** The holder gives up after this share of the TTL. The rest covers clocks that differ in speed, and late timers. */
 const trustedShare = 0.9;
 const retryMs = 50;
-/** The longest delay of a Node timer. */
-const maxDelayMs = 2 ** 31 - 1;
 
 /** A moment on two clocks. The monotonic one may stand still while the machine sleeps; the wall clock may be set back. */
 interface Moment {
@@ -19,12 +17,13 @@ interface Moment {
   readonly wall: number;
 }
 
-function now(): Moment {
-  return { monotonic: performance.now(), wall: Date.now() };
+function now(clock: KvClock): Moment {
+  return { monotonic: clock.now(), wall: clock.wall?.() ?? 0 };
 }
 
-function msSince({ monotonic, wall }: Moment): number {
-  return Math.max(performance.now() - monotonic, Date.now() - wall);
+function msSince(clock: KvClock, then: Moment): number {
+  const { monotonic, wall } = now(clock);
+  return Math.max(monotonic - then.monotonic, wall - then.wall);
 }
 
 /** Returns the whole seconds to ask for. */
@@ -51,17 +50,20 @@ export class RenewedLease implements Lease {
   readonly id: bigint = newLeaseId();
   ttl: number;
   readonly #backend: Backend;
+  readonly #clock: KvClock;
   readonly #onEnd: () => void;
   readonly #controller = checkedController(() => this.#check());
-  #renewedAt = now();
+  #renewedAt: Moment;
   #isActive = false;
-  #deadlineTimer: NodeJS.Timeout | undefined;
-  #renewalTimer: NodeJS.Timeout | undefined;
+  #cancelDeadline = (): void => {};
+  #cancelRenewal = (): void => {};
   #revoked: Promise<void> | undefined;
 
   /** `onEnd` is called when a revocation has ended, however it did. */
-  constructor(backend: Backend, ttl: number, onEnd: () => void) {
+  constructor(backend: Backend, clock: KvClock, ttl: number, onEnd: () => void) {
     this.#backend = backend;
+    this.#clock = clock;
+    this.#renewedAt = now(clock);
     this.ttl = checkTtl(ttl);
     this.#onEnd = onEnd;
   }
@@ -73,7 +75,7 @@ export class RenewedLease implements Lease {
   async start(options: CallOptions): Promise<void> {
     this.ttl = await grant(this.#backend, this.id, this.ttl, options);
     // The grant may have waited for a majority for longer than the TTL.
-    if (msSince(this.#renewedAt) > this.#ttlMs / 3)
+    if (msSince(this.#clock, this.#renewedAt) > this.#ttlMs / 3)
       this.#renewedAt = (await this.#keepAlive(options)) ?? this.#renewedAt;
     this.#isActive = !this.signal.aborted;
     if (this.#isActive) this.#schedule();
@@ -82,8 +84,8 @@ export class RenewedLease implements Lease {
   /** Stops the renewals, and fires the signal. */
   lose(why: string): void {
     this.#isActive = false;
-    clearTimeout(this.#deadlineTimer);
-    clearTimeout(this.#renewalTimer);
+    this.#cancelDeadline();
+    this.#cancelRenewal();
     this.#controller.abort(
       new SynodError('lock_lost', `the lease ${this.id.toString(16)} ${why}`, { definite: false }),
     );
@@ -110,22 +112,22 @@ export class RenewedLease implements Lease {
 
   /** Returns the time that is left. */
   #check(): number {
-    const leftMs = this.#ttlMs * trustedShare - msSince(this.#renewedAt);
+    const leftMs = this.#ttlMs * trustedShare - msSince(this.#clock, this.#renewedAt);
     if (this.#isActive && leftMs <= 0)
       this.lose(`was not renewed within its TTL of ${this.ttl} s, and may have expired`);
     return leftMs;
   }
 
   #schedule(): void {
-    const renewInMs = this.#ttlMs / 3 - msSince(this.#renewedAt);
-    this.#renewalTimer = setTimeout(() => void this.#renew(), Math.min(Math.max(renewInMs, 1), maxDelayMs));
+    const renewInMs = this.#ttlMs / 3 - msSince(this.#clock, this.#renewedAt);
+    this.#cancelRenewal = after(this.#clock, renewInMs, () => void this.#renew());
     this.#watchDeadline();
   }
 
   readonly #watchDeadline = (): void => {
-    clearTimeout(this.#deadlineTimer);
+    this.#cancelDeadline();
     const leftMs = this.#check();
-    if (this.#isActive) this.#deadlineTimer = setTimeout(this.#watchDeadline, Math.min(leftMs, maxDelayMs));
+    if (this.#isActive) this.#cancelDeadline = after(this.#clock, leftMs, this.#watchDeadline);
   };
 
   async #renew(): Promise<void> {
@@ -138,14 +140,14 @@ export class RenewedLease implements Lease {
         this.#renewedAt = sentAt;
         return this.#schedule();
       } catch {
-        await sleep(retryMs); // only the deadline ends the attempts
+        await sleep(this.#clock, retryMs); // only the deadline ends the attempts
       }
     }
   }
 
   /** Resolves to when it was sent, unless the lease is gone. */
   async #keepAlive(options: BackendOptions): Promise<Moment | undefined> {
-    const sentAt = now();
+    const sentAt = now(this.#clock);
     const { TTL } = await this.#backend.call('leaseKeepAlive', { ID: this.id }, { ...options, isIdempotent: true });
     if (TTL > 0) return sentAt;
     this.lose('has expired or was revoked');

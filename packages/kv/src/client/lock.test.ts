@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { expect, jest, test } from '@jest/globals';
 import { gate, startCluster } from '../../test/cluster.js';
 import type { Held, Kv } from '../api.js';
+import { KvClient } from './kv-client.js';
 
 const long = { ttl: 600 };
 
@@ -23,7 +24,7 @@ async function queued<T>(kv: Kv, contend: () => Promise<T>) {
 }
 
 test('waiters get a lock in the order of their arrival, with rising tokens, even if one of them leaves', async () => {
-  const { a, b, c } = await startCluster();
+  const { clock, a, b, c } = await startCluster();
   const first = await hold(a, 'x');
   const [order, tokens, leave] = [[] as string[], [first.token], new AbortController()];
   const wait = (kv: Kv, name: string, signal?: AbortSignal) =>
@@ -35,31 +36,36 @@ test('waiters get a lock in the order of their arrival, with rising tokens, even
   expect(order).toEqual([]);
   await first.release();
   expect(first.signal.reason).toMatchObject({ code: 'cancelled' });
-  await Promise.all(waiters.map(({ result }) => result));
+  await clock.advanceUntil(Promise.all(waiters.map(({ result }) => result)));
   expect(order).toEqual(['c', 'a', 'b']);
   expect(tokens).toEqual([...new Set(tokens)].sort((x, y) => x - y));
   expect(await a.list('x/')).toEqual([]);
 });
 
-test('a holder that is cut off learns of it before the next one begins, and its guard then fails', async () => {
-  const { cluster, a, b } = await startCluster();
-  const order: string[] = [];
-  const old = await hold(a, 'x', { ttl: 2 });
-  old.signal.addEventListener('abort', () => order.push('lost'));
-  cluster.partition([a.id]);
-  const token = await b.lock('x', ({ token }) => (order.push(old.signal.aborted ? 'next' : 'overlap'), token), long);
-  expect(order.at(-1)).toBe('next');
-  expect(token).toBeGreaterThan(old.token);
-  cluster.heal();
-  expect((await a.transaction({ if: [old.guard], then: [{ put: 'k', value: 'old' }] })).succeeded).toBe(false);
-  await expect(old.release()).rejects.toMatchObject({ code: 'lock_lost', definite: false });
-});
+test.each(['a', 'c'] as const)(
+  'a holder that is cut off learns of it before the next one begins, and its guard then fails (on %s)',
+  async (server) => {
+    const { clock, cluster, b, [server]: holder } = await startCluster();
+    const [start, order] = [clock.now(), [] as string[]];
+    const old = await hold(holder, 'x', { ttl: 2 });
+    old.signal.addEventListener('abort', () => order.push(`lost after ${Math.round(clock.now() - start)} ms`));
+    cluster.partition([holder.id]);
+    const token = await clock.advanceUntil(b.lock('x', ({ token }) => (order.push('next'), token), long));
+    expect(order).toEqual(['lost after 1800 ms', 'next']);
+    expect(clock.now() - start).toBeGreaterThanOrEqual(2_000);
+    expect(token).toBeGreaterThan(old.token);
+    cluster.heal();
+    const guarded = holder.transaction({ if: [old.guard], then: [{ put: 'k', value: 'old' }] });
+    expect((await clock.advanceUntil(guarded)).succeeded).toBe(false);
+    await expect(clock.advanceUntil(old.release())).rejects.toMatchObject({ code: 'lock_lost', definite: false });
+  },
+);
 
 test.each([
   ['the event loop was blocked', performance],
   ['the machine has slept', Date],
 ])('after %s, the signal says so before any timer runs', async (_, clock: { now(): number }) => {
-  const { a } = await startCluster();
+  await using kv = new KvClient((await startCluster()).a.backend, undefined); // on the process's own clocks
   const seen: unknown[] = [];
   const task = ({ signal }: Held) => {
     seen.push(signal.aborted);
@@ -71,21 +77,22 @@ test.each([
     }
     seen.push('went on');
   };
-  await expect(a.lock('x', task, long)).rejects.toMatchObject({ code: 'lock_lost', cause: { code: 'lock_lost' } });
+  await expect(kv.lock('x', task, long)).rejects.toMatchObject({ code: 'lock_lost', cause: { code: 'lock_lost' } });
   expect(seen).toEqual([false]);
 });
 
 test('a lease is renewed for as long as the task runs', async () => {
-  const { a, b } = await startCluster();
-  const { signal, release } = await hold(a, 'x', { ttl: 7 });
-  await b.put('timer', '', { ttl: 8 });
-  for await (const { type } of b.watch('timer', { fromRevision: 1 })) if (type === 'delete') break;
+  const { clock, a, b } = await startCluster();
+  const { signal, release } = await hold(a, 'x', { ttl: 2 });
+  await b.put('timer', '', { ttl: 3 });
+  await clock.advance(3_101);
+  expect(await b.get('timer')).toBeUndefined();
   expect([signal.aborted, (await b.list('x/')).length]).toEqual([false, 1]);
   await release();
 });
 
 test('a leader whose key is deleted gets the signal and campaigns again, behind the others', async () => {
-  const { a, b, c } = await startCluster();
+  const { clock, a, b, c } = await startCluster();
   const [leads, terms] = [gate(), [] as string[]];
   const first = a.elect(
     'e',
@@ -102,7 +109,7 @@ test('a leader whose key is deleted gets the signal and campaigns again, behind 
   const leader = await c.holder('e');
   expect(leader?.value).toBe('a');
   await c.delete(leader!.key);
-  expect(await first).toBe('done');
+  expect(await clock.advanceUntil(first)).toBe('done');
   await second.result;
   expect([terms, await c.holder('e')]).toEqual([['a', 'b', 'a'], undefined]);
 });
@@ -115,9 +122,12 @@ test('a task that throws releases the lock, and its error is the result', async 
 });
 
 test.each([0, 20])('with timeoutMs %d, a wait for a taken lock fails, and the task does not run', async (timeoutMs) => {
-  const { a, b } = await startCluster();
+  const { clock, a, b } = await startCluster();
   const [held, task] = [await hold(a, 'x'), jest.fn()];
-  await expect(b.lock('x', task, { ...long, timeoutMs })).rejects.toMatchObject({ code: 'deadline', definite: true });
+  const start = clock.now();
+  const wait = b.lock('x', task, { ...long, timeoutMs });
+  await expect(clock.advanceUntil(wait)).rejects.toMatchObject({ code: 'deadline', definite: true });
+  expect(clock.now() - start).toBeCloseTo(timeoutMs);
   await held.release();
   await b.lock('x', () => {}, long);
   expect(task).not.toHaveBeenCalled();

@@ -1,10 +1,10 @@
 // Locks and elections, in the form that etcdctl uses: each contender puts the key `NAME/LEASE` under its lease, the oldest
 // key holds the lock, and its revision is the fencing token. A waiter watches only the key before its own.
 import { hostname } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Held, LockOptions } from '../api.js';
+import { after, sleep, type KvClock } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
 import { EventType, noBytes, pb, type Backend, type KeyValue } from '../protocol.js';
 import type { RenewedLease } from './lease.js';
@@ -19,6 +19,7 @@ const retryMs = 200;
 /** What locks need from their client. */
 export interface LockContext {
   readonly backend: Backend;
+  readonly clock: KvClock;
   /** Fires when the client closes. */
   readonly closing: AbortSignal;
   newLease(ttl: number | undefined): RenewedLease;
@@ -37,7 +38,7 @@ export async function elect<T>(context: LockContext, name: string, lead: Task<T>
     const contender = await acquire(context, name, lead, { ...options, timeoutMs: undefined }).catch(
       (error: unknown) => {
         if (!isTransient(error) || context.closing.aborted) throw error;
-        return sleep(retryMs, undefined);
+        return sleep(context.clock, retryMs);
       },
     );
     const outcome = await contender?.run(lead);
@@ -59,7 +60,8 @@ async function acquire(context: LockContext, name: string, task: unknown, option
   const value = bytesOf(options.value === undefined ? `${hostname()}:${process.pid}` : options.value);
   const busy = (): SynodError => new SynodError('deadline', `the lock ${name} was not free within ${timeoutMs} ms`);
   const limit = new AbortController();
-  const timer = timeoutMs > 0 && timeoutMs < 2 ** 31 ? setTimeout(() => limit.abort(), timeoutMs) : undefined;
+  const cancelLimit =
+    timeoutMs > 0 && timeoutMs < 2 ** 31 ? after(context.clock, timeoutMs, () => limit.abort()) : undefined;
   try {
     for (;;) {
       context.closing.throwIfAborted();
@@ -76,13 +78,14 @@ async function acquire(context: LockContext, name: string, task: unknown, option
       if (!isLost) throw failure;
     }
   } finally {
-    clearTimeout(timer);
+    cancelLimit?.();
   }
 }
 
 /** One place in the queue of a lock, with its own lease. */
 class Contender {
   readonly #backend: Backend;
+  readonly #clock: KvClock;
   readonly #name: string;
   readonly #lease: RenewedLease;
   readonly #key: string;
@@ -92,6 +95,7 @@ class Contender {
 
   constructor(context: LockContext, name: string, { ttl, signal }: LockOptions, limit: AbortSignal) {
     this.#backend = context.backend;
+    this.#clock = context.clock;
     this.#name = name;
     const prefix = prefixOf(name);
     this.#lease = context.newLease(ttl);
@@ -142,7 +146,7 @@ class Contender {
 
   /** Runs the task, and releases the lock. */
   async run<T>(task: Task<T>): Promise<{ value: T } | { lost: SynodError }> {
-    const timer = setTimeout(() => void this.#watchOwnKey(), watchAfterMs);
+    const cancelWatch = after(this.#clock, watchAfterMs, () => void this.#watchOwnKey());
     const lost = (cause?: unknown): { lost: SynodError } => {
       const message = `the lock ${this.#name} was lost: ${(this.#lease.signal.reason as Error).message}`;
       return { lost: new SynodError('lock_lost', message, { definite: false, cause }) };
@@ -155,7 +159,7 @@ class Contender {
       if (this.isLost) return lost(error);
       throw error;
     } finally {
-      clearTimeout(timer);
+      cancelWatch();
       await this.release();
     }
   }
@@ -175,7 +179,7 @@ class Contender {
         const revision = await this.#revisionIfQueued(signal);
         if (revision !== undefined) await this.#deletion(Buffer.from(this.#key), revision, signal);
       } catch {
-        if (!signal.aborted) await sleep(retryMs, undefined, { ref: false });
+        if (!signal.aborted) await sleep(this.#clock, retryMs, { background: true });
       }
     }
   }

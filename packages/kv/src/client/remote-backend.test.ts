@@ -5,7 +5,8 @@ import {
   type handleUnaryCall,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { afterEach, expect, jest, test } from '@jest/globals';
+import { afterEach, expect, test } from '@jest/globals';
+import { TestClock } from '@synod/kernel/testing';
 import { gate, startCluster } from '../../test/cluster.js';
 import { pb } from '../protocol.js';
 import { EtcdServices } from '../server/etcd-services.js';
@@ -14,7 +15,6 @@ import { keysOf, rangeOf } from './requests.js';
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
-  jest.useRealTimers();
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
@@ -26,8 +26,8 @@ async function serve(...[definition, implementation]: Parameters<Server['addServ
   return `127.0.0.1:${await port}`;
 }
 
-function connect(...endpoints: string[]): RemoteBackend {
-  const backend = new RemoteBackend({ endpoints });
+function connect(clock: TestClock, ...endpoints: string[]): RemoteBackend {
+  const backend = new RemoteBackend({ endpoints }, clock);
   cleanups.push(() => backend.close());
   return backend;
 }
@@ -40,23 +40,22 @@ test('a slow read stays with a server that answers others, and leaves it when it
       else respond(null, pb.RangeResponse.create({ count }));
     }) satisfies handleUnaryCall<pb.RangeRequest, pb.RangeResponse>,
   });
-  const backend = connect(await serve(pb.KVService, answering(1n)), await serve(pb.KVService, answering(2n)));
+  const clock = new TestClock();
+  const backend = connect(clock, await serve(pb.KVService, answering(1n)), await serve(pb.KVService, answering(2n)));
   const serverOf = async (key: string) =>
     (await backend.call('range', rangeOf(keysOf(key)), { timeoutMs: Infinity })).count;
-  // Only timers are faked, so that a loaded machine cannot look like a silent server.
-  jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask', 'performance', 'hrtime', 'Date'] });
   const slow = serverOf('slow');
   await arrived;
   for (let second = 0; second < 4; second++) {
     expect(await serverOf('quick')).toBe(1n);
-    jest.advanceTimersByTime(1_000);
+    await clock.advance(1_000);
   }
-  jest.advanceTimersByTime(1_000);
+  await clock.advance(1_000);
   expect(await slow).toBe(2n);
 });
 
 test.each(['return', 'signal'])('a watch that ends by its %s does not reset its stream', async (way) => {
-  const { a } = await startCluster();
+  const { clock, a } = await startCluster();
   const startRevision = BigInt(await a.put('k', ''));
   const etcd = new EtcdServices(a.node, 'http');
   cleanups.push(() => etcd.close());
@@ -66,7 +65,7 @@ test.each(['return', 'signal'])('a watch that ends by its %s does not reset its 
     call.once('cancelled', () => endedByServer.open(call.writableEnded));
     (implementation.watch as typeof watch)(call);
   };
-  const [backend, controller] = [connect(await serve(definition, { watch })), new AbortController()];
+  const [backend, controller] = [connect(clock, await serve(definition, { watch })), new AbortController()];
   const events = backend.watch(pb.WatchCreateRequest.create({ ...keysOf('k'), startRevision }), controller.signal);
   await events.next();
   const last = way === 'return' ? events.return(undefined) : events.next();

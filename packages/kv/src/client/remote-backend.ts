@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { Connection, type Method as WireMethod } from '@synod/rpc/internal/connection/connection';
 import { fromServiceError } from '@synod/rpc/internal/errors/wire-errors';
+import { after, every, realClock, sleep, type KvClock } from '../clock.js';
 import { errorIn, EtcdError, hasCode, isTransient } from '../errors.js';
 import type { RemoteOptions } from '../options.js';
 import { isRead, pb } from '../protocol.js';
@@ -34,6 +34,7 @@ needsLeader.set('hasleader', 'true');
 
 /** Speaks etcd's protocol to one server at a time, and moves on to the next one when that fails. */
 export class RemoteBackend implements Backend {
+  readonly #clock: KvClock;
   readonly #connections: readonly Connection[];
   /** The open watch streams. They move with the calls, which notice a hanging server sooner. */
   readonly #streams = new Set<{ cancel(): void }>();
@@ -43,7 +44,8 @@ export class RemoteBackend implements Backend {
   #isClosed = false;
 
   /** Throws `SynodError` `config`. */
-  constructor(options: RemoteOptions) {
+  constructor(options: RemoteOptions, clock: KvClock = realClock) {
+    this.#clock = clock;
     checkOptions(options);
     const { endpoints, tls } = options;
     const given: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
@@ -64,7 +66,7 @@ export class RemoteBackend implements Backend {
     const mayRepeat = readOnly || options.isIdempotent === true;
     const isLocal = method === 'status' || (request as Partial<pb.RangeRequest>).serializable;
     const metadata = isLocal ? undefined : needsLeader;
-    const deadline = performance.now() + timeoutMs;
+    const deadline = this.#clock.now() + timeoutMs;
     let definite = true;
     for (let attempt = 0; ; attempt++) {
       const connection = this.#connection();
@@ -72,7 +74,7 @@ export class RemoteBackend implements Backend {
       const silenceMs = Math.min(timing.silenceMs * 2 ** round, maxSilenceMs, 2 ** 30);
       const silence = mayRepeat ? this.#watchSilence(connection, silenceMs, signal) : undefined;
       try {
-        const limits = { timeoutMs: Math.max(1, deadline - performance.now()), signal: silence?.signal ?? signal };
+        const limits = { timeoutMs: Math.max(1, deadline - this.#clock.now()), signal: silence?.signal ?? signal };
         const response = await connection.unary(wire, request, { readOnly, metadata, ...limits });
         if (!isLocal) this.#answers.set(connection, (this.#answers.get(connection) ?? 0) + 1);
         return response;
@@ -86,7 +88,7 @@ export class RemoteBackend implements Backend {
         if (!isTransient(error)) throw error;
         definite &&= error.definite || readOnly;
         await this.#leave(connection, attempt);
-        if ((definite || mayRepeat) && performance.now() < deadline) continue;
+        if ((definite || mayRepeat) && this.#clock.now() < deadline) continue;
         const reason = error.message.replace(/; (nothing was done|the outcome is unknown)$/, '');
         const outcome = definite ? 'nothing was done' : 'the outcome is unknown';
         throw new SynodError(error.code, `${method} failed: ${reason}; ${outcome}`, { definite, cause: error });
@@ -140,8 +142,8 @@ export class RemoteBackend implements Backend {
       if (!isOpen || !this.#streams.delete(stream)) return;
       stream.end({ requestUnion: { $case: 'cancelRequest', value: { watchId: 0n } } });
       stream.push(pb.WatchResponse.create({ canceled: true })); // wakes the reader
-      const timer = setTimeout(() => stream.cancel(), timing.endMs).unref();
-      stream.once('status', () => clearTimeout(timer));
+      const cancelReset = after(this.#clock, timing.endMs, () => stream.cancel(), { background: true });
+      stream.once('status', cancelReset);
     };
     stream.on('error', () => {}); // its own cancellation arrives when nobody reads any more
     stream.once('status', () => (isOpen = false));
@@ -169,12 +171,12 @@ export class RemoteBackend implements Backend {
     const controller = new AbortController();
     const unfollow = follow(controller, caller);
     let [seen, ticks] = [this.#answers.get(connection), 0];
-    const timer = setInterval(() => {
+    const stopTicks = every(this.#clock, ms / timing.silenceTicks, () => {
       const answers = this.#answers.get(connection);
       [seen, ticks] = [answers, answers === seen ? ticks + 1 : 0];
       if (ticks >= timing.silenceTicks) controller.abort();
-    }, ms / timing.silenceTicks);
-    return { signal: controller.signal, stop: () => (clearInterval(timer), unfollow()) };
+    });
+    return { signal: controller.signal, stop: () => (stopTicks(), unfollow()) };
   }
 
   #connection(): Connection {
@@ -190,7 +192,7 @@ export class RemoteBackend implements Backend {
       for (const stream of this.#streams) stream.cancel();
     }
     const rounds = (attempt + 1) / count;
-    if (Number.isInteger(rounds)) await sleep(timing.pauseMs * Math.min(rounds, timing.maxPauses));
+    if (Number.isInteger(rounds)) await sleep(this.#clock, timing.pauseMs * Math.min(rounds, timing.maxPauses));
   }
 }
 

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
+import { after, type KvClock } from '../clock.js';
 import { invalid } from './requests.js';
 
 export function checkSignal(signal: AbortSignal | undefined): void {
@@ -25,19 +26,23 @@ export function follow(
 }
 
 /** Waits for `ready` within the limits of a call that has sent nothing yet. Resolves to the limits that are left. */
-export async function waitWithin(ready: Promise<void>, { signal, timeoutMs }: CallOptions): Promise<CallOptions> {
-  const began = performance.now();
+export async function waitWithin(
+  clock: KvClock,
+  ready: Promise<void>,
+  { signal, timeoutMs }: CallOptions,
+): Promise<CallOptions> {
+  const began = clock.now();
   const isLimited = typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs < 2 ** 31;
-  let [timer, unfollow]: [NodeJS.Timeout | undefined, () => void] = [undefined, () => {}];
+  let [cancelTimer, unfollow] = [(): void => {}, (): void => {}];
   await new Promise<void>((resolve, reject) => {
     const cancel = (cause: unknown): void =>
       reject(new SynodError('cancelled', 'cancelled; nothing was done', { cause }));
     const expire = (): void => reject(new SynodError('deadline', `no answer within ${timeoutMs} ms; nothing was done`));
     unfollow = follow({ abort: cancel }, signal);
-    if (isLimited) timer = setTimeout(expire, timeoutMs);
+    if (isLimited) cancelTimer = after(clock, timeoutMs, expire);
     void ready.then(resolve);
-  }).finally(() => (clearTimeout(timer), unfollow()));
-  return { signal, timeoutMs: isLimited ? Math.max(1, Math.ceil(timeoutMs - (performance.now() - began))) : timeoutMs };
+  }).finally(() => (cancelTimer(), unfollow()));
+  return { signal, timeoutMs: isLimited ? Math.max(1, Math.ceil(timeoutMs - (clock.now() - began))) : timeoutMs };
 }
 
 /**

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions, Position, Replica } from '@synod/replica';
+import { every, realClock, type KvClock } from '../clock.js';
 import { EtcdError, hasCode, type Refusal } from '../errors.js';
 import { isRead, newLeaseId } from '../protocol.js';
 import type { Backend, Event, Method, pb, Request, Response } from '../protocol.js';
@@ -23,6 +24,8 @@ export interface KvNodeOptions {
   readonly id: string;
   readonly quotaBytes: number;
   readonly keepRevisions: number;
+  /** Times leases and upkeep. Default: the process's own clock. */
+  readonly clock?: KvClock;
 }
 
 /**
@@ -32,16 +35,19 @@ export interface KvNodeOptions {
 export class KvNode implements Omit<Backend, 'close'> {
   readonly machine = new KvMachine();
   readonly index = new WatchIndex(this.machine.state.store);
+  readonly clock: KvClock;
   /** Where clients reach this server. It is recorded in the store, so that every server can list it. */
   clientUrl: string | undefined;
   readonly #options: KvNodeOptions;
-  readonly #clock = new LeaseClock();
+  readonly #leaseClock: LeaseClock;
   readonly #ids: Pick<pb.ResponseHeader, 'clusterId' | 'memberId'>;
   #replica!: Replica<Command, Result>;
   #isBusy = false;
 
   constructor(options: KvNodeOptions) {
     this.#options = options;
+    this.clock = options.clock ?? realClock;
+    this.#leaseClock = new LeaseClock(this.clock);
     this.#ids = { clusterId: this.#idOf(''), memberId: this.#idOf(options.id) };
   }
 
@@ -52,9 +58,9 @@ export class KvNode implements Omit<Backend, 'close'> {
   attach(replica: Replica<Command, Result>): void {
     this.#replica = replica;
     // Nobody could renew a lease while there was no majority.
-    replica.on('majority', () => this.#clock.restart());
-    const timer = setInterval(() => this.#keepUp(), upkeep.everyMs).unref();
-    void replica.ended.then(() => clearInterval(timer));
+    replica.on('majority', () => this.#leaseClock.restart());
+    const stop = every(this.clock, upkeep.everyMs, () => this.#keepUp(), { background: true });
+    void replica.ended.then(stop);
   }
 
   readonly apply = (command: Command, position: Position): Result => {
@@ -62,7 +68,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     const result = this.machine.apply(command, position);
     if (command.type === 'leaseGrant' || command.type === 'leaseKeepAlive') {
       const lease = this.machine.state.leases.get(command.request.ID);
-      if (lease?.renewal === position.index) this.#clock.renewed(lease);
+      if (lease?.renewal === position.index) this.#leaseClock.renewed(lease);
     }
     if (position.last) queueMicrotask(this.index.notify);
     return result;
@@ -72,7 +78,7 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   readonly restore = async (data: AsyncIterable<Uint8Array>): Promise<void> => {
     await this.machine.restore(data);
-    this.#clock.restart();
+    this.#leaseClock.restart();
     this.index.replace(this.machine.state.store);
   };
 
@@ -149,7 +155,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       const lease = this.machine.state.leases.get(ID);
       if (!lease) return { header: undefined, ID, TTL: -1n, grantedTTL: 0n, keys: [] };
       const keys = wantsKeys ? [...lease.keys].sort().map((key) => Buffer.from(key, 'latin1')) : [];
-      const TTL = BigInt(Math.floor(this.#clock.remainingMs(lease) / 1000));
+      const TTL = BigInt(Math.floor(this.#leaseClock.remainingMs(lease) / 1000));
       return { header: undefined, ID, TTL, grantedTTL: BigInt(lease.ttl), keys };
     },
     leaseLeases: async (_, options) => {
@@ -206,7 +212,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       commands.push({ type: 'advertise', server: self, url: this.clientUrl ?? '' });
     }
     if (leader !== self) return commands;
-    for (const { id, renewal } of this.#clock.overdue(leases.values()).slice(0, upkeep.expiriesAtOnce)) {
+    for (const { id, renewal } of this.#leaseClock.overdue(leases.values()).slice(0, upkeep.expiriesAtOnce)) {
       commands.push({ type: 'expire', id, renewal });
     }
     if (keepRevisions === Infinity) return commands;

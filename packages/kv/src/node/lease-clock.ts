@@ -1,3 +1,4 @@
+import type { Clock } from '@synod/kernel';
 import type { Lease } from '../store/state.js';
 
 /**
@@ -5,29 +6,35 @@ import type { Lease } from '../store/state.js';
  * the renewal. That is after the holder sent it, so no server's deadline is earlier than the holder's own.
  */
 export class LeaseClock {
+  readonly #clock: Clock;
   readonly #renewedAt = new WeakMap<Lease, number>();
-  #restartedAt = performance.now();
+  #restartedAt: number;
   /** No lease runs out before this. */
   #next = 0;
 
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#restartedAt = clock.now();
+  }
+
   renewed(lease: Lease): void {
-    this.#renewedAt.set(lease, performance.now());
+    this.#renewedAt.set(lease, this.#clock.now());
     this.#next = Math.min(this.#next, this.#deadlineOf(lease));
   }
 
   /** Gives every lease its whole TTL again. */
   restart(): void {
-    this.#restartedAt = performance.now();
+    this.#restartedAt = this.#clock.now();
     this.#next = 0;
   }
 
   remainingMs(lease: Lease): number {
-    return Math.max(0, this.#deadlineOf(lease) - performance.now());
+    return Math.max(0, this.#deadlineOf(lease) - this.#clock.now());
   }
 
   /** The leases that have run out, oldest deadline first. */
   overdue(leases: Iterable<Lease>): Lease[] {
-    const now = performance.now();
+    const now = this.#clock.now();
     if (now < this.#next) return [];
     const overdue: Lease[] = [];
     this.#next = Infinity;

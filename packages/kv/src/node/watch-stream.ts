@@ -1,3 +1,4 @@
+import type { Clock } from '@synod/kernel';
 import { EventType, includes, pb, spanOf, type Event } from '../protocol.js';
 import { sizeOf, toKeyValue, type Change } from '../store/revisions.js';
 import type { Subscriber, WatchIndex } from './watch-index.js';
@@ -22,6 +23,7 @@ export interface WatchSink {
 /** What a stream needs from its server. */
 export interface WatchSource {
   readonly index: WatchIndex;
+  readonly clock: Clock;
   header(revision: number): pb.ResponseHeader;
 }
 
@@ -146,7 +148,7 @@ export class WatchStream {
     let scanned = 0;
     for (const watcher of this.#behind) {
       if (this.isFull) return;
-      if (scanned >= limits.scannedChanges) return void setImmediate(this.#flush);
+      if (scanned >= limits.scannedChanges) return this.#source.clock.soon(this.#flush);
       this.#behind.delete(watcher);
       scanned += this.#sendEvents(watcher);
     }
@@ -200,7 +202,7 @@ export class WatchStream {
     this.#sink.send({ ...pb.WatchResponse.create(), header: this.#source.header(revision), ...fields }, () => {
       const wasFull = this.isFull;
       this.#unreadBytes -= bytes;
-      if (wasFull && !this.isFull) setImmediate(this.#flush);
+      if (wasFull && !this.isFull) this.#source.clock.soon(this.#flush);
     });
   }
 

@@ -2,6 +2,7 @@ import type { handleUnaryCall, Metadata, ServerDuplexStream, ServiceDefinition }
 import { status } from '@grpc/grpc-js';
 import { rightsOf, type Rights } from '@synod/rpc/internal/access/rights';
 import type { GrpcService } from '@synod/rpc/server';
+import { every } from '../clock.js';
 import { EtcdError, statusOf } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import { WatchStream } from '../node/watch-stream.js';
@@ -24,7 +25,7 @@ export class EtcdServices {
   readonly services: readonly GrpcService[];
   readonly #node: KvNode;
   readonly #streams = new Map<Duplex, WatchStream | undefined>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #stopProgress: () => void;
   #hasMajority: boolean;
 
   /** `scheme`: that of the links between the servers. */
@@ -35,7 +36,8 @@ export class EtcdServices {
       this.#hasMajority = hasMajority;
       for (const call of this.#streams.keys()) if (this.#lacksLeader(call)) this.#fail(call, new EtcdError('noLeader'));
     });
-    this.#timer = setInterval(() => this.#streams.forEach((stream) => stream?.reportProgress()), progressMs).unref();
+    const reportProgress = (): void => this.#streams.forEach((stream) => stream?.reportProgress());
+    this.#stopProgress = every(node.clock, progressMs, reportProgress, { background: true });
     const memberList: handleUnaryCall<pb.MemberListRequest, pb.MemberListResponse> = ({ request }, respond) => {
       (request.linearizable ? node.replica.sync(callOptions) : Promise.resolve()).then(
         () => respond(null, { header: node.header(0), members: node.members(scheme) }),
@@ -69,7 +71,7 @@ export class EtcdServices {
 
   /** Ends all streams, so that their clients go to another server. */
   close(): void {
-    clearInterval(this.#timer);
+    this.#stopProgress();
     for (const call of this.#streams.keys()) this.#fail(call, new EtcdError('noLeader'));
   }
 

@@ -1,14 +1,17 @@
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { MemoryStorage, NodeLoop, SynodError, systemClock, type MemoryNetwork } from '@synod/kernel';
+import { MemoryStorage, NodeLoop, SynodError, type MemoryNetwork } from '@synod/kernel';
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
 import { ReplicaNode, restoreFrom, type ReplicaNodeOptions } from '../replica-node.js';
 import { Replica } from '../replica.js';
 import type { ReplicaOptions } from '../options.js';
+import { sleep } from '../sleep.js';
 
 /** How long `stop` waits for open calls, and then for another server to take the lead. */
 const stopStepMs = 500;
 
-export interface MemoryServerOptions<Command> extends Pick<ReplicaNodeOptions<Command>, 'quorumTimeoutMs' | 'report'> {
+export interface MemoryServerOptions<Command> extends Pick<
+  ReplicaNodeOptions<Command>,
+  'clock' | 'quorumTimeoutMs' | 'report'
+> {
   readonly log: MultiOptions;
   readonly machine: Pick<
     ReplicaOptions<Command, unknown>,
@@ -38,7 +41,6 @@ export class MemoryServer<Command, Result> {
     this.#node = new ReplicaNode({
       ...options,
       machine: { ...options.machine, restore: restoreFrom(options.machine.restore) },
-      clock: systemClock,
       invoke: (command, done) => this.#loop!.invoke(command, (result) => this.isRunning && done(result)),
       onFatal: (error) => this.end(error),
     });
@@ -49,14 +51,14 @@ export class MemoryServer<Command, Result> {
 
   /** Resolves once the disk has been replayed. Rejects with what ended the server before that. */
   async start(): Promise<void> {
-    const { log, network, storage } = this.#options;
+    const { clock, log, network, storage } = this.#options;
     const transport = network.transport(log.self);
     try {
       this.#loop = await NodeLoop.open({
         self: log.self,
         definition: this.#node.definition,
         storage,
-        clock: systemClock,
+        clock,
         // The loop of a crashed server finishes its turn, which nobody may notice.
         transport: {
           start: (events) => this.isRunning && transport.start(events),
@@ -72,7 +74,7 @@ export class MemoryServer<Command, Result> {
     if (!this.isRunning) this.#endNode();
     else await Promise.race([this.replica.ended, new Promise<void>((resolve) => this.#node.replay(resolve))]);
     if (!this.isRunning) throw this.cause ?? new SynodError('unavailable', `${log.self} was stopped while it started`);
-    setImmediate(() => this.#node.goLive());
+    clock.soon(() => this.#node.goLive());
   }
 
   /** Ends the server at once. */
@@ -100,12 +102,13 @@ export class MemoryServer<Command, Result> {
     this.#node.retire(() => (hasRetired = true));
     await this.#briefly(() => hasRetired);
     await this.#loop?.stop();
-    await nextTurn(); // its last messages are delivered
+    await new Promise<void>((resolve) => this.#options.clock.soon(resolve)); // its last messages are delivered
     this.end();
   }
 
   async #briefly(isDone: () => boolean): Promise<void> {
-    const deadline = performance.now() + stopStepMs;
-    while (this.isRunning && !isDone() && performance.now() < deadline) await sleep(1);
+    const { clock } = this.#options;
+    const deadline = clock.now() + stopStepMs;
+    while (this.isRunning && !isDone() && clock.now() < deadline) await sleep(clock, 1);
   }
 }

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
+import { TestClock } from '@synod/kernel/testing';
 import { Store, type StoreCommand } from '../../test/store.js';
-import { structuredCodec } from '../index.js';
+import { structuredCodec, type Position } from '../index.js';
 import { startTestCluster, type TestClusterOptions } from './index.js';
 
 const add = (value: number): StoreCommand => ({ op: 'add', key: 'n', value });
@@ -54,10 +55,31 @@ test('an isolated leader commits nothing, and catches up from a snapshot after h
 });
 
 test('without a majority there is no leader, and a partition outlasts a restart', async () => {
-  await using cluster = await start({ servers: ['a', 'b'], quorumTimeoutMs: 400 });
+  const clock = new TestClock();
+  await using cluster = await clock.advanceUntil(start({ servers: ['a', 'b'], quorumTimeoutMs: 400, clock }));
   cluster.partition(['a'], ['b']);
   await cluster.restart('a');
-  await expect(cluster.leader()).rejects.toMatchObject({ code: 'no_quorum' });
+  await expect(clock.advanceUntil(cluster.leader(), 600)).rejects.toMatchObject({ code: 'no_quorum' });
+});
+
+test('with a clock, elections, timeouts, joins and the times of commands follow that clock alone', async () => {
+  const clock = new TestClock();
+  const machine = () => ({ apply: (_: null, { time }: Position) => time });
+  await using cluster = await clock.advanceUntil(startTestCluster({ machine, clock }));
+  const leader = await clock.advanceUntil(cluster.leader());
+  const first = await leader.submit(null);
+  await clock.advance(2_000);
+  expect((await leader.submit(null)) - first).toBe(2_000);
+  cluster.partition([leader.id]);
+  const cut = clock.now();
+  await expect(clock.advanceUntil(leader.sync({ timeoutMs: 50 }))).rejects.toMatchObject({ code: 'deadline' });
+  expect(clock.now() - cut).toBeCloseTo(50);
+  const next = await clock.advanceUntil(cluster.leader());
+  expect(next.id).not.toBe(leader.id);
+  cluster.heal();
+  await clock.advanceUntil(cluster.add('S4'));
+  await clock.advanceUntil(next.stop());
+  expect(cluster.replicas).toHaveLength(3);
 });
 
 test('a cluster grows from one server, restarts a new one, and goes on without its founder', async () => {
@@ -120,6 +142,7 @@ test.each<[object, string]>([
   [{ machine: () => ({ apply() {} }), snapshotEvery: 2 }, 'snapshotEvery: needs `snapshot`'],
   [{ servers: 0 }, 'servers: must be'],
   [{ servers: ['a', 'a'] }, 'servers'],
+  [{ clock: Date }, 'clock: must have the functions now, at, soon'],
   [{ quorumTimeoutMs: '1' }, 'quorumTimeoutMs: must be'],
 ])('an invalid option is refused: %#', async (options, message) => {
   await expect(start(options)).rejects.toMatchObject({ code: 'config', message: expect.stringContaining(message) });

@@ -1,17 +1,19 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { setTimeout as sleep } from 'node:timers/promises';
 import { checkCluster } from '@synod/cluster/check';
 import {
   MemoryNetwork,
   MemoryStorage,
   SynodError,
+  systemClock,
   unknownOptionCheck,
+  type Clock,
   type NodeId,
   type OptionNames,
 } from '@synod/kernel';
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
 import type { ReplicaOptions } from '../options.js';
 import type { Replica } from '../replica.js';
+import { sleep } from '../sleep.js';
 import { MemoryServer } from './memory-server.js';
 import {
   bound,
@@ -34,6 +36,7 @@ const knownOptions: OptionNames<TestClusterOptions<StateMachine>> = {
   snapshotEvery: true,
   codec: true,
   logger: true,
+  clock: true,
 };
 
 /** Options of {@link startTestCluster}. `snapshotEvery`, `codec` and `logger` are those of `startReplica`. */
@@ -50,11 +53,16 @@ export interface TestClusterOptions<M extends StateMachine> extends Pick<
   readonly servers?: number | readonly NodeId[];
   /** How long calls wait for a majority, in milliseconds. Default 3,000. */
   readonly quorumTimeoutMs?: number;
+  /**
+   * Gives the servers their time and timers, `position.time` included. Default: real time. With a `TestClock` from
+   * `@synod/kernel/testing`, wrap whatever needs an election in `clock.advanceUntil`, beginning with this start.
+   */
+  readonly clock?: Clock;
 }
 
 /**
- * Starts a cluster in this process, without ports or files. Its replicas run the production protocol in real time,
- * with short timeouts. Resolves when all servers are ready.
+ * Starts a cluster in this process, without ports or files. Its replicas run the production protocol with short
+ * timeouts, in real time unless it is given a `clock`. Resolves when all servers are ready.
  *
  * @throws `SynodError` `config` if an option is invalid.
  *
@@ -91,6 +99,8 @@ type Role = Pick<MultiOptions, 'founders' | 'join'>;
 export class TestCluster<M extends StateMachine> {
   readonly #options: TestClusterOptions<M>;
   readonly #timeoutMs: number;
+  readonly #clock: Clock;
+  readonly #wallClock: () => number;
   readonly #network = new MemoryNetwork<MultiProtocol['message']>();
   readonly #servers = new Map<NodeId, { role: Role; machine: M; run: MemoryServer<CommandOf<M>, ResultOf<M>> }>();
   #groups: readonly (readonly NodeId[])[] = [];
@@ -110,11 +120,16 @@ export class TestCluster<M extends StateMachine> {
   }
 
   private constructor(options: TestClusterOptions<M>) {
-    const { quorumTimeoutMs = 3_000, logger } = options;
+    const { quorumTimeoutMs = 3_000, logger, clock = systemClock } = options;
     demand(isCount(quorumTimeoutMs), 'quorumTimeoutMs', 'be a whole number of at least 1', quorumTimeoutMs);
     const levels = ['debug', 'info', 'warn', 'error'] as const;
     const isLogger = logger === undefined || levels.every((level) => typeof logger?.[level] === 'function');
     demand(isLogger, 'logger', `have the functions ${levels.join(', ')}`, logger);
+    const isClock = (['now', 'at', 'soon'] as const).every((name) => typeof clock?.[name] === 'function');
+    demand(isClock, 'clock', 'have the functions now, at, soon', clock);
+    const origin = Date.now() - clock.now();
+    this.#clock = clock;
+    this.#wallClock = clock === systemClock ? () => Date.now() : () => origin + clock.now();
     this.#options = options;
     this.#timeoutMs = quorumTimeoutMs;
   }
@@ -160,7 +175,8 @@ export class TestCluster<M extends StateMachine> {
    */
   async leader(): Promise<Replica<CommandOf<M>, ResultOf<M>>> {
     const leads = (replica: Pick<Replica<never, never>, 'id' | 'status'>) => replica.status().leader === replica.id;
-    for (const deadline = performance.now() + this.#timeoutMs; performance.now() < deadline; await sleep(pollMs)) {
+    const clock = this.#clock;
+    for (const deadline = clock.now() + this.#timeoutMs; clock.now() < deadline; await sleep(clock, pollMs)) {
       this.#refuseIfStopped();
       for (const replica of this.replicas.filter(leads)) {
         const isConfirmed = await replica.sync({ timeoutMs: tuning.electionMs }).then(
@@ -214,11 +230,11 @@ export class TestCluster<M extends StateMachine> {
     demand(typeof learner === 'boolean', 'learner', 'be true or false', learner);
     const replica = await this.#start(id, { founders: [], join: { address, learner } });
     const isJoining = () => replica.status().members.some((member) => member.id === id && member.role === 'joining');
-    const deadline = performance.now() + this.#timeoutMs;
+    const deadline = this.#clock.now() + this.#timeoutMs;
     for (await replica.sync(); isJoining(); await replica.sync()) {
-      if (performance.now() > deadline)
+      if (this.#clock.now() > deadline)
         throw new SynodError('no_quorum', `${id} got no vote within ${this.#timeoutMs} ms`);
-      await sleep(pollMs);
+      await sleep(this.#clock, pollMs);
     }
     return replica;
   }
@@ -256,7 +272,8 @@ export class TestCluster<M extends StateMachine> {
     const { snapshotEvery, codec, logger } = this.#options;
     const machine = createMachine(this.#options, id);
     const run = new MemoryServer<CommandOf<M>, ResultOf<M>>({
-      log: { self: id, ...role, tuning, random: Math.random, wallClock: () => Date.now() },
+      log: { self: id, ...role, tuning, random: Math.random, wallClock: this.#wallClock },
+      clock: this.#clock,
       machine: { ...bound(machine), ...(snapshotEvery && { snapshotEvery }), ...(codec && { codec }) },
       quorumTimeoutMs: this.#timeoutMs,
       report: (level, kind, message, fields) => logger?.[level](message, { server: id, kind, ...fields }),

@@ -1,0 +1,44 @@
+// The store and its client take all their time and timers from one clock, so that a test or a simulator can control them.
+import { systemClock, type Clock, type Time } from '@synod/kernel';
+
+/** The kernel's clock, with two optional methods that matter only in a real process. */
+export interface KvClock extends Clock {
+  /** The time of day in milliseconds. Unlike `now`, it goes on while the machine sleeps, and it may be set back. */
+  wall?(): number;
+  /** Like `at`, but the timer does not keep the process alive. */
+  atInBackground?(time: Time, task: () => void): () => void;
+}
+
+export const realClock: KvClock = {
+  ...systemClock,
+  wall: () => Date.now(),
+  atInBackground(time, task) {
+    const timer = setTimeout(task, Math.max(1, Math.ceil(time - systemClock.now()))).unref();
+    return () => clearTimeout(timer);
+  },
+};
+
+interface TimerOptions {
+  /** The timer does not keep the process alive. */
+  readonly background?: boolean;
+}
+
+/** Runs `task` after `ms` milliseconds, and at least one. Returns a function that cancels it. */
+export function after(clock: KvClock, ms: number, task: () => void, options?: TimerOptions): () => void {
+  const time = clock.now() + Math.max(1, ms);
+  return options?.background && clock.atInBackground ? clock.atInBackground(time, task) : clock.at(time, task);
+}
+
+/** Runs `task` every `ms` milliseconds, and only once after a stall. Returns a function that stops it. */
+export function every(clock: KvClock, ms: number, task: () => void, options?: TimerOptions): () => void {
+  const tick = (): void => {
+    cancel = after(clock, ms, tick, options);
+    task();
+  };
+  let cancel = after(clock, ms, tick, options);
+  return () => cancel();
+}
+
+export function sleep(clock: KvClock, ms: number, options?: TimerOptions): Promise<undefined> {
+  return new Promise((resolve) => after(clock, ms, () => resolve(undefined), options));
+}
