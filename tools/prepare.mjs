@@ -1,4 +1,4 @@
-// npm's `prepare` script: builds the workspaces and copies them into dist/, the content of the package `synod`.
+// The `prepare` and `prepack` script: builds the workspaces and copies them into dist/, the content of the package `synod`.
 // Each goes to dist/node_modules as it would be published, so that they find each other, their workers and their protos
 // by name, and exist once. dist/<name>.js re-exports `@synod/<name>` as `synod/<name>`.
 // SYNOD_SKIP_BUILD=1 packs the build that is there. Plain Node: it may run before there are dependencies.
@@ -13,10 +13,17 @@ const isOwnProject = realpathSync(env.npm_config_local_prefix ?? repository) ===
 const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global';
 
 if (isOwnProject && isGlobal && env._PACOTE_NO_PREPARE_) removeLinkToClone();
-// `npm ci`, `npm install` and `npx synod` in a checkout run this script too, and need nothing from it.
-else if (!isOwnProject || isGlobal || !['ci', 'install', 'exec'].includes(env.npm_command ?? '')) {
+else if (isNeeded()) {
   if (!env.SYNOD_SKIP_BUILD) build();
   assemble();
+}
+
+function isNeeded() {
+  const command = env.npm_command ?? '';
+  // For a git URL, pnpm runs `npm install` in a clone and then only `prepack`. `npm pack` runs `prepare` next.
+  if (env.npm_lifecycle_event === 'prepack') return !['pack', 'publish'].includes(command);
+  // `npm ci`, `npm install` and `npx synod` in a checkout run `prepare` too, and need nothing from it.
+  return !isOwnProject || isGlobal || !['ci', 'install', 'exec'].includes(command);
 }
 
 /**
