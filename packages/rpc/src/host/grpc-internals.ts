@@ -1,9 +1,9 @@
 import { connect } from 'node:http2';
 import { Server as SocketServer } from 'node:net';
-import { duplexPair } from 'node:stream';
 import { logVerbosity, Server, ServerCredentials, setLogVerbosity } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { http2StreamOf } from '../stream/layers.js';
+import { streamPair } from '../stream/stream-pair.js';
 import { watchCalls } from './call-watch.js';
 
 /** The HTTP/2 servers behind a gRPC server, from a private field; empty if grpc-js keeps them elsewhere. */
@@ -29,7 +29,7 @@ export async function checkGrpcInternals(): Promise<void> {
   const path = '/synod.Check/Check';
   const same = (bytes: Buffer): Buffer => bytes;
   server.register(path, () => {}, same, same, 'unary');
-  const [near, far] = duplexPair();
+  const [near, far] = streamPair();
   server.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection(far);
   const hasListeners = listenersOf(server).length > 0;
   const session = connect('http://localhost', { createConnection: () => near }).on('error', () => {});
