@@ -111,12 +111,14 @@ describe('peers', () => {
         ...{ self: 'S2', cluster: 'test', fingerprint: 'counter', peers: new Map([['S1', S1.server.address]]) },
         codec: { encode: () => new Uint8Array(), decode: () => 0 },
         tls: given,
+        // A dial that is given up on a busy machine would be logged as a second refusal.
+        limits: { handshakeMs: 3_600_000 },
         report: ({ kind, message }) => kind === 'link-refused' && resolve(message),
       });
       keep(links).start({ standing: { disk: 1n, incarnation: 1n, recovered: 0, earlier: [] } } as never);
     });
     expect(refusal).toMatch(reason);
-    expect(S1.lines('tls-refused').filter((line) => reason.test(line))).toHaveLength(1);
+    expect(S1.lines('tls-refused')).toEqual([expect.stringMatching(reason)]);
   });
 
   test("a dialer refuses another server's certificate at its peer's address", async () => {
