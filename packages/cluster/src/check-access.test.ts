@@ -14,6 +14,17 @@ test('an access section is read and written as it is, and is no part of the fing
   expect(fingerprint(cluster)).toBe(fingerprint(read(plain)));
 });
 
+test('clients and admins may be named by a URI or a long DNS name', () => {
+  const [uri, dns] = ['spiffe://example.org/ns/default/sa/alice', `${'a'.repeat(60)}.default.svc.cluster.local`];
+  for (const [admin, client] of [
+    [uri, dns],
+    [dns, uri],
+  ] as const) {
+    const { access } = read(`${secure}access: { admins: ['${admin}'], clients: { '${client}': {} } }`);
+    expect(access).toEqual({ admins: [admin], clients: { [client]: {} } });
+  }
+});
+
 test('an access section needs tls', () => {
   expect(() => read(`${plain}access: { admins: [ops] }`)).toThrow('cluster.yaml: access: needs tls');
 });
@@ -24,6 +35,8 @@ test.each([
   ['{ admins: [S1] }', 'access.admins[0]: "S1" is a server already: a name has one role'],
   ['{ peers: [a], clients: { a: {} } }', 'access.clients.a: "a" is a server already'],
   ['{ admins: [a], clients: { a: {} } }', 'access.clients.a: "a" is an admin already'],
+  ['{ admins: [a/b] }', '"a/b" is not a name or a URI'],
+  ['{ peers: ["spiffe://a/b"] }', 'is not a name'],
   ['{ clients: [a] }', 'access.clients: is not a mapping, for example'],
   ['{ clients: { "*": {} } }', '"*" is not a name, for example alice'],
   ['{ clients: { a: { debits: [S1] } } }', 'access.clients.a: unknown key "debits"'],

@@ -10,6 +10,13 @@ export const maxServers = 99;
 // No control, format or surrogate characters, slashes or outer spaces; a letter or digit, so that `..` is no name.
 const namePattern = /^(?=.*[\p{L}\p{N}])(?!\s)[^\p{C}\p{Zl}\p{Zp}/\\]{1,64}(?<!\s)$/u;
 
+/** A name, or what a certificate may have in its place: a DNS name, which can be longer, or a URI. */
+const holderPattern = new RegExp(
+  `${namePattern.source}|^\\w[\\w.-]{64,252}$|^[A-Za-z][A-Za-z0-9+.-]*:[!-~]{1,2048}$`,
+  'u',
+);
+const publishedHolderPattern = '^([^/\\\\]{1,253}|[A-Za-z][A-Za-z0-9+.-]*:[!-~]+)$';
+
 /** Text that matches a pattern. `what` and `example` end the sentence `"…" is not …, for example …`. */
 function text(pattern: RegExp, what: string, example: string) {
   const complaint = ({ input }: { input?: unknown }) =>
@@ -126,10 +133,15 @@ const client = mapping({
 });
 
 export const accessSchema = mapping({
-  admins: list(name('ops'), '[ops]').optional().describe('Certificate names that may do everything'),
+  admins: list(
+    text(holderPattern, 'a name or a URI', 'ops').meta({ type: ['string', 'number'], pattern: publishedHolderPattern }),
+    '[ops]',
+  )
+    .optional()
+    .describe('Certificate names that may do everything'),
   peers: list(name('S4'), '[S4]').optional().describe('Replicas that may join although no admin has added them'),
   clients: z
-    .record(text(namePattern, 'a name', 'alice').meta({ pattern: '^[^/\\\\]{1,64}$' }), client, {
+    .record(text(holderPattern, 'a name', 'alice').meta({ pattern: publishedHolderPattern }), client, {
       error: (issue) =>
         issue.code === 'invalid_key' ? issue.issues[0]?.message : 'is not a mapping, for example {alice: {debit: [A]}}',
     })
