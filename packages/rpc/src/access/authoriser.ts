@@ -21,6 +21,13 @@ export interface AccessControl {
   readonly audit: Audit;
 }
 
+interface Identity {
+  readonly caller: Caller;
+  readonly role?: Role | undefined;
+  /** A second name in the certificate, which has another role than the first. */
+  readonly rival?: string;
+}
+
 const rolesFor: Readonly<Record<MethodRule, readonly Role['type'][]>> = {
   known: ['admin', 'peer', 'client'],
   peer: ['peer'],
@@ -57,7 +64,7 @@ export class Authoriser {
   /** Refuses a call before any of its messages reaches the service. */
   readonly watcher: CallWatcher = ({ path }, call) => {
     if (!this.#roleOf) return undefined;
-    return { arrived: () => this.#validate(callerOf(call), path) };
+    return { arrived: () => this.#validate(call, path) };
   };
 
   /** Returns what must run before the handler of a method, if anything. */
@@ -67,16 +74,32 @@ export class Authoriser {
     return rule === 'client' && this.#roleOf ? (call) => this.#restrict(call) : undefined;
   }
 
-  #validate(caller: Caller, path: string): SynodError | undefined {
-    const rule = ruleOf(path);
+  /**
+   * A certificate without a name of its own goes by the DNS name or URI that has a role. It has none if its names have
+   * different roles, and they never make it a peer.
+   */
+  #identify(call: object): Identity {
+    const caller = callerOf(call);
     const role = this.#roleOf?.(caller);
+    if (!caller.altNames) return { caller, role };
+    const matches = (role ? [] : caller.altNames)
+      .map((name) => ({ name, role: this.#roleOf?.({ name }) }))
+      .filter((match) => match.role && match.role.type !== 'peer');
+    const named = { ...caller, name: matches[0]?.name ?? caller.altNames[0] };
+    const rival = matches.find((match) => match.role !== matches[0]!.role);
+    return rival ? { caller: named, rival: rival.name } : { caller: named, role: role ?? matches[0]?.role };
+  }
+
+  #validate(call: object, path: string): SynodError | undefined {
+    const rule = ruleOf(path);
+    const identity = this.#identify(call);
+    const { caller, role } = identity;
     if (role && rolesFor[rule].includes(role.type)) return undefined;
-    return this.#deny(caller, `call ${methodIn(path)}: ${whyNot(rule, role, caller)}`);
+    return this.#deny(caller, `call ${methodIn(path)}: ${whyNot(rule, identity)}`);
   }
 
   #restrict(call: object): void {
-    const caller = callerOf(call);
-    const role = this.#roleOf?.(caller);
+    const { caller, role } = this.#identify(call);
     if (role?.type === 'admin') return;
     const allows = role?.type === 'client' ? role.allows : () => false;
     restrict(call, {
@@ -96,23 +119,29 @@ export class Authoriser {
   }
 
   #logAdminCall(call: { readonly request?: object }, method: string): void {
-    const caller = callerOf(call);
+    const { caller } = this.#identify(call);
     const fields = Object.entries(call.request ?? {}).filter(([field]) => loggedFields.has(field));
     const details = fields.length === 0 ? '' : ` with ${shorten(toJson(Object.fromEntries(fields)), 500)}`;
     this.#audit.adminCall(caller, method, `${nameOf(caller)} called ${method}${details}`);
   }
 }
 
-function whyNot(rule: MethodRule, role: Role | undefined, caller: Caller): string {
-  if (caller.name === undefined) return 'this server requires one';
+function whyNot(rule: MethodRule, { caller, role, rival }: Identity): string {
+  if (caller.name === undefined) {
+    return caller.altNames ? 'it needs a single common name, a DNS name or a URI' : 'this server requires one';
+  }
   if (role) return `it lacks the role ${rolesFor[rule].join(' or ')}`;
-  if (caller.serverNames)
-    return 'it is not a server of this cluster; an admin must add it, or access.peers must name it';
-  return (rule === 'peer' ? whyNotServer(caller) : undefined) ?? 'the access section does not name it';
+  if (rival !== undefined) return `its certificate also names ${JSON.stringify(rival)}, which has other rights`;
+  const unnamed = 'the access section does not name it';
+  const noMember = 'it is not a server of this cluster; an admin must add it, or access.peers must name it';
+  if (rule === 'peer') return whyNotServer(caller) ?? noMember;
+  // Many issuers give clients the `serverAuth` usage too.
+  return rule === 'known' && caller.serverNames ? `${unnamed}, and ${noMember}` : unnamed;
 }
 
-function nameOf({ name }: Caller): string {
-  return name === undefined ? 'a caller without a certificate' : JSON.stringify(name);
+function nameOf({ name, altNames }: Caller): string {
+  if (name !== undefined) return JSON.stringify(shorten(name, 256));
+  return altNames ? 'a caller whose certificate has no name' : 'a caller without a certificate';
 }
 
 /** `/synod.admin.v1.AdminService/Replace` becomes `AdminService/Replace`. */

@@ -2,6 +2,7 @@ import type { Http2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { http2StreamOf } from '../stream/layers.js';
+import { fieldsOf } from '../tls/certificate-fields.js';
 import { holderOf, type Holder } from '../tls/certificate.js';
 
 /** The other end of a call. It has a name only if it has shown a certificate that the CA has signed. */
@@ -23,7 +24,8 @@ export function callerOf(call: object): Caller {
   let caller = callers.get(session);
   if (!caller) {
     const socket = session.socket as TLSSocket;
-    const holder = socket.authorized ? holderOf(socket.getPeerCertificate()) : { name: undefined };
+    const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+    const holder = certificate ? holderOf(fieldsOf(certificate)) : { name: undefined };
     callers.set(session, (caller = { ...holder, address: addressOf(socket) }));
   }
   return caller;

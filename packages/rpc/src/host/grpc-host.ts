@@ -86,9 +86,13 @@ export class GrpcHost {
     this.setServing(true);
   }
 
-  /** Rejects with `SynodError` `config`, naming the address, when it cannot be had; also if grpc-js is incompatible. */
+  /**
+   * Rejects with `SynodError` `config`, naming the address, when it cannot be had; also if grpc-js is incompatible, or
+   * if a handshake with the certificates fails.
+   */
   static async listen(options: GrpcHostOptions): Promise<GrpcHost> {
     await checkGrpcInternals();
+    await options.tls?.verified;
     const limits = { ...defaultLimits, ...options.limits };
     const host = new GrpcHost(options, limits);
     host.#port = await bind(host.#server, options.address).catch((error: unknown) => {

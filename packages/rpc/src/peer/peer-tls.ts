@@ -30,7 +30,7 @@ export function authenticated(call: object, { tls, refusals }: PeerTlsOptions, g
   if (tls === undefined) return greet;
   const caller = callerOf(call);
   return (stream, hello) => {
-    const isAnonymous = caller.name === undefined && !caller.serverNames;
+    const isAnonymous = caller.name === undefined && !caller.altNames;
     const problem = isAnonymous ? 'it has shown no named certificate' : whyNotServer(caller, hello.from);
     if (problem === undefined) return greet(stream, hello);
     const reason = `not accepted as a peer: ${problem}`;

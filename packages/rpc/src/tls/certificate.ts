@@ -1,30 +1,42 @@
-import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
-import { SynodError } from '@synod/kernel';
 
-/** The extended key usages of TLS. */
-export const usages = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
+const serverAuth = '1.3.6.1.5.5.7.3.1';
 
 /** The organizational unit of a certificate that clients accept as a server's at any address. */
 export const serverUnit = 'Synod server';
 
 /** Who holds a certificate. */
 export interface Holder {
-  /** The common name, or for a server without one its first DNS name. */
+  /** The only common name, or else the first DNS name of a certificate that lists the `serverAuth` usage. */
   readonly name: string | undefined;
-  /** The DNS names. Absent unless the certificate has the `serverAuth` usage, so a client's has none. */
+  /** The DNS names. Absent if the certificate's extended key usage excludes `serverAuth`, so a client's has none. */
   readonly serverNames?: readonly string[];
+  /** The DNS names and URIs of a certificate without a `name`. Absent if there is a name, or no certificate. */
+  readonly altNames?: readonly string[];
 }
 
 /** Reads the names in a certificate. */
-export function holderOf({ subject, subjectaltname = '', ext_key_usage = [] }: PeerCertificate): Holder {
-  // A subject with several common names has an array here, and names nobody.
-  const common: unknown = (subject as PeerCertificate['subject'] | undefined)?.CN;
-  const name = typeof common === 'string' ? common : undefined;
-  if (!ext_key_usage.includes(usages.serverAuth)) return { name };
-  // Node escapes commas inside a name.
-  const serverNames = subjectaltname.split(', ').flatMap((entry) => (entry.startsWith('DNS:') ? [entry.slice(4)] : []));
-  return { name: name ?? serverNames[0], serverNames };
+export function holderOf({ subject, subjectaltname = '', ext_key_usage: usages }: PeerCertificate): Holder {
+  const dnsNames = altNamesOf(subjectaltname, 'DNS:');
+  const isServer = usages?.includes(serverAuth);
+  // Several common names, an array here, name nobody: an issuer may have checked only one of them.
+  const common: unknown = subject.CN;
+  const name = (typeof common === 'string' && common) || (isServer ? dnsNames[0] : undefined);
+  // A certificate without the extension may be used for any purpose (RFC 5280, 4.2.1.12).
+  const holder = { name, ...((isServer ?? true) && { serverNames: dnsNames }) };
+  if (name !== undefined) return holder;
+  // Only a URI has a colon, so a name of one type cannot pass for one of the other.
+  const uris = altNamesOf(subjectaltname, 'URI:').filter((uri) => uri.includes(':'));
+  return { ...holder, altNames: [...dnsNames.filter((dns) => !dns.includes(':')), ...uris] };
+}
+
+/** Node writes a name with special characters as a JSON string, in which commas are escaped. */
+function altNamesOf(list: string, prefix: string): string[] {
+  return list
+    .split(', ')
+    .filter((entry) => entry.startsWith(prefix))
+    .map((entry) => entry.slice(prefix.length))
+    .map((name) => (name.startsWith('"') ? (JSON.parse(name) as string) : name));
 }
 
 /** Whether a certificate is a server's and has this id as its common name or as a DNS name. Wildcards never match. */
@@ -41,7 +53,8 @@ export function whyNotServer(holder: Holder, id?: string): string | undefined {
 }
 
 /** A certificate, for messages. */
-export function describe({ name }: Holder): string {
+export function describe(holder: Holder): string {
+  const name = holder.name ?? holder.altNames?.[0];
   return name === undefined ? 'the certificate' : `the certificate of ${JSON.stringify(name.slice(0, 64))}`;
 }
 
@@ -63,19 +76,12 @@ export function whyUntrusted(verdict: unknown, certificate: PeerCertificate, ver
   if (code === 'INVALID_PURPOSE') {
     return `${subject} lacks a key usage: servers need serverAuth and clientAuth, clients need clientAuth`;
   }
-  return /ISSUER|SELF_SIGNED|SIGNATURE/.test(code)
+  return isUnknownIssuer(code)
     ? `${subject} is not signed by a CA that ${verifier} trusts`
     : `${subject} is not valid (${code})`;
 }
 
-/** All certificates in a PEM text, at least one. Throws `SynodError` `config`, which names `field`. */
-export function parseCertificates(pem: string, field: string): [X509Certificate, ...X509Certificate[]] {
-  const blocks = pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith('-----BEGIN CERTIFICATE-----'));
-  try {
-    const [first, ...rest] = blocks.map((block) => new X509Certificate(block));
-    if (first) return [first, ...rest];
-  } catch (cause) {
-    throw new SynodError('config', `${field}: a certificate is damaged or incomplete`, { cause });
-  }
-  throw new SynodError('config', `${field}: expected PEM text with -----BEGIN CERTIFICATE-----`);
+/** Whether OpenSSL's verdict says that a certificate does not lead to a trusted root. */
+export function isUnknownIssuer(verdict: string | undefined): boolean {
+  return /ISSUER|SELF_SIGNED|SIGNATURE/.test(verdict ?? '');
 }

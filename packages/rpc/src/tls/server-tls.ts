@@ -1,9 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
 import { SynodError, type EventLevel, type NodeId } from '@synod/kernel';
-import { describe, holderOf, usages, whyNotServer, whyOutOfDate } from './certificate.js';
+import { fieldsOf } from './certificate-fields.js';
+import { describe, holderOf, isUnknownIssuer, whyNotServer, whyOutOfDate, whyUntrusted } from './certificate.js';
+import { trialHandshake } from './handshake.js';
 import { loadTls, type LoadedTls, type TlsCertificates, type TlsSource } from './tls-source.js';
 
-/** The certificates of a server. `cert` names its id and has the usages `serverAuth` and `clientAuth`. */
+/** The certificates of a server. `cert` names its id and allows the usages `serverAuth` and `clientAuth`. */
 export interface ServerCertificates extends TlsCertificates {
   readonly cert: string | Uint8Array;
   readonly key: string | Uint8Array;
@@ -22,26 +24,35 @@ const pollMs = 1_000;
 
 /** A server's certificates for listening and dialling: checked, reloaded, and watched for their expiry. */
 export class ServerTls implements TlsSource {
+  /** Resolves after a trial handshake with the first certificates, or rejects with `SynodError` `config`. */
+  readonly verified: Promise<void>;
   readonly #read: () => ServerCertificates;
   readonly #id: NodeId;
   readonly #report: TlsReport;
   readonly #timer: NodeJS.Timeout;
   #loaded: LoadedTls;
+  #polled: Promise<void>;
+  #isClosed = false;
   #isOptional: boolean;
   #problem: string | undefined;
   #warned: { readonly message: string; readonly at: number } | undefined;
 
-  /** Throws `SynodError` `config` if the server cannot run with these certificates. */
+  /** Throws `SynodError` `config` if the certificates are unreadable, out of date or not this server's. */
   constructor(options: ServerTlsOptions, id: NodeId, report: TlsReport) {
     this.#read = typeof options === 'function' ? options : () => options;
     this.#id = id;
-    this.#report = report;
+    this.#report = (...event) => {
+      if (!this.#isClosed) report(...event);
+    };
     const given = this.#read();
-    this.#loaded = this.#checked(loadTls(given));
+    this.#loaded = loadTls(given);
+    this.#checkOwner(this.#loaded);
+    checkDates(this.#loaded);
     this.#isOptional = isOptional(given);
-    if (!pathOf(this.#loaded)) report('warn', 'tls-untrusted', `${unsigned}; peers with this CA will refuse it`);
+    this.verified = this.#verifyFirst();
+    this.#polled = this.verified.catch(() => {});
     this.#warnOfExpiry();
-    this.#timer = setInterval(() => this.poll(), pollMs).unref();
+    this.#timer = setInterval(() => void this.poll(), pollMs).unref();
   }
 
   get requiresClientCertificate(): boolean {
@@ -52,10 +63,28 @@ export class ServerTls implements TlsSource {
     return this.#loaded;
   }
 
-  /** Takes up changed certificates, unless they are unusable. Runs once a second. */
-  poll(): void {
+  /** Takes up changed certificates after a trial handshake, unless they are unusable. Runs once a second. */
+  poll(): Promise<void> {
+    this.#polled = this.#polled.then(() => this.#poll());
+    return this.#polled;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearInterval(this.#timer);
+  }
+
+  async #verifyFirst(): Promise<void> {
+    const verdict = await trialHandshake(this.#loaded);
+    if (verdict === undefined) return;
+    // Clients may have another CA than the server, and then `ca` need not hold the server's own root.
+    if (!isUnknownIssuer(verdict)) throw refusal(verdict, this.#loaded);
+    this.#report('warn', 'tls-untrusted', `${unsigned}; peers with this CA will refuse it`);
+  }
+
+  async #poll(): Promise<void> {
     try {
-      this.#reload();
+      await this.#reload();
       this.#problem = undefined;
     } catch (error) {
       const problem = error instanceof Error ? error.message : String(error);
@@ -66,45 +95,40 @@ export class ServerTls implements TlsSource {
     this.#warnOfExpiry();
   }
 
-  close(): void {
-    clearInterval(this.#timer);
-  }
-
-  #reload(): void {
+  async #reload(): Promise<void> {
     const given = this.#read();
     const next = loadTls(given, this.#loaded);
     this.#isOptional = isOptional(given);
     if (next === this.#loaded) return;
-    if (!pathOf(next) && pathOf(this.#loaded)) throw new SynodError('config', unsigned);
-    this.#loaded = this.#checked(next);
+    this.#checkOwner(next);
+    const isSameCertificate = next.pem.cert === this.#loaded.pem.cert;
+    if (!isSameCertificate) checkDates(next);
+    const verdict = await trialHandshake(next);
+    if (verdict !== undefined) {
+      // A fault that the files in use share is no reason to keep them: an expired CA is replaced in steps.
+      const present = await trialHandshake(this.#loaded);
+      const isShared = isUnknownIssuer(verdict) ? isUnknownIssuer(present) : isSameCertificate && verdict === present;
+      if (!isShared) throw refusal(verdict, next);
+    }
+    this.#loaded = next;
     const until = new Date(next.chain[0]!.validTo).toISOString();
     this.#report('info', 'tls-reloaded', `reloaded the certificates; this server's is valid until ${until}`);
   }
 
-  #checked(loaded: LoadedTls): LoadedTls {
-    const [own] = loaded.chain;
-    if (!own) throw new SynodError('config', 'tls.cert: is missing: a server needs cert and key');
-    const legacy = own.toLegacyObject();
-    const holder = holderOf(legacy);
-    const outOfDate = whyOutOfDate(own.validFrom, own.validTo);
-    const canDial = legacy.ext_key_usage?.includes(usages.clientAuth);
-    const problem =
-      whyNotServer(holder, this.#id) ??
-      (outOfDate && `${describe(holder)} ${outOfDate}; issue a new one, for example with synod certs --renew`) ??
-      (canDial ? undefined : `${describe(holder)} lacks the clientAuth usage, which a server needs to dial its peers`);
+  #checkOwner({ chain: [own] }: LoadedTls): void {
+    const problem = own ? whyNotServer(holderOf(fieldsOf(own)), this.#id) : 'is missing: a server needs cert and key';
     if (problem !== undefined) throw new SynodError('config', `tls.cert: ${problem}`);
-    return loaded;
   }
 
   /** Once a day in the last 30 days. Short-lived certificates are usually renewed before their last quarter. */
   #warnOfExpiry(): void {
     const now = Date.now();
-    const [due] = (pathOf(this.#loaded) ?? this.#loaded.chain)
+    const [due] = pathOf(this.#loaded)
       .map((certificate) => ({ certificate, end: Date.parse(certificate.validTo) }))
       .filter(({ certificate, end }) => end - now < Math.min(30 * dayMs, (end - Date.parse(certificate.validFrom)) / 4))
       .sort((a, b) => a.end - b.end);
     if (!due) return;
-    const subject = describe(holderOf(due.certificate.toLegacyObject()));
+    const subject = describe(holderOf(fieldsOf(due.certificate)));
     const date = new Date(due.end).toISOString();
     const hasExpired = now > due.end;
     const message = hasExpired
@@ -118,16 +142,31 @@ export class ServerTls implements TlsSource {
 
 const unsigned = 'tls.cert: does not lead to a root certificate in tls.ca';
 
+function refusal(verdict: string, { chain }: LoadedTls): SynodError {
+  if (isUnknownIssuer(verdict)) return new SynodError('config', unsigned);
+  return new SynodError('config', `tls.cert: ${whyUntrusted(verdict, fieldsOf(chain[0]!), 'this server')}`);
+}
+
+/** A handshake yields a single verdict, and one about the issuer could hide that the certificate has expired. */
+function checkDates({ chain }: LoadedTls): void {
+  const own = fieldsOf(chain[0]!);
+  const problem = whyOutOfDate(own.valid_from, own.valid_to);
+  if (problem === undefined) return;
+  const advice = 'issue a new one, for example with synod certs --renew';
+  throw new SynodError('config', `tls.cert: ${describe(holderOf(own))} ${problem}; ${advice}`);
+}
+
 function isOptional({ clientCertificate = 'required' }: ServerCertificates): boolean {
   if (['required', 'optional'].includes(clientCertificate)) return clientCertificate === 'optional';
   throw new SynodError('config', 'tls.clientCertificate: must be required or optional');
 }
 
-const paths = new WeakMap<LoadedTls, X509Certificate[] | undefined>();
+const paths = new WeakMap<LoadedTls, X509Certificate[]>();
 
-/** The certificates from a server's own to its root; undefined if there is no such path. Only for diagnosis. */
-function pathOf(loaded: LoadedTls): X509Certificate[] | undefined {
-  if (paths.has(loaded)) return paths.get(loaded);
+/** The certificates from a server's own towards its root, for the warning of their expiry. */
+function pathOf(loaded: LoadedTls): X509Certificate[] {
+  const known = paths.get(loaded);
+  if (known) return known;
   const { chain, roots } = loaded;
   // Of a CA that was renewed with the same key, the latest certificate counts.
   const issuers = [...roots, ...chain].sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
@@ -138,6 +177,6 @@ function pathOf(loaded: LoadedTls): X509Certificate[] | undefined {
     path.push(last);
     next = issuers.find((issuer) => last.checkIssued(issuer) && last.verify(issuer.publicKey));
   }
-  paths.set(loaded, next && roots.includes(next) ? path : undefined);
-  return paths.get(loaded);
+  paths.set(loaded, path);
+  return path;
 }

@@ -1,12 +1,12 @@
-import { constants } from 'node:crypto';
 import { createServer as createHttp2Server, type ServerHttp2Session } from 'node:http2';
 import type { Server as Listener, Socket } from 'node:net';
-import { createServer, type Server, type TLSSocket } from 'node:tls';
+import type { Server, TLSSocket } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { toStatus } from '../errors/wire-errors.js';
 import { addressOf } from '../host/caller.js';
 import { whyUntrusted } from './certificate.js';
+import { tlsServer } from './handshake.js';
 import type { RefusalLog } from './refusal-log.js';
 import type { ServerTls } from './server-tls.js';
 import type { LoadedTls } from './tls-source.js';
@@ -86,15 +86,8 @@ export class TlsAcceptor {
     this.#handshaker.server.emit('connection', socket);
   }
 
-  #serverFor({ pem }: LoadedTls): Server {
-    const server = createServer({
-      ...pem,
-      minVersion: 'TLSv1.2',
-      ALPNProtocols: ['h2'],
-      requestCert: true,
-      rejectUnauthorized: false, // `#admit` reads the verdict
-      secureOptions: constants.SSL_OP_NO_TICKET, // a resumed session would skip the check of the certificate
-    });
+  #serverFor(loaded: LoadedTls): Server {
+    const server = tlsServer(loaded);
     server.on('secureConnection', (socket) => this.#admit(socket));
     server.on('tlsClientError', ({ reason }: Error & { reason?: string }, socket) => {
       const address = this.#addresses.get((socket as TLSSocket & { _parent?: object })._parent ?? socket);
@@ -117,10 +110,9 @@ export class TlsAcceptor {
   }
 
   #problemWith(socket: TLSSocket): string | undefined {
-    if (socket.authorized) return undefined;
     const certificate = socket.getPeerCertificate();
-    if ((certificate as Partial<typeof certificate> | null)?.raw) {
-      return whyUntrusted(socket.authorizationError, certificate, 'the server');
+    if ('raw' in certificate) {
+      return socket.authorized ? undefined : whyUntrusted(socket.authorizationError, certificate, 'the server');
     }
     return this.#tls.requiresClientCertificate ? 'the server requires a client certificate, but got none' : undefined;
   }

@@ -1,7 +1,8 @@
 import { isIP, type Socket } from 'node:net';
-import { checkServerIdentity, connect, type PeerCertificate, type TLSSocket } from 'node:tls';
+import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { CallCredentials, ChannelCredentials, type experimental } from '@grpc/grpc-js';
 import { describe, holderOf, namesServer, serverUnit, whyNotServer, whyUntrusted } from './certificate.js';
+import { tlsClient } from './handshake.js';
 import type { TlsSource } from './tls-source.js';
 
 /** Returns why a certificate that the CA has signed is not that of the wanted server. */
@@ -13,7 +14,7 @@ const handshakeMs = 10_000;
 export function whyNotServerAt(certificate: PeerCertificate, host: string, id: string | undefined): string | undefined {
   const holder = holderOf(certificate);
   if (!holder.serverNames) return whyNotServer(holder);
-  const units: unknown[] = [(certificate.subject as PeerCertificate['subject'] | undefined)?.OU].flat();
+  const units: unknown[] = [certificate.subject.OU].flat();
   if (units.includes(serverUnit) || (id !== undefined && namesServer(holder, id))) return undefined;
   if (!checkServerIdentity(host, certificate)) return undefined;
   return `${describe(holder)} does not name the host ${host}${id === undefined ? '' : ` or the server ${id}`}`;
@@ -75,15 +76,7 @@ export class TlsCredentials extends ChannelCredentials {
   #handshake(plain: Socket): Promise<TLSSocket> {
     const host = this.#host;
     return new Promise((resolve, reject) => {
-      const socket = connect({
-        socket: plain,
-        secureContext: this.#source.current().context,
-        servername: isIP(host) ? undefined : host,
-        ALPNProtocols: ['h2'],
-        // The verdict is read below, before anything is sent, where the certificate is still at hand for the message.
-        rejectUnauthorized: false,
-        checkServerIdentity: () => undefined,
-      });
+      const socket = tlsClient(this.#source.current(), { socket: plain, servername: isIP(host) ? undefined : host });
       let isSettled = false;
       const settle = (error?: Error, failure?: string): void => {
         if (isSettled) return;

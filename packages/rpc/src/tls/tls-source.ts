@@ -1,7 +1,6 @@
-import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
-import { createSecureContext, type SecureContext } from 'node:tls';
+import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { SynodError } from '@synod/kernel';
-import { parseCertificates } from './certificate.js';
 
 /** The certificates of one end of a connection. Each is PEM, as text or bytes, and not a path. */
 export interface TlsCertificates {
@@ -50,10 +49,20 @@ export function loadTls(given: TlsCertificates, previous?: LoadedTls): LoadedTls
   }
   try {
     const pem = { ca, cert, key };
-    return { pem, roots, chain, context: createSecureContext({ ...pem, minVersion: 'TLSv1.2' }) };
+    return { pem, roots, chain, context: createSecureContext(contextOptions(pem)) };
   } catch (cause) {
     throw new SynodError('config', `tls: OpenSSL refuses the certificates: ${(cause as Error).message}`, { cause });
   }
+}
+
+/** What OpenSSL is given: only the certificates that `loadTls` has read, because it ignores all after a damaged block. */
+export function contextOptions({ ca, cert, key }: LoadedTls['pem']): SecureContextOptions {
+  return {
+    ca: certificatesIn(ca).join('\n'),
+    cert: cert && certificatesIn(cert).join('\n'),
+    key: key && tidy(key),
+    minVersion: 'TLSv1.2',
+  };
 }
 
 const sources = new WeakMap<TlsOptions, TlsSource>();
@@ -93,12 +102,35 @@ function textOf(value: unknown, field: string): string | undefined {
   throw new SynodError('config', `tls.${field}: must be PEM as text or bytes, got ${typeof value}`);
 }
 
+/** Puts each PEM marker at the start of a line. Files that are joined without a final newline have two on one line. */
+function tidy(pem: string): string {
+  return pem.replace(/(-----END [A-Z0-9 ]+-----)(?=.)/g, '$1\n').replace(/^[ \t\uFEFF]+/gm, '');
+}
+
+function certificatesIn(pem: string): string[] {
+  return tidy(pem)
+    .split(/^(?=-----BEGIN )/m)
+    .filter((block) => /^-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----/.test(block));
+}
+
+/** Returns at least one certificate. Throws `SynodError` `config`, which names `field`. */
+function parseCertificates(pem: string, field: string): X509Certificate[] {
+  const blocks = certificatesIn(pem);
+  if (blocks.length === 0)
+    throw new SynodError('config', `${field}: expected PEM text with -----BEGIN CERTIFICATE-----`);
+  try {
+    return blocks.map((block) => new X509Certificate(block));
+  } catch (cause) {
+    throw new SynodError('config', `${field}: a certificate is damaged or incomplete`, { cause });
+  }
+}
+
 function parseKey(pem: string): KeyObject {
   const problem = 'tls.key: expected a complete private key in PEM, without a passphrase';
   // OpenSSL would ask for the passphrase on the terminal.
-  if (/ENCRYPTED/.test(pem)) throw new SynodError('config', problem);
+  if (/BEGIN ENCRYPTED|Proc-Type:.*ENCRYPTED/.test(pem)) throw new SynodError('config', problem);
   try {
-    return createPrivateKey(pem);
+    return createPrivateKey(tidy(pem));
   } catch {
     throw new SynodError('config', problem);
   }

@@ -34,7 +34,7 @@ export class AuditLog implements Audit {
     for (const [caller, denials] of this.#denials) {
       if (denials <= linesPerPeriod) continue;
       const count = String(denials - linesPerPeriod);
-      const who = caller === '' ? 'callers without a certificate' : JSON.stringify(caller);
+      const who = caller === '' ? 'callers without a name' : JSON.stringify(caller);
       this.#events.add('warn', 'access-denied', `denied ${count} more requests of ${who}`, { caller, count });
     }
     this.#denials.clear();
