@@ -1,5 +1,14 @@
-import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { generateKeyPairSync, webcrypto, X509Certificate } from 'node:crypto';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -48,6 +57,29 @@ describe('synod certs', () => {
     const [old, renewed] = [new X509Certificate(before.cert), parsed('b', 'S1.pem')];
     expect(renewed.subjectAltName).toBe(old.subjectAltName);
     expect(Date.parse(renewed.validTo)).toBeGreaterThan(Date.parse(old.validTo));
+  });
+
+  test("renews another issuer's certificate without an extended key usage, with its Ed25519 CA", async () => {
+    await import('reflect-metadata');
+    const x509 = await import('@peculiar/x509');
+    const { privateKey, publicKey } = generateKeyPairSync('ed25519');
+    const pkcs8 = privateKey.export({ type: 'pkcs8', format: 'der' });
+    const common = {
+      issuer: 'CN=ca',
+      publicKey: new x509.PublicKey(new Uint8Array(publicKey.export({ type: 'spki', format: 'der' }))),
+      signingKey: await webcrypto.subtle.importKey('pkcs8', pkcs8, 'Ed25519', false, ['sign']),
+    };
+    const write = async (name: string, extension: InstanceType<typeof x509.Extension>) => {
+      const content = { ...common, subject: `CN=${name}`, extensions: [extension] };
+      writeFileSync(at('e', `${name}.pem`), (await x509.X509CertificateGenerator.create(content)).toString('pem'));
+    };
+    mkdirSync(at('e'));
+    writeFileSync(at('e', 'ca.key'), privateKey.export({ type: 'pkcs8', format: 'pem' }));
+    await write('ca', new x509.BasicConstraintsExtension(true));
+    await write('S1', new x509.SubjectAlternativeNameExtension([{ type: 'dns', value: 'db.test' }]));
+    expect(await certs('e', '--renew', 'S1')).toMatchObject({ code: 0 });
+    const renewed = parsed('e', 'S1.pem');
+    expect([renewed.verify(publicKey), renewed.checkHost('db.test')]).toEqual([true, 'db.test']);
   });
 
   test.each([[[]], [['../S1']], [['ca']], [['S1', '--client', 's1']], [['S1', '--host', 'a:1']], [['S1', '--renew']]])(

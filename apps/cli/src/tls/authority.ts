@@ -18,6 +18,10 @@ const caDays = 3650;
 /** Certificates are valid from an hour ago, for machines whose clocks are behind. */
 const skewMs = 3_600_000;
 const curves: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' };
+const algorithms: Readonly<Record<string, { name: string; hash?: string }>> = {
+  rsa: { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
+  ed25519: { name: 'Ed25519' },
+};
 
 /** The server or client that a certificate is issued to. */
 export interface Subject {
@@ -96,13 +100,15 @@ export class Authority {
   }
 }
 
-/** The DNS names and IP addresses in a server's certificate; undefined for a client's. */
-export function hostsIn(pem: string): string[] | undefined {
+/** The DNS names and IP addresses in a certificate, and its role. Without an extended key usage it has either role. */
+export function readIssued(pem: string): { hosts: string[]; role?: 'server' | 'client' } {
   const certificate = new x509.X509Certificate(new Uint8Array(new X509Certificate(pem).raw));
   const usages = certificate.getExtension(x509.ExtendedKeyUsageExtension)?.usages;
-  if (!usages?.includes(x509.ExtendedKeyUsage.serverAuth)) return undefined;
   const names = certificate.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
-  return names.filter(({ type }) => type === 'dns' || type === 'ip').map(({ value }) => value);
+  return {
+    hosts: names.filter(({ type }) => type === 'dns' || type === 'ip').map(({ value }) => value),
+    role: usages && (usages.includes(x509.ExtendedKeyUsage.serverAuth) ? 'server' : 'client'),
+  };
 }
 
 /** Values are given with their type, or the library would interpret quotes and a leading `#`. */
@@ -124,11 +130,12 @@ function publicKeyOf(key: string): x509.PublicKey {
 
 async function signerOf(key: KeyObject) {
   const namedCurve = curves[key.asymmetricKeyDetails?.namedCurve ?? ''];
-  if (!namedCurve && key.asymmetricKeyType !== 'rsa') throw new SynodError('config', 'ca.key must be an RSA or EC key');
-  const signingAlgorithm = {
-    ...(namedCurve ? { name: 'ECDSA', namedCurve } : { name: 'RSASSA-PKCS1-v1_5' }),
-    hash: 'SHA-256',
-  };
+  const signingAlgorithm = namedCurve
+    ? { name: 'ECDSA', namedCurve, hash: 'SHA-256' }
+    : algorithms[key.asymmetricKeyType ?? ''];
+  if (!signingAlgorithm) {
+    throw new SynodError('config', 'ca.key must be an RSA or Ed25519 key, or an EC key on P-256, P-384 or P-521');
+  }
   const bytes = key.export({ type: 'pkcs8', format: 'der' });
   const signingKey = await webcrypto.subtle.importKey('pkcs8', bytes, signingAlgorithm, false, ['sign']);
   return { signingKey, signingAlgorithm };

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { checkCluster, quote } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
-import { Authority, hostsIn, newCa, newKey, type Subject } from './authority.js';
+import { Authority, newCa, newKey, readIssued, type Subject } from './authority.js';
 
 /** What `writeCertificates` is to issue. */
 export interface CertificateOrder {
@@ -58,16 +58,16 @@ export async function writeCertificates({ directory, subjects, days, renew }: Ce
         `${old === undefined ? keyPath : path} exists already; synod certs --renew renews it`,
       );
     }
-    const oldHosts = old === undefined ? undefined : await parsing(path, () => hostsIn(old));
+    const issued = old === undefined ? undefined : await parsing(path, () => readIssued(old));
     const role = subject.hosts ? 'server' : 'client';
-    if (old !== undefined && !oldHosts !== !subject.hosts) {
+    if ((issued?.role ?? role) !== role) {
       throw new SynodError(
         'config',
         `${path} is not the certificate of a ${role}; remove it and its key to change that`,
       );
     }
     const key = oldKey ?? newKey();
-    const hosts = hostsOf(subject, subjects, oldHosts);
+    const hosts = hostsOf(subject, subjects, issued?.hosts);
     const { pem, notAfter } = await parsing(keyPath, () => authority.issue({ ...subject, hosts }, key, days));
     if (oldKey === undefined) files.push({ path: keyPath, text: key, kind: 'key' });
     files.push({ path, text: pem, kind: old === undefined ? 'certificate' : 'renewal' });
@@ -115,7 +115,8 @@ async function readIfPresent(path: string): Promise<string | undefined> {
   if (!existsSync(path)) return undefined;
   const text = await readFile(path, 'utf8');
   // OpenSSL would ask for the passphrase on the terminal.
-  if (text.includes('ENCRYPTED')) throw new SynodError('config', `${path} has a passphrase, which is not supported`);
+  if (/BEGIN ENCRYPTED|Proc-Type:.*ENCRYPTED/.test(text))
+    throw new SynodError('config', `${path} has a passphrase, which is not supported`);
   return text;
 }
 
