@@ -1,0 +1,61 @@
+// Runs the tests of TLS and certificates on other versions of Node, whose TLS code and OpenSSL differ.
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { describe, expect, test } from '@jest/globals';
+import { condaPrograms, hasMicromamba } from './conda.mjs';
+import { repository } from './shipped.mjs';
+import { testFilesOf } from './suites.mjs';
+
+const timeoutMs = 20 * 60_000;
+
+/** Each project's test files that make certificates, with the test CA or with `synod certs` and `synod init`. */
+const projects = ['apps', 'packages']
+  .flatMap((group) => readdirSync(join(repository, group)).map((name) => `${group}/${name}`))
+  .map((project) => ({
+    project,
+    files: testFilesOf(join(repository, project)).filter((file) =>
+      /\bTestCa\b|\bwriteCertificates?\b|'(certs|init)'/.test(readFileSync(join(repository, project, file), 'utf8')),
+    ),
+  }))
+  .filter(({ files }) => files.length > 0);
+
+/**
+ * @param {string} spec the Node to install
+ * @param {string} project
+ * @param {string[]} files
+ */
+function expectToPass(spec, project, files) {
+  const bin = condaPrograms(spec);
+  const args = [join(repository, 'tools', 'jest.mjs'), '--runInBand', '--runTestsByPath', ...files];
+  // With Nx's variables, the launcher would run a whole suite and overwrite its results.
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('NX_'));
+  const { status, stderr } = spawnSync(join(bin, 'node'), args, {
+    cwd: join(repository, project),
+    env: { ...Object.fromEntries(inherited), PATH: `${bin}${delimiter}${process.env.PATH}` },
+    encoding: 'utf8',
+    timeout: timeoutMs,
+  });
+  if (status !== 0) throw new Error(`the tests failed or crashed on ${spec}:\n${stderr}`);
+  expect(stderr).toContain(`Test Suites: ${files.length} passed`);
+}
+
+test('the tests of TLS are found', () => {
+  expect(projects.map(({ project }) => project)).toEqual(
+    expect.arrayContaining(['apps/cli', 'apps/kv-server', 'packages/kv', 'packages/rpc', 'packages/server']),
+  );
+});
+
+(hasMicromamba ? describe : describe.skip)('with a Node from conda-forge (needs micromamba)', () => {
+  test.each(projects)(
+    'the TLS tests of $project pass on the newest Node',
+    ({ project, files }) => expectToPass('nodejs', project, files),
+    timeoutMs,
+  );
+
+  test(
+    'servers start and use TLS on Node 22.4, which lacks some functions of Node 20.19',
+    () => expectToPass('nodejs=22.4', 'packages/server', ['src/tls.test.ts']),
+    timeoutMs,
+  );
+});
