@@ -25,10 +25,14 @@ export class OutputLog {
 
   /** Writes whole lines, each after the local time, with control characters escaped. */
   write(text: string): void {
+    this.writeVerbatim(escapeControls(text).replace(/.*\n/g, `${timeOf(new Date())} $&`));
+  }
+
+  /** Writes text as it is, for programs that parse it. */
+  writeVerbatim(text: string): void {
     if (this.#file === undefined) return;
-    const time = timeOf(new Date());
     try {
-      writeSync(this.#file, escapeControls(text).replace(/.*\n/g, `${time} $&`));
+      writeSync(this.#file, text);
     } catch (error) {
       this.close();
       tellMissing('cannot write to the output log', error);

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -46,9 +47,8 @@ test('what is shown is also in the log, as it is shown', async () => {
   screen.print('three');
   screen.print();
   screen.typed('PrintLog S1', false);
-  await screen.result('{}');
   screen.close();
-  expect(output.stdout).toBe('one\ntwo\nthree\n> PrintLog S1\n{}\n');
+  expect(output.stdout).toBe('one\ntwo\nthree\n> PrintLog S1\n');
   expect(logWithoutTimes(screen.path)).toBe(output.stdout);
   expect(output.stderr).toBe('');
 });
@@ -67,6 +67,16 @@ test('stdout is left to the result where that is JSON', async () => {
   await screen.result('{"sets":[]}');
   screen.close();
   expect(output).toEqual({ stdout: '{"sets":[]}\n', stderr: 'for people\n' });
+});
+
+test('the result stands in the log as on stdout, without a time before it', async () => {
+  const screen = open(true);
+  screen.print('for people');
+  await screen.result('{\n  "sets": []\n}');
+  screen.close();
+  const [first, ...result] = readFileSync(screen.path, 'utf8').split('\n');
+  expect(first).toMatch(/^[\d/]+ [\d:]+ for people$/);
+  expect(result.join('\n')).toBe(output.stdout);
 });
 
 test('progress is for terminals alone, never for a pipe or the log', () => {

@@ -40,7 +40,7 @@ export class Screen {
 
   /** The result that other programs read: stdout, and the log. Rejects with the system's error if it was not taken. */
   async result(text: string): Promise<void> {
-    this.#log.write(`${text}\n`);
+    this.#log.writeVerbatim(escapeControls(`${text}\n`));
     await writeOut(`${text}\n`);
   }
 
