@@ -32,6 +32,20 @@ export function namesTransfers({ cells }: CsvRecord): boolean {
     .some((role) => role === 'transaction' || role === 'from' || role === 'to');
 }
 
+/** Whether rows that are valid in the default order would mean something else under this header. */
+export function contradictsPositions({ cells }: CsvRecord): boolean {
+  const names = regroup(cells, false);
+  const found = names.map(roleOf);
+  const isSwapped = found[1] === 'to' || found[2] === 'from' || found[0] === 'amount' || found[3] === 'set';
+  return isSwapped || names.some(putsReceiverFirst);
+}
+
+/** Whether a column is called like `Transfer (to, from, amount)`. */
+function putsReceiverFirst(name: string): boolean {
+  const parts = /\(([^()]*)\)/.exec(name)?.[1]?.split(',').map(roleOf) ?? [];
+  return parts.length === 3 && (parts[0] === 'to' || parts[1] === 'from');
+}
+
 /** The columns of a file whose header changes their order or adds others. */
 export class Columns {
   /** By column; undefined: a column with an unknown name. It is ignored, like a note. */
@@ -52,11 +66,8 @@ export class Columns {
   static of({ line, cells }: CsvRecord, servers: Names, accounts: Names, problems: Problems): Columns | undefined {
     const names = regroup(cells, false);
     while (names.at(-1) === '') names.pop();
-    for (const name of names) {
-      const parts = /\(([^()]*)\)/.exec(name)?.[1]?.split(',').map(roleOf) ?? [];
-      if (parts.length === 3 && (parts[0] === 'to' || parts[1] === 'from')) {
-        problems.add(line, `${quote(name)} puts the receiver first: write transactions as (sender, receiver, amount)`);
-      }
+    for (const name of names.filter(putsReceiverFirst)) {
+      problems.add(line, `${quote(name)} puts the receiver first: write transactions as (sender, receiver, amount)`);
     }
     const found = names.map(roleOf);
     const count = (role: Role): number => found.filter((one) => one === role).length;

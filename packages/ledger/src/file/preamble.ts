@@ -1,6 +1,8 @@
 import { namesColumns, transferPattern } from './columns.js';
 import type { CsvRecord } from './csv.js';
 
+const wordBreak = /[^\p{L}\p{M}\p{N}_]+/u;
+
 /** The titles, comments and header above the first row of data. */
 export interface Preamble {
   /** The number of rows. */
@@ -21,6 +23,26 @@ export function isComment({ cells }: CsvRecord): boolean {
 /** One word, with or without a number: `Part 2`. */
 function isLabel(cell: string): boolean {
   return /^\p{L}+ ?\d*$/u.test(cell);
+}
+
+/**
+ * Whether a first row consists of words that cannot be a mistyped transfer. A header may mention names and numbers in
+ * remarks and above the live servers, as in `Step,Payment (e.g. S1 to S2),Up (any 3 of S1-S5)`.
+ */
+export function mayBeHeader(record: CsvRecord, isName: (word: string) => boolean): boolean {
+  const text = record.cells.join();
+  const parts = text.split(/[,;()[\]]/).flatMap((part) => part.trim() || []);
+  if (parts.length < 2 || /^[\s,]*\(/.test(text) || parts.some((part) => /^\d/.test(part) || isName(part)))
+    return false;
+  if (namesColumns(record)) return true;
+  const [set = '', ...others] = text.replace(/(?<=[^\s,] ?)[([][^()[\]]*[)\]]/g, '').split(',');
+  const transfer = others.length < 2 ? [set, ...others] : others.slice(0, Math.min(3, others.length - 1));
+  const namesIn = (cell: string): number => cell.split(wordBreak).filter(isName).length;
+  const withoutRanges = transfer.map((cell) => cell.replace(/\b\p{L}*\d+[-–]\p{L}*\d+\b/gu, '').trim());
+  const hasNumber = (cell: string): boolean => /\b\d+\b/.test(cell);
+  if (withoutRanges.some((cell) => hasNumber(cell) && !isLabel(cell))) return !/\d/.test(set) && namesIn(text) === 0;
+  const mentionsTwo = namesIn(withoutRanges.join()) > 1;
+  return !(withoutRanges.some((cell) => namesIn(cell) > 1) || (mentionsTwo && withoutRanges.some(hasNumber)));
 }
 
 /**
@@ -49,7 +71,7 @@ export function readPreamble(
         header = record;
         doubtful = undefined;
       } else {
-        const words = text.split(/[^\p{L}\p{M}\p{N}_]+/u);
+        const words = text.split(wordBreak);
         const mentionsName = holdsName || words.some(isName);
         const numbers = words.filter((word) => /^\d+$/.test(word)).length;
         if (transferPattern.test(text) || (mentionsName && numbers > 0 && cells.length > 1)) break;

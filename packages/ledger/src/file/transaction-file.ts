@@ -1,10 +1,10 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { AccountId } from '../transfer.js';
-import { Columns, namesTransfers, transferPattern } from './columns.js';
-import { readRecords } from './csv.js';
+import { Columns, contradictsPositions, namesTransfers, transferPattern } from './columns.js';
+import { readRecords, type CsvRecord } from './csv.js';
 import { CommandReader, menuCommands, type MenuCommand } from './menu-command.js';
 import { Names } from './names.js';
-import { isComment, readPreamble } from './preamble.js';
+import { isComment, mayBeHeader, readPreamble } from './preamble.js';
 import { Problems, refusal } from './problems.js';
 import { readSetRow } from './row.js';
 import { SetReader, type TransactionSet } from './set-reader.js';
@@ -37,10 +37,35 @@ export function readTransactionFile(text: string, options: TransactionFileOption
   const accounts = new Names('account', options.accounts.keys(), accountsAt(options));
   const everyName = [...options.servers, ...options.accounts.keys()];
   const commands = new CommandReader(options.commands ?? menuCommands, servers, accounts, everyName);
-  const sets = new SetReader(servers, accounts, problems);
-
   const isName = (word: string): boolean => servers.has(word) || accounts.has(word);
   const isCommandCell = (cell: string): boolean => commands.isCommand(cell);
+
+  const readSets = (rows: readonly CsvRecord[], columns: Columns | undefined, found: Problems): TransactionSet[] => {
+    const sets = new SetReader(servers, accounts, found);
+    for (const written of rows) {
+      const record = columns && !commands.isAll(written) ? columns.arrange(written, isCommandCell, found) : written;
+      if (record.cells.every((cell) => cell === '')) continue;
+      const isCommand = commands.recognises(record);
+      const row = isCommand ? commands.besides(record, found) : readSetRow(record, found);
+      if (row) sets.takeRow(row);
+      if (isCommand) sets.takeCommand(record.line, commands.read(record, found));
+    }
+    return sets.finish();
+  };
+
+  const readByPosition = (written: string): TransactionFile | undefined => {
+    const found = new Problems();
+    const [first, ...rest] = readRecords(written, found);
+    if (!first || commands.recognises(first) || !mayBeHeader(first, isName) || contradictsPositions(first))
+      return undefined;
+    const sets = readSets(
+      rest.filter((record) => !isComment(record)),
+      undefined,
+      found,
+    );
+    return found.isEmpty && sets.length > 0 ? { sets, notes: [positionNote(first)] } : undefined;
+  };
+
   const records = readRecords(text, problems);
   const { length, header } = readPreamble(records, isName, isCommandCell);
   const columns = header && Columns.of(header, servers, accounts, problems);
@@ -56,24 +81,23 @@ export function readTransactionFile(text: string, options: TransactionFileOption
     problems.throwIfAny();
     throw refusal(['the file contains no transactions: write rows such as 1,"(S1, S3, 45)","[S1, S2, S3]"']);
   }
-  for (const written of rows) {
-    const record = columns && !commands.isAll(written) ? columns.arrange(written, isCommandCell, problems) : written;
-    if (record.cells.every((cell) => cell === '')) continue;
-    const isCommand = commands.recognises(record);
-    const row = isCommand ? commands.besides(record, problems) : readSetRow(record, problems);
-    if (row) sets.takeRow(row);
-    if (isCommand) sets.takeCommand(record.line, commands.read(record, problems));
+  const sets = readSets(rows, columns, problems);
+  if (!problems.isEmpty) {
+    // A header may mislead, and a tab may be only a space. If every row is valid in the default order, that order holds.
+    const byPosition = readByPosition(text) ?? (text.includes('\t') && readByPosition(text.replaceAll('\t', ' ')));
+    if (byPosition) return byPosition;
   }
   problems.throwIfAny();
-  const file = { sets: sets.finish() };
   const heading =
     header ??
     records
       .slice(0, length)
       .findLast((record) => !isComment(record) && record.cells.filter((cell) => cell.trim() !== '').length >= 3);
-  if (!heading || namesTransfers(heading)) return file;
-  const note = `line ${heading.line}: unknown column names, read by position: set, sender, receiver, amount, live servers`;
-  return { ...file, notes: [note] };
+  return !heading || namesTransfers(heading) ? { sets } : { sets, notes: [positionNote(heading)] };
+}
+
+function positionNote({ line }: CsvRecord): string {
+  return `line ${line}: unknown column names, read by position: set, sender, receiver, amount, live servers`;
 }
 
 /** Where several accounts share a home, files written for one account per server name the server. */
