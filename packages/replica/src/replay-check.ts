@@ -38,7 +38,7 @@ export class ReplayCheck {
     else this.#recorded = new Map(JSON.parse(this.#note ?? '[]') as Throws);
   }
 
-  /** Throws `SynodError` `config` if the command throws although it first returned, or the reverse. */
+  /** Throws `SynodError` `config` if the command throws although it first returned. The reverse is a warning. */
   check(place: number, { threw, value }: Outcome): void {
     const [height, recorded] = [this.#height, this.#recorded];
     if (threw) this.#thrown.tell(height, value);
@@ -47,8 +47,10 @@ export class ReplayCheck {
     if (first === null && threw) this.#thrown.unverified(height, value);
     if (first !== null && recorded !== 'first' && threw !== (first !== undefined)) {
       const error = changedOutcome(height, place, first, { threw, value });
-      if (!this.#acceptsChanges) throw error;
-      this.#thrown.changed(height, error);
+      if (threw && !this.#acceptsChanges) throw error;
+      this.#thrown.changed(height, error, this.#acceptsChanges);
+      // `apply` may have skipped a command that a durable state includes. A later replay in full throws again.
+      if (!this.#acceptsChanges) this.#throws.push([place, first!]);
     }
     if (threw) this.#throws.push([place, first === undefined ? messageOf(value).slice(0, storedMessageLength) : first]);
   }
@@ -66,7 +68,9 @@ function changedOutcome(height: number, place: number, first: string | undefined
   const change = now.threw
     ? `returned when it was first applied, but threw on replay: ${messageOf(now.value)}`
     : `returned on replay, but threw when it was first applied: ${first}`;
-  const advice = 'Correct `apply` and start again, or set `acceptChangedOutcomes` if the change is intended';
+  const advice = now.threw
+    ? 'Correct `apply` and start again, or set `acceptChangedOutcomes` if the change is intended'
+    : 'Unless `apply` skips what its state already includes, this state may now differ from that of other servers';
   return new SynodError('config', `apply: command ${place + 1} of the block at height ${height} ${change}. ${advice}`, {
     cause: now.threw ? now.value : undefined,
   });

@@ -44,9 +44,17 @@ test.each(['auto', 'async'])('with diskIo %s a throw is on disk when it is answe
   await replica.submit('no').catch(() => cpSync(cluster.dataOf('S1'), cluster.dataOf('killed'), { recursive: true }));
   await replica.stop();
   const options = { dataDirectory: cluster.dataOf('killed'), apply: lenient, after: 3 };
-  await expect(cluster.start('S1', options)).rejects.toMatchObject(
-    refusal('height 4 returned on replay, but threw when it was first applied: not that word'),
+  await (await cluster.start('S1', options)).stop();
+  expect(await logOf('killed')).toContain(
+    'height 4 returned on replay, but threw when it was first applied: not that word',
   );
+});
+
+test('a command that first threw may be skipped on replay, with a warning, and may throw again later', async () => {
+  await (await written()).stop();
+  await (await cluster.start('S1', { apply: lenient })).stop();
+  expect(await logOf('S1')).toMatch(/"warn".*replay-changed.*height 2 returned on replay/);
+  expect((await cluster.start('S1')).words).toEqual(['a', 'b']);
 });
 
 test('an intended change is accepted once, and is then what later starts are held to', async () => {

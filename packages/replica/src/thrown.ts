@@ -34,9 +34,9 @@ export class Thrown {
     this.#warnOnce('replay-unverified', height, message);
   }
 
-  /** A changed outcome was accepted. */
-  changed(height: number, { message }: Error): void {
-    this.#warnOnce('replay-changed', height, `accepted, like any that follow: ${message}`);
+  /** A command ended differently on replay. `isAccepted`: the new outcome replaces the recorded one. */
+  changed(height: number, { message }: Error, isAccepted: boolean): void {
+    this.#warnOnce('replay-changed', height, isAccepted ? `accepted, like any that follow: ${message}` : message);
   }
 
   #warnOnce(kind: string, height: number, message: string): void {
