@@ -1092,8 +1092,8 @@ export const mutants = [
     name: 'a throw that is answered before it is written',
     rule: 'a throw is on record before its caller hears of it',
     file: 'src/applier.ts',
-    find: 'if (call && outcome.threw) rejections',
-    replace: 'if (call && outcome.threw && isIncluded) rejections',
+    find: 'if (call && outcome.threw) hasRejection',
+    replace: 'if (call && outcome.threw && isIncluded) hasRejection',
     killedBy: applying('learns of a throw only once'),
   },
   {

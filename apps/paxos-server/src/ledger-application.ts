@@ -36,7 +36,7 @@ export function ledgerApplication(
       genesis,
       random: systemRandom,
       queueRounds,
-      commitIntervalMs,
+      commitIntervalMs: usableInterval(commitIntervalMs),
       limits: { snapshotEntries },
       replacement,
       onDisk: (disk) => members.setDisk(disk),
@@ -75,4 +75,12 @@ async function recovered(door: LedgerHandler): Promise<Recovered> {
     text: `${waiting}block ${height}, ${logLength} in the log, ${pending} pending`,
     fields: { height: String(height), logLength: String(logLength), pending: String(pending) },
   };
+}
+
+/** The first release did not have this option, so an unusable value may be a setting of the program itself. */
+function usableInterval(ms: number | undefined): number | undefined {
+  if (ms === undefined || (Number.isInteger(ms) && ms > 0)) return ms;
+  const message = `commitIntervalMs is ignored: it must be a whole number of at least 1, got ${String(ms)}`;
+  process.emitWarning(message, { code: 'SYNOD_IGNORED_OPTION' });
+  return undefined;
 }

@@ -1,4 +1,5 @@
-import { startServer, type RunningServer } from '@synod/server';
+import { readOptions } from '@synod/kernel';
+import { runOptionNames, startServer, type GivenRunOptions, type RunningServer } from '@synod/server';
 import { nodeIn, type RegisterServerOptions } from './options.js';
 import { registerApplication } from './register-application.js';
 
@@ -9,9 +10,10 @@ export type RegisterServer = RunningServer;
  * Starts one node. Rejects with `SynodError`, having written nothing: `config` if an option is wrong or an address can
  * not be had, `DataDirectoryError` if the data directory can not be this node's.
  */
-export async function startRegisterServer(options: RegisterServerOptions): Promise<RegisterServer> {
+export async function startRegisterServer(given: GivenRunOptions<RegisterServerOptions>): Promise<RegisterServer> {
+  const options = given as RegisterServerOptions;
   const id = nodeIn(options);
-  return startServer({ ...options, cluster: options.config, id }, (instruments) => {
+  return startServer({ ...readOptions(options, runOptionNames, 'tls'), cluster: options.config, id }, (instruments) => {
     return registerApplication(options, instruments);
   });
 }

@@ -79,3 +79,26 @@ test.each(Object.keys(calls))('%s warns of an unknown option, and of no other', 
   await Promise.allSettled([calls[name]!({ [`${name}Typo`]: 1 })]);
   expect(warnings()).toEqual([expect.stringContaining(`"${name}Typo"`)]);
 });
+
+test('connect reads getters and inherited options, also if `servers` is a new list each time', () => {
+  class Options {
+    readonly #hedgeMs = -1;
+    get servers() {
+      return ['a:1'];
+    }
+    get hedgeMs() {
+      return this.#hedgeMs;
+    }
+  }
+  expect(() => connect(new Options())).toThrow('hedgeMs: must be 0 or greater, got -1');
+});
+
+test('`tls: false` means no TLS, and any other value without certificates is refused', () => {
+  const settings = { tls: false };
+  const client = connect({ ...settings, servers: ['a:1'] });
+  expect(client.servers).toHaveLength(1);
+  client.close();
+  for (const tls of [true, null, 0, '', 'false', {}]) {
+    expect(() => connect({ servers: ['a:1'], tls: tls as never })).toThrow(/^tls/);
+  }
+});

@@ -52,7 +52,7 @@ export interface ConnectOptions {
   readonly useProxy?: boolean;
   /**
    * Connects with TLS: `{ ca, cert, key }` as PEM, or a function that returns them, which is called for every new
-   * connection. Omit `cert` and `key` if the servers do not require a client certificate.
+   * connection. Omit `cert` and `key` if the servers do not require a client certificate. `false` means no TLS.
    */
   readonly tls?: TlsOptions;
 }

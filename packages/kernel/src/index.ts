@@ -71,6 +71,7 @@ export type {
 } from './reports.js';
 export { thisMoment } from './system-clock.js';
 export { texts } from './encoding/texts.js';
+export { readOptions, type GivenOptions } from './input/read-options.js';
 export { unknownOptionCheck, type OptionNames } from './input/unknown-options.js';
 export { isOneByte, writeVarint } from './encoding/varint.js';
 export { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';

@@ -1,8 +1,10 @@
-import { SynodError } from '@synod/kernel';
+import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
 import type { EmbeddedKv, Kv } from './api.js';
 import { KvClient } from './client/kv-client.js';
 import { RemoteBackend } from './client/remote-backend.js';
-import type { EmbeddedOptions, RemoteOptions } from './options.js';
+import { embeddedOptionNames, remoteOptionNames, type EmbeddedOptions, type RemoteOptions } from './options.js';
+
+type TlsMayBeOff<O extends { readonly tls?: unknown }> = GivenOptions<O, never>;
 
 /**
  * Opens the store. With `endpoints`, it is a client of Synod's servers or of etcd, and connects at the first request.
@@ -20,10 +22,13 @@ import type { EmbeddedOptions, RemoteOptions } from './options.js';
  * await kv.close();
  * ```
  */
-export async function openKv(options: EmbeddedOptions): Promise<EmbeddedKv>;
-export async function openKv(options: RemoteOptions | EmbeddedOptions): Promise<Kv>;
-export async function openKv(options: RemoteOptions | EmbeddedOptions): Promise<Kv> {
-  const { endpoints, dataDirectory, timeoutMs }: Partial<RemoteOptions & EmbeddedOptions> = { ...(options as object) };
+export async function openKv(options: TlsMayBeOff<EmbeddedOptions>): Promise<EmbeddedKv>;
+export async function openKv(options: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<Kv>;
+export async function openKv(given: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<Kv> {
+  const isRemote = (given as Partial<RemoteOptions> | undefined)?.endpoints !== undefined;
+  const plain = readOptions(given, isRemote ? remoteOptionNames : embeddedOptionNames, 'tls');
+  const options = { ...plain, tls: plain.tls === false ? undefined : plain.tls };
+  const { endpoints, dataDirectory, timeoutMs }: Partial<RemoteOptions & EmbeddedOptions> = options as object;
   if ((endpoints === undefined) === (dataDirectory === undefined)) {
     const choice =
       'either `endpoints` to connect, or `cluster`, `servers`, `id` and `dataDirectory` to embed the store';

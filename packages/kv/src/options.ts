@@ -1,3 +1,4 @@
+import type { OptionNames } from '@synod/kernel';
 import type { ReplicaOptions } from '@synod/replica';
 
 /** A client's certificates, each as PEM and not as a path. */
@@ -11,7 +12,7 @@ export interface ClientCertificates {
 export interface RemoteOptions {
   /** The client ports, as `host:port` or URLs. The client uses the first one that responds. */
   readonly endpoints: string | readonly string[];
-  /** Connects with TLS. A function is called for every new connection. */
+  /** Connects with TLS. A function is called for every new connection. `false` means no TLS. */
   readonly tls?: ClientCertificates | (() => ClientCertificates) | undefined;
   /** How long a request may take, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number | undefined;
@@ -38,3 +39,35 @@ export interface EmbeddedOptions extends Omit<
   /** How long a request may take, in milliseconds. Default: `quorumTimeoutMs`, one minute. */
   readonly timeoutMs?: number | undefined;
 }
+
+export const remoteOptionNames: OptionNames<RemoteOptions> = { endpoints: true, tls: true, timeoutMs: true };
+
+export const embeddedOptionNames: OptionNames<EmbeddedOptions> = {
+  cluster: true,
+  servers: true,
+  address: true,
+  join: true,
+  learner: true,
+  id: true,
+  snapshotEvery: true,
+  replacement: true,
+  quorumTimeoutMs: true,
+  dataDirectory: true,
+  listen: true,
+  admin: true,
+  access: true,
+  allowFaults: true,
+  logLevel: true,
+  logMaxBytes: true,
+  logFiles: true,
+  logger: true,
+  console: true,
+  diskIo: true,
+  tls: true,
+  client: true,
+  advertiseClient: true,
+  clientCertificate: true,
+  quotaBytes: true,
+  keepRevisions: true,
+  timeoutMs: true,
+};

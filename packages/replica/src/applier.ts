@@ -2,7 +2,7 @@ import { invariant, SynodError } from '@synod/kernel';
 import type { Batch, Block, Head, Manifest } from '@synod/paxos/multi';
 import type { Call } from './calls.js';
 import { unpackBatch } from './commands.js';
-import type { Position, ReplicaOptions } from './options.js';
+import type { ExactOptions, FullPosition } from './options.js';
 import type { Ports } from './ports.js';
 import { ReplayCheck } from './replay-check.js';
 import { Results, type Outcome } from './results.js';
@@ -19,7 +19,7 @@ const leastLogBytes = 4 << 20;
 
 /** The application's state machine, as the applier drives it. */
 export interface StateMachine<Command> extends Pick<
-  ReplicaOptions<Command, unknown>,
+  ExactOptions<Command, unknown>,
   'apply' | 'snapshot' | 'snapshotEvery' | 'codec' | 'after' | 'acceptChangedOutcomes'
 > {
   /** Replaces the state. `done` gets a failure, if there is one. */
@@ -57,6 +57,8 @@ export class Applier<Command> implements Progress {
   #isPaused = false;
   #isRestoring = false;
   #waiting: { readonly height: number; readonly done: () => void }[] = [];
+  /** Answers that wait, block by block, until a throw among them or before them is on record. */
+  readonly #held: { readonly height: number; readonly answers: [Call, Outcome][]; isDurable: boolean }[] = [];
   #writer: SnapshotWriter | undefined;
   /** The index at the last snapshot, and how many bytes of blocks have followed. */
   #snapshotIndex = 0;
@@ -98,7 +100,7 @@ export class Applier<Command> implements Progress {
   }
 
   when(height: number, done: () => void): void {
-    if (height <= this.height && !this.#isRestoring) done();
+    if (height <= this.#answered && !this.#isRestoring) done();
     else this.#waiting.push({ height, done });
   }
 
@@ -112,14 +114,19 @@ export class Applier<Command> implements Progress {
     return new SynodError('config', message, { definite: false });
   }
 
+  /** The last block whose calls have all been answered. */
+  get #answered(): number {
+    return this.#held.length === 0 ? this.height : this.#held[0]!.height - 1;
+  }
+
   #run(first?: () => void): void {
     if (this.#phase === 'idle' || this.#phase === 'ended' || this.#isPaused) return;
     try {
       first?.();
       if (!this.#isPaused) this.#applyBlocks();
       if (this.#isRestoring) return;
-      const due = this.#waiting.filter(({ height }) => height <= this.height);
-      if (due.length > 0) this.#waiting = this.#waiting.filter(({ height }) => height > this.height);
+      const due = this.#waiting.filter(({ height }) => height <= this.#answered);
+      if (due.length > 0) this.#waiting = this.#waiting.filter(({ height }) => height > this.#answered);
       for (const { done } of due) done();
       if (!this.#isPaused && this.#isSnapshotDue()) this.#snapshot();
     } catch (error) {
@@ -164,7 +171,12 @@ export class Applier<Command> implements Progress {
     }
     let last = count - 1;
     while (repeats.has(last)) last--;
-    const rejections: [Call, Outcome][] = [];
+    const answers: [Call, Outcome][] = [];
+    let hasRejection = false;
+    const answer = (call: Call, outcome: Outcome): void => {
+      if (hasRejection || this.#held.length > 0) answers.push([call, outcome]);
+      else this.#events.settle(call, outcome);
+    };
     this.#check.begin(height, height <= this.#stored && !isIncluded);
     let place = 0;
     for (const { batch, ids, command } of isIncluded ? [] : batches) {
@@ -172,29 +184,39 @@ export class Applier<Command> implements Progress {
       for (let at = 0; at < batch.count; at++, place++) {
         const [id, call] = [ids[at], submissions?.[at]!.call];
         if (id !== undefined && repeats.has(place)) {
-          if (call) this.#events.settle(call, results.get(id));
+          if (call) answer(call, results.get(id));
           continue;
         }
         const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
         const outcome = this.#applyCommand(command, at, position);
         this.#check.check(place, outcome);
         if (id !== undefined) results.set(id, outcome);
-        if (call && outcome.threw) rejections.push([call, outcome]);
-        else if (call) this.#events.settle(call, outcome);
+        if (call && outcome.threw) hasRejection = true;
+        if (call) answer(call, outcome);
       }
     }
     if (!isIncluded) this.#check.end();
     results.trim();
     this.height = height;
     this.index = block.index + count;
-    if (rejections.length === 0) return;
-    // A throw is on record before its caller hears of it.
+    if (answers.length > 0) this.#hold(height, answers, hasRejection);
+  }
+
+  /** A throw is on record before its caller hears of it. Later answers wait too, so that calls settle in log order. */
+  #hold(height: number, answers: [Call, Outcome][], hasRejection: boolean): void {
+    const block = { height, answers, isDurable: !hasRejection };
+    this.#held.push(block);
+    if (!hasRejection) return;
     this.#ports.invoke({ type: 'flush' }, () => {
-      for (const [call, outcome] of rejections) this.#events.settle(call, outcome);
+      block.isDurable = true;
+      while (this.#held[0]?.isDurable) {
+        for (const [call, outcome] of this.#held.shift()!.answers) this.#events.settle(call, outcome);
+      }
+      if (this.#waiting.length > 0) this.#ports.clock.soon(() => this.#run());
     });
   }
 
-  #applyCommand(command: (at: number) => Command, at: number, position: Position): Outcome {
+  #applyCommand(command: (at: number) => Command, at: number, position: FullPosition): Outcome {
     try {
       const { apply } = this.#machine;
       const value = apply(command(at), position);

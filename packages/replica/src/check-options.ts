@@ -2,16 +2,19 @@ import { inspect } from 'node:util';
 import type { Cluster } from '@synod/cluster';
 import { checkCluster } from '@synod/cluster/check';
 import { addressPattern } from '@synod/cluster/vocabulary';
-import { SynodError, unknownOptionCheck, type OptionNames } from '@synod/kernel';
-import type { RunOptions } from '@synod/server/embed';
-import type { ReplicaOptions } from './options.js';
+import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@synod/kernel';
+import { runOptionNames, type RunOptions } from '@synod/server/embed';
+import type { ExactOptions, GivenReplicaOptions } from './options.js';
+
+type Options = ExactOptions<never, unknown>;
 
 const defaultQuorumTimeoutMs = 60_000;
 /** An election may take as long as this. */
 const minQuorumTimeoutMs = 2_000;
 const warnOfUnknownOptions = unknownOptionCheck(process);
 /** Those of `RunOptions` are passed on to the server. */
-const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
+const knownOptions: OptionNames<Options & RunOptions> = {
+  ...runOptionNames,
   cluster: true,
   servers: true,
   address: true,
@@ -29,21 +32,36 @@ const knownOptions: OptionNames<ReplicaOptions<never, never> & RunOptions> = {
   replacement: true,
   quorumTimeoutMs: true,
   patienceMs: true,
-  dataDirectory: true,
-  listen: true,
-  admin: true,
-  access: true,
-  allowFaults: true,
-  failpoints: true,
-  links: true,
-  logLevel: true,
-  logMaxBytes: true,
-  logFiles: true,
-  logger: true,
-  console: true,
-  diskIo: true,
-  tls: true,
 };
+
+/** Returns what is wrong with the value of an option that is given, if anything. */
+type Rule = (value: unknown, options: Partial<Options>) => string | undefined;
+
+const isFunction = (value: unknown): boolean => typeof value === 'function';
+const aFunction = must('be a function', isFunction);
+const aBoolean = must('be true or false', (value) => typeof value === 'boolean');
+const aTimeout = must(
+  `be at least ${minQuorumTimeoutMs} milliseconds`,
+  (ms) => typeof ms === 'number' && ms >= minQuorumTimeoutMs,
+);
+
+/** The options that the first release did not have. A rule depends only on options before it. */
+const laterOptions = {
+  restore: aFunction,
+  snapshot: (value, { restore }) =>
+    aFunction(value) ?? (restore ? undefined : 'needs `restore`, because a snapshot replaces the log'),
+  snapshotEvery: (value, { snapshot }) => aCount(1)(value) ?? (snapshot ? undefined : 'needs `snapshot` and `restore`'),
+  codec: must('have the functions encode and decode', (codec) =>
+    ['encode', 'decode'].every((name) => isFunction((codec as Record<string, unknown> | null)?.[name])),
+  ),
+  version: must('be a string or a number', (value) => ['string', 'number'].includes(typeof value)),
+  acceptChangedOutcomes: aBoolean,
+  quorumTimeoutMs: aTimeout,
+  // Without `servers`, these two are certainly meant for the replica, and `joiner` checks them.
+  join: (value, { servers }) => (servers && !isAddressList(value) ? notAddressList(value) : undefined),
+  learner: (value, { servers }) =>
+    servers && value !== false ? 'needs `join`, because the servers that start a cluster all vote' : undefined,
+} satisfies Partial<Record<keyof Options, Rule>>;
 
 export interface CheckedOptions {
   /** The founders; on a server that joins, only itself. */
@@ -51,41 +69,46 @@ export interface CheckedOptions {
   readonly quorumTimeoutMs: number;
 }
 
+/**
+ * Returns the options as a plain object. An unusable value of an option that the first release did not have may be a
+ * setting of the program itself, so it is left out with a warning.
+ */
+export function usableOptions<Command, Result>(
+  given: GivenReplicaOptions<Command, Result>,
+): ExactOptions<Command, Result> {
+  warnOfUnknownOptions('startReplica', given, knownOptions);
+  const options = readOptions(given, knownOptions, 'apply', 'snapshot', 'restore', 'tls') as Record<string, unknown>;
+  for (const [name, rule] of Object.entries<Rule>(laterOptions)) {
+    const problem = options[name] === undefined ? undefined : rule(options[name], options);
+    if (problem === undefined) continue;
+    process.emitWarning(`${name} is ignored: it ${problem}`, { code: 'SYNOD_IGNORED_OPTION' });
+    delete options[name];
+  }
+  return options as unknown as ExactOptions<Command, Result>;
+}
+
 /** Throws `SynodError` `config`, in one line that names the option. */
-export function checkOptions<Command, Result>(options: ReplicaOptions<Command, Result>): CheckedOptions {
-  warnOfUnknownOptions('startReplica', options, knownOptions);
+export function checkOptions<Command>(options: ExactOptions<Command, unknown>): CheckedOptions {
   checkStateMachine(options);
-  const demand = demandOn(options);
-  const timeoutOption =
-    options.quorumTimeoutMs === undefined && 'patienceMs' in options ? 'patienceMs' : 'quorumTimeoutMs';
-  const { [timeoutOption]: quorumTimeoutMs = defaultQuorumTimeoutMs } = options;
-  const isLongEnough = (ms: unknown): boolean => typeof ms === 'number' && ms >= minQuorumTimeoutMs;
-  demand(timeoutOption, isLongEnough, `be at least ${minQuorumTimeoutMs} milliseconds`);
-  demand('version', (value) => ['string', 'number'].includes(typeof value), 'be a string or a number');
-  demand('learner', (value) => typeof value === 'boolean', 'be true or false');
+  if (options.quorumTimeoutMs === undefined) demand(options, 'patienceMs', aTimeout);
+  const quorumTimeoutMs = options.quorumTimeoutMs ?? options.patienceMs ?? defaultQuorumTimeoutMs;
   return { cluster: options.join === undefined ? founders(options) : joiner(options), quorumTimeoutMs };
 }
 
 /** Checks the options that describe the application. Throws `SynodError` `config`. */
-export function checkStateMachine<Command, Result>(options: Partial<ReplicaOptions<Command, Result>>): void {
-  const { apply, snapshot, restore, snapshotEvery } = options;
-  const demand = demandOn(options);
-  const isFunction = (value: unknown): boolean => typeof value === 'function';
-  const isAtLeast = (least: number) => (value: unknown) => Number.isSafeInteger(value) && (value as number) >= least;
+export function checkStateMachine<Command>(options: Partial<ExactOptions<Command, unknown>>): void {
+  const { apply, snapshot, restore } = options;
   if (!isFunction(apply)) throw wrong('apply', `must be a function, got ${show(apply)}`);
-  demand('snapshot', isFunction, 'be a function');
-  demand('restore', isFunction, 'be a function');
-  demand('snapshotEvery', isAtLeast(1), 'be a whole number of at least 1');
-  demand('after', isAtLeast(0), 'be a whole number of at least 0');
-  demand('acceptChangedOutcomes', (value) => typeof value === 'boolean', 'be true or false');
-  const isCodec = (codec: unknown): boolean =>
-    ['encode', 'decode'].every((name) => isFunction((codec as Record<string, unknown> | null)?.[name]));
-  demand('codec', isCodec, 'have the functions encode and decode');
-  if (snapshot && !restore) throw wrong('restore', 'is missing: a snapshot replaces the log, so it must be restorable');
-  if (snapshotEvery !== undefined && !snapshot) throw wrong('snapshotEvery', 'needs `snapshot` and `restore`');
+  if (isFunction(snapshot) && restore === undefined) {
+    throw wrong('restore', 'is missing: a snapshot replaces the log, so it must be restorable');
+  }
+  demand(options, 'after', aCount(0));
+  for (const name of ['restore', 'snapshot', 'snapshotEvery', 'codec'] as const) {
+    demand(options, name, laterOptions[name]);
+  }
 }
 
-type Place = Pick<ReplicaOptions<never, never>, 'cluster' | 'id' | 'servers' | 'address' | 'join' | 'learner'>;
+type Place = Pick<Options, 'cluster' | 'id' | 'servers' | 'address' | 'join' | 'learner'>;
 
 function founders({ cluster, servers, address, learner }: Place): CheckedOptions['cluster'] {
   if (learner) throw wrong('learner', 'needs `join`: the servers that start a cluster all vote');
@@ -95,12 +118,10 @@ function founders({ cluster, servers, address, learner }: Place): CheckedOptions
   return checkCluster({ cluster, servers }, 'options of the replica');
 }
 
-function joiner({ cluster, id, servers, address, join }: Place): CheckedOptions['cluster'] {
+function joiner({ cluster, id, servers, address, join, learner }: Place): CheckedOptions['cluster'] {
   if (servers !== undefined) throw wrong('join', 'cannot be combined with `servers`, which starts a new cluster');
-  const isAddress = (value: unknown): boolean => typeof value === 'string' && addressPattern.test(value);
-  if (!Array.isArray(join) || join.length === 0 || !join.every(isAddress)) {
-    throw wrong('join', `must be a list of addresses, for example ['127.0.0.1:7001'], got ${show(join)}`);
-  }
+  if (!isAddressList(join)) throw wrong('join', notAddressList(join));
+  demand({ learner }, 'learner', aBoolean);
   try {
     return checkCluster({ cluster, servers: [{ id, address }] }, 'options of the replica');
   } catch (cause) {
@@ -108,16 +129,31 @@ function joiner({ cluster, id, servers, address, join }: Place): CheckedOptions[
   }
 }
 
-/** Returns a check that passes an option which is not given. */
-function demandOn<O>(options: O): (name: keyof O & string, holds: (value: unknown) => boolean, must: string) => void {
-  return (name, holds, must) => {
-    if (options[name] !== undefined && !holds(options[name]))
-      throw wrong(name, `must ${must}, got ${show(options[name])}`);
-  };
+function isAddressList(value: unknown): boolean {
+  const isAddress = (item: unknown): boolean => typeof item === 'string' && addressPattern.test(item);
+  return Array.isArray(value) && value.length > 0 && value.every(isAddress);
+}
+
+function notAddressList(value: unknown): string {
+  return `must be a list of addresses, for example ['127.0.0.1:7001'], got ${show(value)}`;
+}
+
+function must(what: string, holds: (value: unknown) => boolean): (value: unknown) => string | undefined {
+  return (value) => (holds(value) ? undefined : `must ${what}, got ${show(value)}`);
+}
+
+function aCount(least: number): (value: unknown) => string | undefined {
+  return must(`be a whole number of at least ${least}`, (n) => Number.isSafeInteger(n) && (n as number) >= least);
+}
+
+/** Throws `SynodError` `config` if the option is given and breaks the rule. */
+function demand<Command>(options: Partial<ExactOptions<Command, unknown>>, name: keyof Options, rule: Rule): void {
+  const problem = options[name] === undefined ? undefined : rule(options[name], options as Partial<Options>);
+  if (problem !== undefined) throw wrong(name, problem);
 }
 
 function show(value: unknown): string {
-  return typeof value === 'string' ? JSON.stringify(value) : inspect(value, { breakLength: Infinity });
+  return typeof value === 'string' ? JSON.stringify(value) : inspect(value, { depth: 0, breakLength: Infinity });
 }
 
 function wrong(option: string, what: string): SynodError {

@@ -3,7 +3,7 @@ import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol }
 import { replicaService, RequestGate, systemRandom, type Application, type Instruments } from '@synod/server/embed';
 import type { CheckedOptions } from './check-options.js';
 import { fromReplica1 } from './migration.js';
-import type { ReplicaOptions } from './options.js';
+import type { ExactOptions } from './options.js';
 import { progressOf } from './progress.js';
 import { ReplicaNode, restoreFrom } from './replica-node.js';
 import type { Replica } from './replica.js';
@@ -22,7 +22,7 @@ interface Owner<Command, Result> {
 
 /** Makes a server the server of a replica. */
 export function logApplication<Command, Result>(
-  options: ReplicaOptions<Command, Result>,
+  options: ExactOptions<Command, Result>,
   { cluster, quorumTimeoutMs }: CheckedOptions,
   instruments: Instruments,
   owner: Owner<Command, Result>,

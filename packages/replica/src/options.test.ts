@@ -197,10 +197,7 @@ test.each([
   [{ join: ['127.0.0.1:1'] }, 'join: cannot be combined with `servers`'],
   [{ servers: undefined, join: '127.0.0.1:1' }, 'join: must be a list of addresses'],
   [{ servers: undefined, join: ['127.0.0.1:1'] }, 'address: '],
-  [{ learner: true }, 'learner: needs `join`'],
-  [{ snapshot: () => [] }, 'restore: is missing'],
-  [{ snapshotEvery: 0 }, 'snapshotEvery: must be a whole number of at least 1, got 0'],
-  [{ codec: JSON }, 'codec: must have the functions encode and decode'],
+  [{ servers: undefined, join: ['127.0.0.1:1'], learner: 'yes' }, 'learner: must be true or false'],
 ])('the options %j are refused', async (options, message) => {
   await expect(alone(options as never)).rejects.toMatchObject({
     code: 'config',

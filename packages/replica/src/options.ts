@@ -1,12 +1,22 @@
 import type { NodeId } from '@synod/kernel';
-import type { RunOptions } from '@synod/server/embed';
+import type { GivenRunOptions, RunOptions } from '@synod/server/embed';
 
-/** The position of a command in the replicated log. Commands are committed in blocks. */
-export interface Position {
+/**
+ * The position of a command in the replicated log. Commands are committed in blocks.
+ *
+ * A replica always passes `index`, `origin` and `time` too, with the types that {@link FullPosition} gives. Here they
+ * are optional and untyped, so that code may read them, and a test may still call `apply` with `{ height, last }`.
+ */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- no other type is optional without being undefined
+export interface Position extends Partial<Readonly<Record<'index' | 'origin' | 'time', any>>> {
   /** The height of the command's block, starting at 1. */
   readonly height: number;
   /** True for the last command of its block. State saved at this point can be resumed with `after: height`. */
   readonly last: boolean;
+}
+
+/** The position that a replica passes to `apply`. */
+export interface FullPosition extends Position {
   /** Numbers the commands of the log from 1. It is unique and increases; the repeat of an id leaves a gap. */
   readonly index: number;
   /** The id of the server where the command was submitted. */
@@ -41,35 +51,49 @@ export interface SubmitOptions extends CallOptions {
   readonly id?: string | undefined;
 }
 
-/**
- * Options of {@link startReplica}.
- *
- * @typeParam Command - What `submit` accepts and `apply` receives. It must survive a round trip through JSON, or
- *   through `codec`.
- * @typeParam Result - What `apply` returns and `submit` resolves to.
- */
-export interface ReplicaOptions<Command, Result> extends Pick<
-  RunOptions,
-  | 'dataDirectory'
-  | 'listen'
-  | 'allowFaults'
-  | 'logLevel'
-  | 'logMaxBytes'
-  | 'logFiles'
-  | 'console'
-  | 'logger'
-  | 'diskIo'
-  | 'tls'
-  | 'access'
-> {
-  /** The name of the cluster. Servers with a different cluster name are refused. */
-  readonly cluster: string;
+type Servers = readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];
+
+interface Founders {
   /**
    * The servers that start the cluster; pass the same list to each. `address` is the `host:port` that peers connect
    * to, and `admin` the `host:port` that serves `GET /health` and `/metrics`. Addresses may change between starts. The
    * list need not follow later changes of membership. A server that is added later has `address` and `join` instead.
    */
-  readonly servers?: readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];
+  readonly servers?: Servers | undefined;
+}
+
+/**
+ * `servers` may be left out, and yet reads as a list, as it did when it was required. TypeScript does not add
+ * `undefined` to an optional member of a mapped type whose type mentions `void`.
+ */
+type ReadableFounders = { readonly [Name in keyof Founders]: Servers | (Servers & void) };
+
+/**
+ * Options of {@link startReplica}. They may be an instance of a class, with getters and methods.
+ *
+ * @typeParam Command - What `submit` accepts and `apply` receives. It must survive a round trip through JSON, or
+ *   through `codec`.
+ * @typeParam Result - What `apply` returns and `submit` resolves to.
+ */
+export interface ReplicaOptions<Command, Result>
+  extends
+    ReadableFounders,
+    Pick<
+      RunOptions,
+      | 'dataDirectory'
+      | 'listen'
+      | 'allowFaults'
+      | 'logLevel'
+      | 'logMaxBytes'
+      | 'logFiles'
+      | 'console'
+      | 'logger'
+      | 'diskIo'
+      | 'tls'
+      | 'access'
+    > {
+  /** The name of the cluster. Servers with a different cluster name are refused. */
+  readonly cluster: string;
   /** With `join`: the `host:port` at which peers reach this server. */
   readonly address?: string;
   /**
@@ -91,7 +115,8 @@ export interface ReplicaOptions<Command, Result> extends Pick<
    * was submitted, `submit` resolves to its return value or rejects with what it throws. After a throw, the next
    * command is applied as usual.
    *
-   * If a command that first returned throws on replay, or the reverse, the start fails (see `acceptChangedOutcomes`).
+   * If a command that first returned throws on replay, the start fails (see `acceptChangedOutcomes`). The reverse is
+   * only logged, because `apply` may skip commands that a durable state already includes.
    */
   readonly apply: (command: Command, position: Position) => Result;
   /**
@@ -135,3 +160,25 @@ export interface ReplicaOptions<Command, Result> extends Pick<
   /** @deprecated Use `quorumTimeoutMs`. */
   readonly patienceMs?: number;
 }
+
+/** The options with the types that they have at run time. */
+export interface ExactOptions<Command, Result>
+  extends Founders, Omit<ReplicaOptions<Command, Result>, 'servers' | 'apply'> {
+  readonly apply: (command: Command, position: FullPosition) => Result;
+}
+
+/** What {@link startReplica} accepts: {@link ReplicaOptions}, also with settings of the program among them. */
+export type GivenReplicaOptions<Command, Result> = GivenRunOptions<
+  ExactOptions<Command, Result>,
+  | 'address'
+  | 'join'
+  | 'learner'
+  | 'admin'
+  | 'snapshot'
+  | 'restore'
+  | 'snapshotEvery'
+  | 'codec'
+  | 'version'
+  | 'acceptChangedOutcomes'
+  | 'quorumTimeoutMs'
+>;

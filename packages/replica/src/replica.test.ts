@@ -186,12 +186,9 @@ test.each([
 test.each([
   [{ id: 'S9' }, 'id: there is no server "S9" in cluster words: write S1, S2, S3'],
   [{ after: -1 }, 'after: must be a whole number of at least 0, got -1'],
-  [{ quorumTimeoutMs: Number.NaN }, 'quorumTimeoutMs: must be at least 2000 milliseconds, got NaN'],
   [{ patienceMs: '5000' as unknown as number }, 'patienceMs: must be at least 2000 milliseconds, got "5000"'],
   [{ dataDirectory: 5 as never }, 'data directory: must be a path, got number'],
   [{ logLevel: 'loud' as never }, expect.stringMatching(/^logLevel: must be one of .*, got "loud"$/) as never],
-  [{ diskIo: 'fast' as 'auto' }, 'diskIo: must be one of auto, async-writes, async, got "fast"'],
-  [{ acceptChangedOutcomes: 'no' as unknown as boolean }, 'acceptChangedOutcomes: must be true or false, got "no"'],
   [{ apply: undefined }, 'apply: must be a function, got undefined'],
   [{ servers: [] }, 'options of the replica: servers: is empty, for example [{id: S1, address: 127.0.0.1:7001}]'],
   [

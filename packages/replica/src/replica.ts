@@ -175,12 +175,12 @@ export class Replica<Command, Result> {
 const noOptions = {};
 
 /** Anything but an object is ignored, because `commands.map(replica.submit, replica)` passes an index. */
-function optionsOf<T extends CallOptions>(options: T | undefined): Partial<T> {
+function optionsOf<T extends object>(options: T | undefined): Partial<T> {
   return typeof options === 'object' && options !== null ? options : noOptions;
 }
 
 function checkNewServer(server: NewServer): NewServer {
-  const { id, address, learner } = { ...server };
+  const { id, address, learner } = optionsOf(server);
   if (learner !== undefined && typeof learner !== 'boolean') {
     throw new SynodError('invalid_argument', `learner: must be true or false, got ${JSON.stringify(learner)}`);
   }

@@ -1,7 +1,7 @@
 import { startServer, type RunningServer } from '@synod/server/embed';
-import { checkOptions } from './check-options.js';
+import { checkOptions, usableOptions } from './check-options.js';
 import { logApplication } from './log-application.js';
-import type { ReplicaOptions } from './options.js';
+import type { GivenReplicaOptions } from './options.js';
 import type { ReplicaNode } from './replica-node.js';
 import { Replica } from './replica.js';
 
@@ -9,10 +9,11 @@ import { Replica } from './replica.js';
  * Starts one server of a replicated state machine. Resolves once the server is listening and has restored the snapshot
  * and replayed the commands on its disk. The other servers need not be running yet.
  *
- * @param options - The cluster, this server's id and data directory, and the `apply` function.
+ * @param options - The cluster, this server's id and data directory, and the `apply` function: see
+ *   {@link ReplicaOptions}.
  * @returns The running replica.
- * @throws {@link SynodError} `config` if an option is invalid, an address cannot be bound, or a command ends
- *   differently on replay (returns or throws) than it first did; `disk_cut` if the disk holds less than a peer
+ * @throws {@link SynodError} `config` if an option is invalid, an address cannot be bound, or a command that
+ *   first returned throws on replay; `disk_cut` if the disk holds less than a peer
  *   remembers.
  * @throws {@link DataDirectoryError} if this server cannot use the data directory.
  *
@@ -34,13 +35,14 @@ import { Replica } from './replica.js';
  * ```
  */
 export async function startReplica<Command, Result>(
-  options: ReplicaOptions<Command, Result>,
+  options: GivenReplicaOptions<Command, Result>,
 ): Promise<Replica<Command, Result>> {
-  const checked = checkOptions(options);
+  const usable = usableOptions(options);
+  const checked = checkOptions(usable);
   let node!: ReplicaNode<Command, Result>;
   let replica: Replica<Command, Result> | undefined;
-  const server: RunningServer = await startServer({ ...options, cluster: checked.cluster }, (instruments) => {
-    const built = logApplication(options, checked, instruments, {
+  const server: RunningServer = await startServer({ ...usable, cluster: checked.cluster }, (instruments) => {
+    const built = logApplication(usable, checked, instruments, {
       onFatal: (error) => server.fail(error),
       replica: () => replica,
     });

@@ -27,7 +27,8 @@ export async function openClientPort(options: ClientPortOptions): Promise<Client
   const roleOf = rolesFor({ cluster: { id: '', servers: [] }, tls: given, access }, () => []);
   const certificates = (): ServerCertificates => {
     const current = typeof given === 'function' ? given() : given!;
-    return { ...current, clientCertificate: clientCertificate ?? current.clientCertificate };
+    const { ca, cert, key } = current;
+    return { ca, cert, key, clientCertificate: clientCertificate ?? current.clientCertificate };
   };
   // The server's own port logs renewals and expiry already.
   const tls = given && new ServerTls(certificates, id, () => {});

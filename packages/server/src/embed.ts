@@ -13,7 +13,7 @@ export { EventLog } from './observation/event-log.js';
 export type { Instruments } from './observation/instruments.js';
 export { Listeners } from './observation/listeners.js';
 export type { Logger, LogLevel } from './observation/log.js';
-export type { RunOptions, ServerOptions } from './options.js';
+export { runOptionNames, type GivenRunOptions, type RunOptions, type ServerOptions } from './options.js';
 export { systemRandom } from './random.js';
 export type { RunningServer } from './running-server.js';
 export type { Refusal, ServedProtocol } from './served-protocol.js';

@@ -16,6 +16,8 @@ export {
   type Instruments,
   type Logger,
   type RunningServer,
+  runOptionNames,
+  type GivenRunOptions,
   type RunOptions,
   type ServedProtocol,
   type ServerOptions,

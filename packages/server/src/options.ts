@@ -1,6 +1,7 @@
+import { inspect } from 'node:util';
 import type { AccessConfig, Cluster, ClusterServer } from '@synod/cluster';
 import { addressPattern } from '@synod/cluster/vocabulary';
-import { SynodError, type NodeId } from '@synod/kernel';
+import { readOptions, SynodError, type GivenOptions, type NodeId, type OptionNames } from '@synod/kernel';
 import type { ServerTlsOptions } from '@synod/rpc/server';
 import { diskIoModes, type DiskIo } from '@synod/storage';
 import { isLogLevel, loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
@@ -42,7 +43,7 @@ export interface RunOptions {
   readonly diskIo?: DiskIo;
   /**
    * Turns on mutual TLS for peers and clients: `{ ca, cert, key }` as PEM, where `cert` names this server's id. Pass a
-   * function that returns them to renew certificates without a restart.
+   * function that returns them to renew certificates without a restart. `false` means no TLS.
    */
   readonly tls?: ServerTlsOptions;
 }
@@ -52,6 +53,62 @@ export interface ServerOptions extends RunOptions {
   readonly cluster: Pick<Cluster, 'id' | 'servers' | 'tls' | 'access'>;
   /** Which of its servers this one is. */
   readonly id: NodeId;
+}
+
+/** What a function that starts a server accepts in place of its options `O`, of which `Added` came after the first release. */
+export type GivenRunOptions<O extends RunOptions, Added extends keyof O = never> = GivenOptions<
+  O,
+  Added | 'access' | 'logMaxBytes' | 'logFiles' | 'logger' | 'diskIo' | 'tls'
+>;
+
+export const runOptionNames: OptionNames<RunOptions> = {
+  dataDirectory: true,
+  listen: true,
+  admin: true,
+  access: true,
+  allowFaults: true,
+  failpoints: true,
+  links: true,
+  logLevel: true,
+  logMaxBytes: true,
+  logFiles: true,
+  logger: true,
+  console: true,
+  diskIo: true,
+  tls: true,
+};
+
+/**
+ * Returns the options as a plain object. An unusable value of an option that the first release did not have may be a
+ * setting of the program itself, so it is left out with a warning. That never turns off TLS or access control.
+ */
+export function usableOptions(given: GivenRunOptions<ServerOptions>): ServerOptions {
+  const options = { ...readOptions(given as ServerOptions, { ...runOptionNames, cluster: true, id: true }, 'tls') };
+  if ((options.tls as unknown) === false) {
+    if (options.cluster.tls) throw wrong('tls', 'is false, but the cluster has a tls section: remove one of them');
+    delete options.tls;
+  }
+  const ignoreUnless = (name: keyof RunOptions, isUsable: boolean, must: string): void => {
+    if (isUsable || options[name] === undefined) return;
+    const value = inspect(options[name], { depth: 0, breakLength: Infinity });
+    process.emitWarning(`${name} is ignored: it must ${must}, got ${value}`, { code: 'SYNOD_IGNORED_OPTION' });
+    delete options[name];
+  };
+  const { diskIo, logMaxBytes, logFiles, logger, access, tls, cluster } = options;
+  ignoreUnless('diskIo', diskIoModes.includes(diskIo!), `be one of ${diskIoModes.join(', ')}`);
+  ignoreUnless('logMaxBytes', isCount(logMaxBytes, 0), 'be a whole number of at least 0');
+  ignoreUnless('logFiles', isCount(logFiles, 1), 'be a whole number of at least 1');
+  const isLogger = loggerMethods.every((method) => typeof logger?.[method] === 'function');
+  ignoreUnless('logger', isLogger, `have the methods ${loggerMethods.join(', ')}`);
+  const hasTls = tls !== undefined || cluster.tls !== undefined;
+  ignoreUnless('access', hasTls || looksLikeAccess(access), 'have admins, peers or clients');
+  return options;
+}
+
+/** An empty section counts, because it denies everything. */
+function looksLikeAccess(access: unknown): boolean {
+  if (typeof access !== 'object' || access === null || Array.isArray(access)) return false;
+  return Object.keys(access).length === 0 || ['admins', 'peers', 'clients'].some((key) => key in access);
 }
 
 /**
@@ -67,16 +124,10 @@ export function checkOptions(options: ServerOptions): ClusterServer {
   }
   if (!dataDirectory) throw wrong('data directory', 'is empty: write its path');
   if (typeof dataDirectory !== 'string') throw wrong('data directory', `must be a path, got ${typeof dataDirectory}`);
-  const { diskIo = 'auto', logLevel = 'info' } = options;
+  const { logLevel = 'info' } = options;
   if (!isLogLevel(logLevel)) {
     throw wrong('logLevel', `must be one of ${logLevels.join(', ')}, got ${JSON.stringify(logLevel)}`);
   }
-  if (!diskIoModes.includes(diskIo)) {
-    throw wrong('diskIo', `must be one of ${diskIoModes.join(', ')}, got ${JSON.stringify(diskIo)}`);
-  }
-  checkCount('logMaxBytes', options.logMaxBytes, 0);
-  checkCount('logFiles', options.logFiles, 1);
-  if (options.logger !== undefined) checkLogger(options.logger);
   if (listen !== undefined) checkListen(listen, names.length);
   if (admin !== undefined) checkAddress('admin', admin);
   if (failpoints.length > 0 && !allowFaults)
@@ -93,15 +144,8 @@ export function checkJoin({ listen }: ServerOptions, join: readonly string[]): v
   if (listen !== undefined) checkListen(listen, 1 + join.length);
 }
 
-function checkCount(option: string, value: number | undefined, least: number): void {
-  if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
-  throw wrong(option, `must be a whole number of at least ${least}, got ${String(value)}`);
-}
-
-function checkLogger(logger: Logger | null): void {
-  const missing = loggerMethods.filter((method) => typeof logger?.[method] !== 'function');
-  if (missing.length === 0) return;
-  throw wrong('logger', `must have the methods ${loggerMethods.join(', ')}, but lacks ${missing.join(', ')}`);
+function isCount(value: number | undefined, least: number): boolean {
+  return Number.isSafeInteger(value) && value! >= least;
 }
 
 function checkListen(listen: string, servers: number): void {

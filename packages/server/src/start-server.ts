@@ -12,7 +12,7 @@ import { openLog } from './observation/log.js';
 import { ServerObserver } from './observation/server-observer.js';
 import { statusMetrics } from './observation/status-metrics.js';
 import { Opened } from './opened.js';
-import { checkOptions, type ServerOptions } from './options.js';
+import { checkOptions, usableOptions, type GivenRunOptions, type ServerOptions } from './options.js';
 import { RunningServer } from './running-server.js';
 import type { ServedProtocol } from './served-protocol.js';
 import { warnOfPlainText } from './tls.js';
@@ -26,7 +26,10 @@ const readyStepMs = 250;
  * Starts one server of an application. Rejects with `SynodError`: `config`, having written nothing, if an option is wrong or an
  * address can not be had; `DataDirectoryError` if the data directory can not be this server's.
  */
-export function startServer<P extends ServedProtocol>(options: ServerOptions, build: Build<P>): Promise<RunningServer> {
+export function startServer<P extends ServedProtocol>(
+  options: GivenRunOptions<ServerOptions>,
+  build: Build<P>,
+): Promise<RunningServer> {
   const stop = (): void => {
     started.then(
       (server) => server.stop(),
@@ -38,13 +41,13 @@ export function startServer<P extends ServedProtocol>(options: ServerOptions, bu
 }
 
 async function start<P extends ServedProtocol>(
-  options: ServerOptions,
+  options: GivenRunOptions<ServerOptions>,
   build: Build<P>,
   stop: Ends['stop'],
 ): Promise<RunningServer> {
   const opened = new Opened();
   try {
-    return await open(options, build, stop, opened);
+    return await open(usableOptions(options), build, stop, opened);
   } catch (error) {
     await opened.close();
     throw error;

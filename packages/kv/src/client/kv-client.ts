@@ -56,7 +56,7 @@ export class KvClient implements api.Kv {
       watch: (request, signal) => backend.watch(request, signal),
       close: () => backend.close(),
       call: (method, request, given) => {
-        const options = { ...given, timeoutMs: given.timeoutMs ?? defaultTimeoutMs };
+        const options = { ...given, signal: given.signal, timeoutMs: given.timeoutMs ?? defaultTimeoutMs };
         if (!this.#watchesStarted || !changesKeys.includes(method)) return backend.call(method, request, options);
         const waited = waitWithin(clock, this.#watchesStarted, options);
         return waited.then((rest) => backend.call(method, request, { ...options, ...rest }));
@@ -195,7 +195,7 @@ export class KvClient implements api.Kv {
     // A lease that is given up must not leave its keys behind.
     lease.signal.addEventListener('abort', () => (unfollow(), queueMicrotask(revoke)));
     try {
-      await lease.start(options);
+      await lease.start({ signal: options.signal, timeoutMs: options.timeoutMs });
       return lease;
     } catch (error) {
       revoke();
@@ -224,7 +224,8 @@ export class KvClient implements api.Kv {
     options: api.LockOptions = {},
   ): Promise<T> {
     check.elect(options);
-    return elect(this.#locks, name, lead, options);
+    const { signal, ttl, value } = options;
+    return elect(this.#locks, name, lead, { signal, ttl, value });
   }
 
   async holder(name: string, options: CallOptions = {}): Promise<api.Entry | undefined> {
@@ -259,10 +260,10 @@ export class KvClient implements api.Kv {
   }
 
   /** A lease that nobody renews. */
-  async #grantFor({ ttl, lease, ...options }: api.PutOptions): Promise<bigint> {
+  async #grantFor({ ttl, lease, signal, timeoutMs }: api.PutOptions): Promise<bigint> {
     if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
     const id = newLeaseId();
-    await grant(this.#backend, id, checkTtl(ttl!), options);
+    await grant(this.#backend, id, checkTtl(ttl!), { signal, timeoutMs });
     return id;
   }
 

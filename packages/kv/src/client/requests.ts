@@ -1,7 +1,7 @@
 // Checks the client's arguments and turns them into etcd's requests, and its keys into entries.
 import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
-import { isText, SynodError, unknownOptionCheck } from '@synod/kernel';
+import { readOptions, isText, SynodError, unknownOptionCheck } from '@synod/kernel';
 import type { Condition, Entry, Key, Lease, Operation, Transaction, Value } from '../api.js';
 import { noBytes, pb, type KeyValue } from '../protocol.js';
 
@@ -127,8 +127,12 @@ export function txnOf(transaction: Transaction): pb.TxnRequest {
   };
 }
 
+const conditionNames = Object.fromEntries(
+  ['key', 'prefix', 'op', ...Object.keys(targets)].map((name) => [name, true as const]),
+);
+
 export function compareOf(condition: Condition): pb.Compare {
-  const { key, prefix, op = '=', ...rest } = { ...condition };
+  const { key, prefix, op = '=', ...rest } = readOptions(condition, conditionNames);
   const [[field, value] = [], ...others] = Object.entries<unknown>(rest) as [keyof typeof targets, unknown][];
   if (field === undefined || !Object.hasOwn(targets, field) || value === undefined || others.length > 0) {
     throw invalid('condition', `have a key and one of ${Object.keys(targets).join(', ')}`, condition);

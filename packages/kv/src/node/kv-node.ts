@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
-import type { CallOptions, Position, Replica } from '@synod/replica';
+import type { CallOptions, FullPosition, Replica } from '@synod/replica';
 import { every, realClock, type KvClock } from '../clock.js';
 import { EtcdError, hasCode, type Refusal } from '../errors.js';
 import { isRead, newLeaseId } from '../protocol.js';
@@ -63,7 +63,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     void replica.ended.then(stop);
   }
 
-  readonly apply = (command: Command, position: Position): Result => {
+  readonly apply = (command: Command, position: FullPosition): Result => {
     if (command.type === 'compact') this.index.notify();
     const result = this.machine.apply(command, position);
     if (command.type === 'leaseGrant' || command.type === 'leaseKeepAlive') {

@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import type { Position } from '@synod/replica';
+import type { FullPosition } from '@synod/replica';
 import type { Refusal } from '../errors.js';
 import { headerAt, spanOf, type pb, type Response } from '../protocol.js';
 import type { Command, LoggedMethod } from './commands.js';
@@ -30,7 +30,7 @@ export class KvMachine {
     return this.state.store.bytes + this.state.leases.size * overheadBytes;
   }
 
-  apply(command: Command, { index }: Pick<Position, 'index'>): Response<LoggedMethod> | Refusal | undefined {
+  apply(command: Command, { index }: Pick<FullPosition, 'index'>): Response<LoggedMethod> | Refusal | undefined {
     const { store, leases, clientUrls } = this.state;
     const next = store.revision + 1;
     switch (command.type) {

@@ -1,4 +1,4 @@
-import { unknownOptionCheck, type OptionNames } from '@synod/kernel';
+import { readOptions, unknownOptionCheck, type OptionNames } from '@synod/kernel';
 import type { ReplicaOptions } from '../options.js';
 import { SimulatedRun } from './simulated-run.js';
 import { demand, isCount, type CommandOf, type StateMachine } from './state-machine.js';
@@ -80,7 +80,8 @@ export async function simulateStateMachine<M extends StateMachine>(
   options: SimulationOptions<M>,
 ): Promise<SimulationSummary> {
   warnOfUnknownOptions('simulateStateMachine', options, knownOptions);
-  const { command, state, seeds = 5, commands = 300 } = { ...options };
+  const plain = readOptions(options, knownOptions, 'machine', 'command', 'state');
+  const { command, state, seeds = 5, commands = 300 } = plain;
   demand(typeof command === 'function', 'command', 'be a function that returns a command', command);
   demand(state === undefined || typeof state === 'function', 'state', 'be a function', state);
   demand(isCount(commands, minCommands), 'commands', `be a whole number of at least ${minCommands}`, commands);
@@ -89,7 +90,7 @@ export async function simulateStateMachine<M extends StateMachine>(
   demand(areSeeds, 'seeds', 'be a number of at least 1, or a list of whole numbers', seeds);
 
   const summary = { commands: 0, thrown: 0, restarts: 0, snapshots: 0, restores: 0 };
-  const untyped = options as unknown as SimulationOptions<StateMachine<unknown>>;
+  const untyped = plain as unknown as SimulationOptions<StateMachine<unknown>>;
   for (const seed of list) await new SimulatedRun({ ...untyped, commands }, seed, summary).run();
   return summary;
 }

@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { checkCluster } from '@synod/cluster/check';
 import {
+  readOptions,
   MemoryNetwork,
   MemoryStorage,
   SynodError,
@@ -87,7 +88,7 @@ export async function startTestCluster<M extends StateMachine>(
   options: TestClusterOptions<M>,
 ): Promise<TestCluster<M>> {
   warnOfUnknownOptions('startTestCluster', options, knownOptions);
-  return TestCluster.start({ ...options });
+  return TestCluster.start(readOptions(options, knownOptions, 'machine'));
 }
 
 type Role = Pick<MultiOptions, 'founders' | 'join'>;

@@ -41,6 +41,7 @@ export function setDefaultTls(choose: (address: string) => TlsOptions | undefine
 
 /** The TLS of a connection to this address; undefined for plain text. */
 export function tlsOf({ tls }: ConnectionOptions, address: string): ConnectionOptions['tls'] {
+  if ((tls as unknown) === false) return undefined;
   return tls === undefined ? defaultTls(address) : tls;
 }
 

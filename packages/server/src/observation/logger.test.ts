@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { logIn } from '../data-directory.js';
 import { Counters } from '../testing/counters.js';
 import type { Logger } from './log.js';
@@ -45,13 +45,15 @@ test('a logger that throws or rejects harms neither the server nor its log', asy
   expect(readFileSync(logIn(counters.dataOf('S1')), 'utf8')).toContain('server-stopped');
 });
 
-test.each([
-  [null, 'debug, info, warn, error'],
-  [{ info() {}, error() {} }, 'debug, warn'],
-])('the logger %j is refused', async (logger, missing) => {
-  const message = `logger: must have the methods debug, info, warn, error, but lacks ${missing}`;
-  await expect(counters.start('S1', { logger: logger as unknown as Logger })).rejects.toMatchObject({
-    code: 'config',
-    message,
-  });
+test.each([null, 'pino', { info() {}, error() {} }])('the logger %j is ignored with a warning', async (logger) => {
+  const emitWarning = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const { counter } = await counters.start('S1', { logger: logger as unknown as Logger });
+  expect(await counter.add(1)).toBe(1);
+  expect(emitWarning.mock.calls).toEqual([
+    [
+      expect.stringContaining('logger is ignored: it must have the methods debug, info'),
+      { code: 'SYNOD_IGNORED_OPTION' },
+    ],
+  ]);
+  emitWarning.mockRestore();
 });

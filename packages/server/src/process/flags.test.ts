@@ -49,6 +49,10 @@ test('every flag has its option', () => {
 test.each([
   [[], "required option '--config <file>' not specified"],
   [['--config', 'cluster.yaml', '--data', 'data'], "required option '--id <server>' not specified"],
+  [
+    [...required, '--log-files', '0'],
+    "option '--log-files <count>' argument '0' is invalid. Expected a whole number of at least 1.",
+  ],
   [[...required, 'now'], 'too many arguments. Expected 0 arguments but got 1.'],
 ])('%j is refused in one line', (argv, message) => {
   expect(() => parseFlags<Own>(argv, command)).toThrow(expect.objectContaining({ code: 'config', message }));

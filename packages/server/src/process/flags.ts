@@ -94,7 +94,7 @@ function parserOf({ name, description, configuration, manifest, own, defaults }:
     .addOption(new Option('--links <which>', 'peers to connect to at startup').choices(['all', 'none']).default('all'))
     .addOption(new Option('--log-level <level>', 'minimum level to log').choices(logLevels).default('info'))
     .option('--log-max-bytes <bytes>', 'rotate the log file at this size; 0: never (default: 16 MiB)', wholeNumber)
-    .option('--log-files <count>', 'rotated log files to keep (default: 4)', wholeNumber)
+    .option('--log-files <count>', 'rotated log files to keep (default: 4)', positiveNumber)
     .addOption(new Option('--disk-io <mode>', 'keep writes, or all disk IO, off the event loop').choices(diskIoModes))
     .option('--quiet', 'log only to the file, not to standard output', false)
     .allowExcessArguments(false)
@@ -106,6 +106,11 @@ function parserOf({ name, description, configuration, manifest, own, defaults }:
 export function wholeNumber(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new InvalidArgumentError('Expected a whole number.');
+}
+
+function positiveNumber(text: string): number {
+  if (wholeNumber(text) > 0) return Number(text);
+  throw new InvalidArgumentError('Expected a whole number of at least 1.');
 }
 
 function gather(value: string, before: readonly string[]): readonly string[] {

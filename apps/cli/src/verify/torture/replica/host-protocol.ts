@@ -5,7 +5,8 @@ import type { ReplicaOptions, ReplicaStatus } from '@synod/replica';
 import type { Receipt, StoreState, Write } from './key-value-store.js';
 
 /** The `--options` of a host process, as JSON. A server keeps them for all its restarts. */
-export interface HostOptions extends Pick<ReplicaOptions<Write, Receipt>, 'id' | 'servers' | 'address' | 'join'> {
+export interface HostOptions extends Pick<ReplicaOptions<Write, Receipt>, 'id' | 'address' | 'join'> {
+  readonly servers?: ReplicaOptions<Write, Receipt>['servers'] | undefined;
   /** The loopback port on which it serves `HostCalls`. */
   readonly port: number;
   /** The file to which it appends every write that it applies. */

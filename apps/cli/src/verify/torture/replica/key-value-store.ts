@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
-import type { Position } from '@synod/replica';
+import type { FullPosition } from '@synod/replica';
 
 /** The only command. No two writes have the same value. */
 export interface Write {
@@ -25,7 +25,7 @@ const paddingBytes = 600 * 1024;
 export class KeyValueStore {
   state: StoreState = { count: 0, digest: '0', values: {} };
 
-  apply({ key, value }: Write, { height, index, origin, time }: Position): Receipt {
+  apply({ key, value }: Write, { height, index, origin, time }: FullPosition): Receipt {
     const { values, ...before } = this.state;
     const facts = [before.digest, key, values[key], value, height, index, origin, time];
     const receipt = { count: before.count + 1, digest: hash('sha256', JSON.stringify(facts)).slice(0, 16) };
