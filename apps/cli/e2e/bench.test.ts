@@ -25,22 +25,13 @@ describe('each benchmark runs, does something, loses nothing and leaves nothing'
     ['transport', 'round trip', 2, []],
     ['storage', 'write', undefined, process.platform === 'linux' ? ['--pin'] : []],
   ])('synod bench %s (%s)', async (system, kind, servers, args) => {
-    const run = ['bench', system, '--warm-up', '0', '--keys', '20', '--data', data, '--json'];
+    const run = ['bench', system, '--seconds', '1', '--warm-up', '0', '--keys', '20', '--data', data, '--json'];
     if (servers !== undefined) run.push('--servers', String(servers));
-    const measure = async (seconds: number) => {
-      const { code, stdout, stderr } = await runMain(...run, '--seconds', String(seconds), ...args);
-      expect({ code, stderr }).toEqual({
-        code: exitCodes.done,
-        stderr: expect.stringContaining(`measuring for ${seconds} s`),
-      });
-      const measured = JSON.parse(stdout) as BenchReport;
-      expect(measured.verified.lost).toEqual([]);
-      expect(measured.failed).toEqual({});
-      return measured;
-    };
-    // On a loaded machine, one second can pass before the first operation ends.
-    const first = await measure(1);
-    const report = first.latencies[kind] ? first : await measure(10);
+    const { code, stdout, stderr } = await runMain(...run, ...args);
+    expect({ code, stderr }).toEqual({ code: exitCodes.done, stderr: expect.stringContaining('measuring for 1 s') });
+    const report = JSON.parse(stdout) as BenchReport;
+    expect(report.verified.lost).toEqual([]);
+    expect(report.failed).toEqual({});
     expect(report.latencies[kind]!.count).toBeGreaterThan(0);
     expect(report.operations).toBeGreaterThan(0);
     const { p50, p99, max } = report.latencies[kind]!;

@@ -1,4 +1,5 @@
-import { describe, expect, test } from '@jest/globals';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { Times } from '@synod/metrics';
 import { Load } from './load.js';
@@ -36,6 +37,10 @@ function timesOf(text: Parameters<Times['add']>[0]): Times {
   return times;
 }
 
+const isSampled = (load: Load) => Promise.race([load.sampled().then(() => true), nextTurn(false)]);
+
+afterEach(() => void jest.useRealTimers());
+
 describe('one begins when one ends', () => {
   test('so many are under way as were asked for, and no more', () => {
     const stub = new Stub();
@@ -67,6 +72,28 @@ describe('one begins when one ends', () => {
     expect(stub.underWay).toHaveLength(0);
   });
 
+  test('a measurement has its sample when all that was in flight at its start has ended', async () => {
+    const stub = new Stub();
+    const load = new Load(stub, { inFlight: 2, rate: undefined });
+    load.start();
+    load.measure();
+    for (let i = 0; i < 3; i++) stub.underWay.pop()!('read');
+    expect(await isSampled(load)).toBe(false);
+    stub.endOne('write');
+    expect(await isSampled(load)).toBe(true);
+  });
+
+  test('a measurement has no sample before an operation that began within it has ended', async () => {
+    const stub = new Stub();
+    const load = new Load(stub, { inFlight: 1, rate: undefined });
+    load.start();
+    load.measure();
+    stub.endOne();
+    expect(await isSampled(load)).toBe(false);
+    stub.endOne();
+    expect(await isSampled(load)).toBe(true);
+  });
+
   test('failures are counted by code, and are no operations', async () => {
     const stub = new Stub();
     const load = new Load(stub, { inFlight: 1, rate: undefined });
@@ -81,20 +108,21 @@ describe('one begins when one ends', () => {
 
 describe('arrivals at a fixed rate', () => {
   test('those that found no room wait, and their time counts from when they were due', async () => {
+    jest.useFakeTimers();
     const stub = new Stub();
     const load = new Load(stub, { inFlight: 2, rate: 10_000 });
     load.start();
     load.measure();
     const stoodStillMs = 100;
-    await new Promise((resolve) => setTimeout(resolve, stoodStillMs));
+    jest.advanceTimersByTime(stoodStillMs);
     expect(stub.most).toBe(2);
     for (let i = 0; i < 10; i++) stub.endOne();
     const stopped = load.stop();
     stub.endOne();
     stub.endOne();
     const { times, waiting } = await stopped;
-    // The last of the ten was due within a few milliseconds of the start, and began when the first ones had ended.
-    expect(timesOf(times['write']!).p50Ms).toBeGreaterThan(stoodStillMs / 2);
-    expect(waiting).toBeGreaterThan(100);
+    // All ten were due within the first millisecond. Of 1,001 arrivals, twelve have begun.
+    expect(timesOf(times['write']!).p50Ms).toBeGreaterThan(stoodStillMs - 1);
+    expect(waiting).toBe(989);
   });
 });

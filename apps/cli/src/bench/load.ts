@@ -46,6 +46,13 @@ export class Load {
   #state: 'running' | 'measuring' | 'stopped' = 'running';
   #ticker: NodeJS.Timeout | undefined;
   #idle: (() => void) | undefined;
+  /** Operations that have begun and not ended, and how many of them began before `measure`. */
+  #open = 0;
+  #earlier = 0;
+  /** Whether an operation that began after `measure` has ended. */
+  #hasLater = false;
+  #sampled = Promise.resolve();
+  #onSampled = (): void => {};
 
   constructor(subject: Subject, options: LoadOptions) {
     this.#subject = subject;
@@ -65,6 +72,16 @@ export class Load {
     this.#counters = this.#subject.counters?.() ?? {};
     this.#state = 'measuring';
     this.#measuredFrom = performance.now();
+    this.#earlier = this.#open;
+    this.#sampled = new Promise((resolve) => (this.#onSampled = resolve));
+  }
+
+  /**
+   * Resolves when every operation that was in flight at `measure` has ended, and one that began later. A
+   * measurement that stopped before that would lack the slowest operations, or be empty.
+   */
+  sampled(): Promise<void> {
+    return this.#sampled;
   }
 
   /** What ends from now on does not count. Resolves when nothing is under way. */
@@ -97,7 +114,17 @@ export class Load {
 
   #begin(since: number): void {
     this.#underWay++;
-    this.#subject.begin((kind, error) => this.#ended(since, kind, error));
+    this.#open++;
+    const isEarlier = this.#state === 'running';
+    this.#subject.begin((kind, error) => {
+      this.#open--;
+      if (this.#state === 'measuring') {
+        if (isEarlier) this.#earlier--;
+        else this.#hasLater = true;
+        if (this.#earlier === 0 && this.#hasLater) this.#onSampled();
+      }
+      this.#ended(since, kind, error);
+    });
   }
 
   #ended(since: number, kind: string, error: SynodError | undefined): void {

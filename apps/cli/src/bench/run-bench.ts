@@ -101,7 +101,7 @@ export async function measure(
   const countersBefore = await stage.counters();
   const before = usages();
   await Promise.all(drivers.map((driver) => driver.order({ do: 'measure' })));
-  await sleep(plan.seconds * 1000);
+  await Promise.all([sleep(plan.seconds * 1000), ...drivers.map((driver) => driver.order({ do: 'await-sample' }))]);
   const stopping = drivers.map((driver) => driver.order({ do: 'stop' }, 'result'));
   const after = usages();
   const countersAfter = await stage.counters();

@@ -20,6 +20,9 @@ class BenchWorker {
       case 'measure':
         this.#load!.measure();
         return done;
+      case 'await-sample':
+        await this.#load!.sampled();
+        return done;
       case 'stop':
         return { type: 'result', result: await this.#load!.stop() };
       case 'verify':

@@ -15,6 +15,7 @@ export type BenchOrder =
   | { readonly do: 'open'; readonly task: BenchTask }
   | { readonly do: 'load'; readonly load: LoadOptions }
   | { readonly do: 'measure' }
+  | { readonly do: 'await-sample' }
   | { readonly do: 'stop' }
   | { readonly do: 'verify'; readonly facts: Verification['facts'] | undefined }
   | { readonly do: 'close' };
