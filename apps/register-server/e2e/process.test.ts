@@ -1,9 +1,11 @@
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { firstReport, type LogLine, type ServerProcess } from '@synod/server/testing';
 import { ServerConnection } from '@synod/transport/client';
 import { failpointNames } from '../src/index.js';
@@ -21,6 +23,11 @@ async function spawnAll(...args: string[]): Promise<ServerProcess[]> {
   const nodes = workspace.ids.map((id) => workspace.spawn(id, ...args));
   await workspace.untilUp(...workspace.ids);
   return nodes;
+}
+
+async function useOneNode(): Promise<void> {
+  await workspace.close();
+  workspace = await Workspace.make({ nodes: 1, tokens: ([s1]) => `[{ token: 101, writer: "${s1}", readers: [] }]` });
 }
 
 test.each(['SIGTERM', 'SIGINT'] as const)('%s ends the node gracefully', async (signal) => {
@@ -50,17 +57,11 @@ test('SIGKILL loses nothing that was answered, and a restart takes no timestamp 
 });
 
 test('idle connections leave the store the files that it opens', async () => {
+  await useOneNode(); // it is its own majority, so a large write cannot miss the deadline for one
   const node = workspace.spawnAfter('ulimit -n 300', 'S1');
-  await Promise.all(['S2', 'S3'].map((id) => workspace.start(id)));
-  await workspace.untilUp(...workspace.ids);
-  const { registers } = workspace.at('S1');
+  await workspace.untilUp('S1');
   const value = Buffer.alloc(1024 * 1024, 7);
-  // On a busy machine so large a write can miss its deadline. A node that has ended fails in another way.
-  const write = (key: string): Promise<unknown> =>
-    registers.write(key, value).catch((error: SynodError) => {
-      if (error.code !== 'no_quorum') throw error;
-      return write(key);
-    });
+  const write = (key: string) => workspace.at('S1').registers.write(key, value, { timeoutMs: Infinity });
   await write('config/a');
   const { hostname, port } = new URL(`http://${workspace.addressOf('S1')}`);
   const sockets = Array.from({ length: 400 }, () => connect(Number(port), hostname).on('error', () => undefined));
@@ -94,16 +95,20 @@ test('a node that lost its disk copies everything from its peers, and takes part
 });
 
 test('a graceful stop finishes the search, and the write, that entered before', async () => {
-  await workspace.close();
-  workspace = await Workspace.make({ nodes: 1, tokens: ([s1]) => `[{ token: 101, writer: "${s1}", readers: [] }]` });
-  const node = workspace.spawn('S1');
+  await useOneNode();
+  const holdSearch = fileURLToPath(new URL('../test/hold-search.cjs', import.meta.url));
+  const environment = `HOLD_SEARCH='${workspace.directory}' NODE_OPTIONS='--require "${holdSearch}"'`;
+  const node = workspace.spawnAfter(`export ${environment}`, 'S1');
   await workspace.untilUp('S1');
   const { tokens } = workspace.at('S1');
   await tokens.write({ id: '101', ...abc }); // from now on it knows that the token is not dropped
-  const domain = { low: 0n, mid: 100_000n, high: 100_001n };
-  const written = tokens.write({ id: '101', name: 'slow', domain });
-  await workspace.at('S1').registers.status(); // behind the write, on the same connection
+  const domain = { low: 0n, mid: 1_000n, high: 1_001n }; // large enough to go to a thread
+  const written = tokens.write({ id: '101', name: 'held', domain }, { timeoutMs: Infinity });
+  const searching = join(workspace.directory, 'searching');
+  await until(() => existsSync(searching), 'the search has begun');
   const exit = node.kill('SIGTERM');
+  await node.logged('server-stopping');
+  await rm(searching);
   expect((await written).tag).toEqual([2, 'S1']);
   expect(await exit).toEqual({ code: 0, signal: null });
 });
