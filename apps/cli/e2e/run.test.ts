@@ -1,11 +1,13 @@
-import { fork, type ChildProcess } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { toJson } from '@synod/client';
 import { freePorts } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
 import type { Account } from '@synod/ledger';
 import { readTransactionFile } from '@synod/ledger/file';
+import { drawIndex, seededRandom } from '@synod/simulator';
 import type { SetResult } from '../src/shell/play/run-result.js';
 import { auditDump } from '../src/verify/check/audit-dump.js';
 import { readDump } from '../src/verify/check/read-dump.js';
@@ -81,18 +83,35 @@ ${accounts.map(({ id, home, initial }) => `    - { id: ${id}, home: ${home}, ini
 });
 
 describe('a run can be repeated', () => {
-  const busy: ChildProcess[] = [];
-  afterEach(() => {
-    for (const child of busy.splice(0)) child.kill('SIGKILL');
-  });
-
-  test('byte for byte, on a machine whose cores are all taken', async () => {
+  test('byte for byte, however the servers are delayed', async () => {
     await bench.write('file.csv', randomFile(6, { servers: named(3), sets: 6, transfers: 15 }).text);
     const calm = await play('--servers', '3');
-    await bench.write('busy.cjs', 'for (;;);');
-    for (let i = 0; i < 2; i++) busy.push(fork(join(bench.folder, 'busy.cjs')));
-    expect(await play('--servers', '3')).toBe(calm);
+    let isPlaying = true;
+    const disturbed = play('--servers', '3').finally(() => (isPlaying = false));
+    await Promise.race([disturbed, until(() => !isPlaying || bench.servers().length === 3, 'the servers run')]);
+    const [pids, random] = [bench.servers(), seededRandom(6)];
+    let pauses = 0;
+    // One server at a time gets no CPU time, as on a machine whose cores are all taken.
+    const disturb = async () => {
+      while (isPlaying && pids.length > 0) {
+        const pid = pids[drawIndex(random, pids.length)]!;
+        if (signal(pid, 'SIGSTOP')) pauses++;
+        await sleep(1 + drawIndex(random, 40));
+        signal(pid, 'SIGCONT');
+      }
+    };
+    expect((await Promise.all([disturbed, disturb()]))[0]).toBe(calm);
+    expect(pauses).toBeGreaterThan(0);
   });
+
+  /** Returns false if the process has ended. */
+  function signal(pid: number, name: NodeJS.Signals): boolean {
+    try {
+      return process.kill(pid, name);
+    } catch {
+      return false;
+    }
+  }
 });
 
 test('a second run on the same data goes on with the balances of the first', async () => {
