@@ -160,31 +160,30 @@ S5: 0 transfers in the log, 0 pending`);
     expect(await synod.ask('Connect S5')).toBe('S5 is linked to S1, S2, S3, S4.');
   });
 
-  test('without a majority every command answers within three seconds, and says why', async () => {
+  // A command that waited for a majority would answer with the error of its timeout instead.
+  test('without a majority every command gives its answer, and says which servers have crashed', async () => {
     for (const server of ['S3', 'S4', 'S5']) await synod.ask(`CrashServer ${server}`);
-    const slow: string[] = [];
-    for (const line of [
-      'PrintBalance all',
-      'PrintLog all',
-      'PrintDB all',
-      'Performance all',
-      'NextIteration',
-      'BalanceMap all',
-      'BalanceMap account:S1',
-      'Disconnect S2',
-      'Connect S2',
-      'Disconnect S3',
-      'Connect S3',
-      'CrashServer S3',
-      'help',
-    ]) {
-      const began = performance.now();
+    const crashed = 'S3 has crashed: RestartServer S3 restarts it';
+    const fromDisk = /\bS1\b.*\bS2\b.*S5 \(crashed, from its data directory\)/s;
+    for (const [line, expected] of Object.entries({
+      'PrintBalance all': fromDisk,
+      'PrintLog all': fromDisk,
+      'PrintDB all': fromDisk,
+      'Performance all': /^S1\n.*\nS2\n.*S5 \(crashed\): no stats/s,
+      NextIteration: 'All 5 sets have been played.',
+      'BalanceMap all': fromDisk,
+      'BalanceMap account:S1': /S5 \(crashed, from its data directory\).*aggregate +180/s,
+      'Disconnect S2': 'S2 is cut off from S1, S3, S4, S5',
+      'Connect S2': 'S2 is linked to S1.',
+      'Disconnect S3': crashed,
+      'Connect S3': crashed,
+      'CrashServer S3': crashed,
+      help: 'PrintBalance',
+    })) {
       const answer = await synod.ask(line);
-      expect(`${line}: ${answer}`).toMatch(/: .+/);
-      if (performance.now() - began > 3000) slow.push(line);
+      expect(answer).toMatch(expected);
+      expect(answer).not.toMatch(/did not|does not answer|no answer/);
     }
-    expect(slow).toEqual([]);
-    expect(await synod.ask('Disconnect S3')).toBe('S3 has crashed: RestartServer S3 restarts it');
   });
 
   test('all prints commands 1 to 4 and 7 for every server, also a crashed one', async () => {

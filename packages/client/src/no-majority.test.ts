@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from '@jest/globals';
+import { afterEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import type { StandNode } from '@synod/transport/testing';
 import { clusters } from '../test/cluster.js';
@@ -6,6 +6,7 @@ import { asked, stands, three } from '../test/stand.js';
 
 const stand = stands(afterEach);
 const cluster = clusters(afterEach);
+afterEach(() => void jest.restoreAllMocks());
 
 /** Makes a node refuse operations on keys with a prefix after `ms`, as one without a majority does. Returns what heals it. */
 function cutOff(node: StandNode, ms = 0, prefix = '') {
@@ -73,14 +74,14 @@ test('watches avoid a node that has refused one of them', async () => {
   const { client, node } = await stand();
   const register = client().register('any/a');
   cutOff(node('S3'));
-  const began = performance.now();
+  // The client's clock stands still, so the node's next probe never falls due.
+  jest.spyOn(performance, 'now').mockReturnValue(performance.now());
   for (let i = 0; i < 9; i++) {
     const watch = register.watch();
     await watch.next();
     await watch.return(undefined);
   }
-  // One watch, and a probe a second on a slow machine.
-  expect(asked(node('S3'), 'read')).toBeLessThanOrEqual(1 + Math.ceil((performance.now() - began) / 1000));
+  expect(asked(node('S3'), 'read')).toBe(1);
 });
 
 test('a write that is sent once the majority is back, and not answered, is unknown', async () => {

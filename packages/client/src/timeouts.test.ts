@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { Relay } from '@synod/transport/testing';
 import { connect, type SynodClient } from './index.js';
 import { clusters } from '../test/cluster.js';
@@ -28,11 +28,13 @@ describe('of servers that take connections and say nothing', () => {
       await once(server, 'listening');
       servers.push(server);
     }
+    jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask'] });
     client = connect({ servers: servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`) });
   });
   afterEach(() => {
     client.close();
     for (const server of servers.splice(0)) server.close();
+    jest.useRealTimers();
   });
 
   // Whoever asks five servers, or learns first which one to ask, took 2 seconds or longer.
@@ -46,14 +48,23 @@ describe('of servers that take connections and say nothing', () => {
     ['all registers', (options) => client.registers.layout(undefined, options)],
   ];
 
+  /** The call's error, which must come within 250 ms of fake time. `meanwhile` runs after 150 ms. */
+  async function errorOf(call: Promise<unknown>, meanwhile = () => {}): Promise<unknown> {
+    let error: unknown;
+    call.catch((thrown: unknown) => (error = thrown));
+    await jest.advanceTimersByTimeAsync(150);
+    meanwhile();
+    await jest.advanceTimersByTimeAsync(100);
+    return until(() => error, 'the call has failed');
+  }
+
   test.each(asking)('%s is asked for no longer than one wants to wait', async (_, ask) => {
-    const outcome = ask({ timeoutMs: 100 }).catch((error: unknown) => error);
-    expect(await Promise.race([outcome, sleep(1500, 'nothing yet')])).toBeInstanceOf(SynodError);
+    expect(await errorOf(ask({ timeoutMs: 100 }))).toBeInstanceOf(SynodError);
   });
 
   test.each(asking)('%s is asked for until one gives up', async (_, ask) => {
-    const outcome = ask({ signal: AbortSignal.timeout(100) }).catch((error: unknown) => error);
-    expect(await Promise.race([outcome, sleep(1500, 'nothing yet')])).toMatchObject({ code: 'cancelled' });
+    const caller = new AbortController();
+    expect(await errorOf(ask({ signal: caller.signal }), () => caller.abort())).toMatchObject({ code: 'cancelled' });
   });
 });
 

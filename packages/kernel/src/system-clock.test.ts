@@ -54,8 +54,8 @@ function spend(ms: number): void {
 }
 
 test('what is done in one go has one time, what follows an await has another', async () => {
-  const first = thisMoment();
-  expect(Math.abs(performance.now() - first)).toBeLessThan(1_000);
+  const [before, first, after] = [performance.now(), thisMoment(), performance.now()];
+  expect([before <= first, first <= after]).toEqual([true, true]);
   spend(2);
   expect(thisMoment()).toBe(first);
   await Promise.resolve();

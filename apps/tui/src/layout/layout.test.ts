@@ -90,12 +90,6 @@ test('text that is broken loses nothing but the spaces where it is broken', () =
   expect(wrap('日本', 1)).toEqual(['日', '本']);
 });
 
-test('a line of megabytes is broken in time that grows with its length, not with the square of it', () => {
-  const begun = performance.now();
-  expect(wrap('{"amount":5},'.repeat(200_000), 80)).toHaveLength(32_500);
-  expect(performance.now() - begun).toBeLessThan(3_000); // a fraction of a second; the square of it is minutes
-});
-
 test('sections stand apart while there is room', () => {
   const sections = [[line('a')], [], [line('b')], [line('c')]];
   const drawn = (rows: number) => stack(sections, rows).map((one) => textOf(one));

@@ -1,7 +1,7 @@
 import { promises as dns } from 'node:dns';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
-import { setImmediate, setTimeout } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { standingOf, until } from '@synod/kernel/testing';
 import { Dialer } from './dialer.js';
@@ -15,32 +15,63 @@ const patient = { redialMinMs: 600_000, redialMaxMs: 600_000 };
 let peer: HandMadePeer;
 let dialer: Dialer;
 let changes: EventEmitter;
+let attempts: number;
 
 beforeEach(async () => {
   peer = await HandMadePeer.listen();
   changes = new EventEmitter();
+  attempts = 0;
 });
 
 afterEach(() => {
   dialer.close();
   peer.close();
+  jest.useRealTimers();
+  jest.restoreAllMocks();
 });
 
 function dial(limits: Partial<LinkLimits>, address = peer.address): void {
-  const events = { changed: () => changes.emit('changed'), refused: () => {}, unreachable: () => {} };
-  dialer = new Dialer(address, () => hello, { ...defaultLinkLimits, ...limits }, events);
+  const events = {
+    changed: () => changes.emit('changed'),
+    refused: () => {},
+    unreachable: () => changes.emit('failed'),
+  };
+  const greet = () => {
+    attempts++;
+    return hello;
+  };
+  dialer = new Dialer(address, greet, { ...defaultLinkLimits, ...limits }, events);
   dialer.open();
 }
 
+/** Dials on fake time. The jitter always takes away half of a wait, which is the most it can. */
+function dialOnFakeTime(limits: Partial<LinkLimits>): void {
+  jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask'] });
+  jest.spyOn(Math, 'random').mockReturnValue(0);
+  dial(limits);
+}
+
+/** Refuses the next attempt, and resolves when the dialer has learned of it. */
+async function refuseNext(): Promise<void> {
+  (await peer.next()).refuse();
+  await once(changes, 'failed');
+}
+
+/** Lets fake time pass until the dialer begins another attempt, and returns how much that took. */
+async function msUntilNextAttempt(): Promise<number> {
+  const [before, began] = [attempts, performance.now()];
+  while (attempts === before) {
+    jest.advanceTimersToNextTimer();
+    await setImmediate(); // a stream that is cancelled reports its end
+  }
+  return performance.now() - began;
+}
+
 test('waits longer after every failure, up to its limit', async () => {
-  dial({ redialMinMs: 20, redialMaxMs: 160 });
-  let last: number | undefined;
-  // The jitter takes away half of 20, 40, 80, 160, 160 at most; a timer may be early by a millisecond.
-  for (const leastWait of [0, 10, 20, 40, 80, 80]) {
-    const stream = await peer.next();
-    if (last !== undefined) expect(stream.cameAt - last).toBeGreaterThan(leastWait - 2);
-    last = stream.cameAt;
-    stream.refuse();
+  dialOnFakeTime({ redialMinMs: 20, redialMaxMs: 160 });
+  for (const wait of [10, 20, 40, 80, 80]) {
+    await refuseNext();
+    expect(await msUntilNextAttempt()).toBe(wait);
   }
 });
 
@@ -81,41 +112,50 @@ test('dials again at once if it hears, during an attempt that fails, that the pe
   await peer.next();
 });
 
+/** An attempt times out after 100 ms at first, and the next one begins 1 ms later. */
+const hasty = { handshakeMs: 100, redialMinMs: 2, redialMaxMs: 2 };
+
+/** Resolves when an attempt hangs that has 16 times `handshakeMs`. */
+async function afterFourTimeouts(): Promise<void> {
+  for (const timeoutMs of [100, 200, 400, 800]) {
+    await peer.next();
+    expect(await msUntilNextAttempt()).toBe(timeoutMs + 1);
+  }
+  await peer.next();
+}
+
 test('does not wait for an attempt that hangs when it hears that the peer is there', async () => {
-  dial({ handshakeMs: 100, redialMinMs: 1, redialMaxMs: 1 });
-  const hanging = await afterFourTimeouts();
-  await setTimeout(120);
+  dialOnFakeTime(hasty);
+  await afterFourTimeouts();
+  jest.advanceTimersByTime(120);
   dialer.dialNow();
-  expect((await peer.next()).cameAt - hanging.cameAt).toBeLessThan(1500);
+  expect(attempts).toBe(6);
+  await peer.next();
 });
 
 test('shortens the timeout of an attempt that has just begun when it hears that the peer is there', async () => {
-  dial({ handshakeMs: 100, redialMinMs: 1, redialMaxMs: 1 });
-  const hanging = await afterFourTimeouts();
+  dialOnFakeTime(hasty);
+  await afterFourTimeouts();
   dialer.dialNow();
-  expect((await peer.next()).cameAt - hanging.cameAt).toBeLessThan(1500);
+  expect(await msUntilNextAttempt()).toBe(100);
 });
 
 test('refusals do not lengthen the timeout of later attempts', async () => {
-  dial({ handshakeMs: 300, redialMinMs: 1, redialMaxMs: 1 });
-  for (let failures = 0; failures < 4; failures++) (await peer.next()).refuse();
-  const hanging = await peer.next();
-  expect((await peer.next()).cameAt - hanging.cameAt).toBeLessThan(4000);
+  dialOnFakeTime(hasty);
+  for (let failures = 0; failures < 4; failures++) {
+    await refuseNext();
+    await msUntilNextAttempt();
+  }
+  await peer.next();
+  expect(await msUntilNextAttempt()).toBe(101);
 });
 
-/** An attempt that has 16 times `handshakeMs`. */
-async function afterFourTimeouts() {
-  for (let timeouts = 0; timeouts < 4; timeouts++) await peer.next();
-  return peer.next();
-}
-
 test('waits after a failure, also if it once heard that the peer is there', async () => {
-  dial({ redialMinMs: 100 });
+  dialOnFakeTime({ redialMinMs: 100 });
   dialer.dialNow();
-  (await peer.next()).refuse();
-  const second = await peer.next();
-  second.refuse();
-  expect((await peer.next()).cameAt - second.cameAt).toBeGreaterThan(48);
+  await refuseNext();
+  await refuseNext();
+  expect(await msUntilNextAttempt()).toBe(50);
 });
 
 test('leaves a stream that leads to a former life of the peer', async () => {

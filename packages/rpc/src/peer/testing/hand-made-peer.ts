@@ -58,7 +58,6 @@ export class HandMadePeer {
 /** One stream that was opened to a hand-made peer. It reads nothing until it is told to. */
 export class HandMadeStream {
   readonly #call: ServerDuplexStream<LinkRequest, LinkResponse>;
-  readonly cameAt = performance.now();
   /** Requests read after Hello. */
   received = 0;
 
