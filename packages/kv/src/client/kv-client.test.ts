@@ -54,7 +54,10 @@ test('behind a compaction, a plain watch fails and one with `initial` continues 
   await a.compact(await a.put('changed', '2'));
   await expect(plain.next()).rejects.toMatchObject({ code: 'compacted' });
   const seen: WatchEvent[] = [];
-  for await (const event of initial) if (seen.push(event) === 5) break;
+  for await (const event of initial) {
+    seen.push(event);
+    if (event.revision === 6 && event.last) break;
+  }
   expect(seen.map(({ type, key, revision, last }) => `${type} ${key} ${revision}${last ? '.' : ''}`)).toEqual([
     ...['put changed 4', 'put gone 4', 'put kept 4.'],
     ...['delete gone 6', 'put changed 6.'],

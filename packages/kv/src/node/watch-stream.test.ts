@@ -144,3 +144,24 @@ test('periodic progress goes only to idle watchers that asked, and never to one 
   stream.reportProgress();
   expect(sent).toMatchObject([{ watchId: 1n, header: { revision: 2n }, events: [] }]);
 });
+
+test('a new watcher gets only later changes, and only those of its keys', async () => {
+  const { commit, watch, events } = setUp();
+  await commit(put('a', '1'));
+  watch('a');
+  watch('a', { startRevision: 4n });
+  await commit(put('a', '2'), put('b', '2'), put('a', '3'));
+  expect([events(0n), events(1n)]).toEqual([['put a 3', 'put a 5'], ['put a 5']]);
+});
+
+test('a watcher that is behind gets no periodic progress, which would make it skip changes', async () => {
+  const { commit, watch, sent, stream, node } = setUp();
+  const other = put('other', '');
+  for (let index = 1; index <= 100_001; index++) node.machine.apply(other, { index });
+  await commit(put('a', '1'));
+  watch('a', { startRevision: 1n, progressNotify: true });
+  stream.reportProgress();
+  expect(sent).toMatchObject([{ created: true }]);
+  await nextTurn();
+  expect(sent.at(-1)).toMatchObject({ events: [{ kv: { modRevision: BigInt(node.index.revision) } }] });
+});

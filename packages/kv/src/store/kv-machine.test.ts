@@ -105,7 +105,9 @@ test.each([
     ...writes,
     ...Array.from({ length: count }, () => ({ get: 'a' })),
   ];
-  expect([machine.run(txn({ then: then(200) })), machine.state.store.revision]).toEqual(['resultTooLarge', revision]);
+  // Compared here, because a failure would take minutes to print the result.
+  const isRefused = machine.run(txn({ then: then(200) })) === 'resultTooLarge';
+  expect([isRefused, machine.state.store.revision]).toEqual([true, revision]);
   expect(machine.run(txn({ then: then(3) }))).toHaveProperty('succeeded', true);
 });
 

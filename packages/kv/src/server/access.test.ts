@@ -1,0 +1,82 @@
+import { EventEmitter } from 'node:events';
+import { Metadata, status } from '@grpc/grpc-js';
+import { expect, test } from '@jest/globals';
+import { SynodError } from '@synod/kernel';
+import { restrict, type Rights } from '@synod/rpc/internal/access/rights';
+import { startCluster } from '../../test/cluster.js';
+import { keysOf, putOf, rangeOf, txnOf } from '../client/requests.js';
+import { pb } from '../protocol.js';
+import { EtcdServices } from './etcd-services.js';
+
+/** The client may write below `own/`, and also read below `shared/`. */
+const rights: Rights = {
+  allows: (right, subject) => subject.startsWith('own/') || (right === 'read' && subject.startsWith('shared/')),
+  demand(right, subject) {
+    if (!this.allows(right, subject)) throw new SynodError('permission_denied', subject);
+  },
+};
+
+/** Calls a service's handler as that client. */
+async function setUp() {
+  const { a } = await startCluster();
+  const etcd = new EtcdServices(a.node, 'http');
+  etcd.close(); // only stops its timer, because it has no streams yet
+  const handlers = Object.assign({}, ...etcd.services.map(({ implementation }) => implementation)) as Record<
+    string,
+    (call: object, respond?: (error: { code: status } | null) => void) => void
+  >;
+  const callOf = <T extends object>(call: T) => (
+    restrict(call, rights),
+    Object.assign(call, { metadata: new Metadata() })
+  );
+  const codeOf = (method: string, request: object) =>
+    new Promise((resolve) => handlers[method]!(callOf({ request }), (error) => resolve(error?.code ?? status.OK)));
+  return { a, handlers, callOf, codeOf };
+}
+
+const nested = (value: pb.TxnRequest) => ({ ...txnOf({}), success: [{ request: { $case: 'requestTxn', value } }] });
+const write = (key: string, lease?: bigint) => [{ put: key, value: '', lease }];
+
+test('a request needs the right for each key that it may read or write', async () => {
+  const { codeOf } = await setUp();
+  const requests: [method: string, of: (key: string) => object, allowed: string, denied: string][] = [
+    ['range', (key) => rangeOf(keysOf(key)), 'shared/a', 'secret'],
+    ['put', (key) => putOf(key, '', undefined), 'own/a', 'shared/a'],
+    ['deleteRange', (key) => keysOf(key), 'own/a', 'shared/a'],
+    ['txn', (key) => txnOf({ if: [{ key, value: 'guess' }] }), 'shared/a', 'secret'],
+    ['txn', (key) => txnOf({ then: write(key) }), 'own/a', 'shared/a'],
+    ['txn', (key) => txnOf({ else: [{ delete: key }] }), 'own/a', 'shared/a'],
+    ['txn', (key) => nested(txnOf({ then: write(key) })), 'own/a', 'shared/a'],
+  ];
+  for (const [method, of, ...keys] of requests) {
+    const codes = await Promise.all(keys.map((key) => codeOf(method, of(key))));
+    expect([method, ...codes]).toEqual([method, status.OK, status.PERMISSION_DENIED]);
+  }
+});
+
+test('a request that names a lease needs the right for the keys of that lease', async () => {
+  const { a, codeOf } = await setUp();
+  const leaseOf = async (key: string) => (await a.put(key, '', { ttl: 600 }), (await a.get(key))!.lease!);
+  const [own, shared, secret] = [await leaseOf('own/a'), await leaseOf('shared/a'), await leaseOf('secret')];
+  const requests: [method: string, of: (lease: bigint) => object, allowed: bigint, denied: bigint][] = [
+    ['leaseTimeToLive', (ID) => ({ ID, keys: true }), shared, secret],
+    ['put', (lease) => putOf('own/b', '', lease), own, shared],
+    ['txn', (lease) => txnOf({ then: write('own/b', lease) }), own, shared],
+    ['leaseRevoke', (ID) => ({ ID }), own, shared],
+  ];
+  for (const [method, of, ...leases] of requests) {
+    const codes = await Promise.all(leases.map((lease) => codeOf(method, of(lease))));
+    expect([method, ...codes]).toEqual([method, status.OK, status.PERMISSION_DENIED]);
+  }
+});
+
+test('a watch needs the right to read its keys', async () => {
+  const { handlers, callOf } = await setUp();
+  const responses: pb.WatchResponse[] = [];
+  const call = callOf(Object.assign(new EventEmitter(), { write: (each: pb.WatchResponse) => responses.push(each) }));
+  handlers['watch']!(call);
+  for (const key of ['shared/a', 'secret']) {
+    call.emit('data', { requestUnion: { $case: 'createRequest', value: pb.WatchCreateRequest.create(keysOf(key)) } });
+  }
+  expect(responses).toMatchObject([{ canceled: false }, { cancelReason: expect.stringContaining('PermissionDenied') }]);
+});
