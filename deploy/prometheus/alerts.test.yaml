@@ -84,3 +84,141 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, server: S1 }
             exp_annotations: { summary: The event loop of S1 is more than 250 ms late }
+  # Every other scrape fails, against one outage.
+  - interval: 30s
+    input_series:
+      - series: 'up{job="synod",instance="a"}'
+        values: 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0
+      - series: 'up{job="synod",instance="b"}'
+        values: 1 0 0 1x20
+    alert_rule_test:
+      - alertname: SynodServerDown
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: synod, instance: a }
+            exp_annotations: { summary: a does not respond to Prometheus }
+      - alertname: SynodServerDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: synod, instance: a }
+            exp_annotations: { summary: a does not respond to Prometheus }
+  # The majority comes and goes.
+  - interval: 30s
+    input_series:
+      - series: 'synod_has_majority{server="S1"}'
+        values: 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0
+      - series: 'synod_has_majority{server="S2"}'
+        values: 1 0 1x20
+    alert_rule_test:
+      - alertname: SynodNoMajority
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: S1 }
+            exp_annotations: { summary: S1 has no majority and cannot serve }
+  # No majority, and every other scrape fails.
+  - interval: 1m
+    input_series:
+      - series: 'synod_has_majority{server="S1"}'
+        values: 0 stale 0 stale 0 stale 0 stale 0 stale 0 stale
+    alert_rule_test:
+      - alertname: SynodNoMajority
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: S1 }
+            exp_annotations: { summary: S1 has no majority and cannot serve }
+  # A peer responds now and then, against one that restarts.
+  - interval: 1m
+    input_series:
+      - series: 'synod_peer_responding{server="S1",peer="S2"}'
+        values: 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1 0 0 0 1
+      - series: 'synod_peer_responding{server="S1",peer="S3"}'
+        values: 1 0 0 1x20
+    alert_rule_test:
+      - alertname: SynodPeerNotResponding
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1, peer: S2 }
+            exp_annotations: { summary: S2 does not respond to S1 }
+  # A lag with dips and failed scrapes, against one peak.
+  - interval: 30s
+    input_series:
+      - series: 'synod_lag_blocks{server="S1"}'
+        values: 500 500 stale 0 500 500 stale 0 500 500 stale 0 500 500 stale 0 500 500 stale 0 500 500 stale 0
+      - series: 'synod_lag_blocks{server="S2"}'
+        values: 0 9000 0x20
+    alert_rule_test:
+      - alertname: SynodFarBehind
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: S1 is more than 100 blocks behind }
+  # A disk that stalls for 18 s a minute, against one stall of two minutes.
+  - interval: 1m
+    input_series:
+      - series: 'synod_write_stall_seconds_sum{server="S1"}'
+        values: 0+18x30
+      - series: 'synod_write_stall_seconds_sum{server="S2"}'
+        values: 0 0 120x30
+    alert_rule_test:
+      - { alertname: SynodDiskStalls, eval_time: 9m }
+      - alertname: SynodDiskStalls
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: S1 spends more than 10 % of its time in writes that take over 250 ms }
+  # Stalls that only some scrapes see.
+  - interval: 1m
+    input_series:
+      - series: 'synod_loop_delay_seconds{server="S1"}'
+        values: 3 0.01 3 0.01 3 0.01 3 0.01 3 0.01 3 0.01 3 0.01 3 0.01
+    alert_rule_test:
+      - { alertname: SynodEventLoopBlocked, eval_time: 4m }
+      - alertname: SynodEventLoopBlocked
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: The event loop of S1 is more than 250 ms late }
+  # Only one scrape in four succeeds.
+  - interval: 1m
+    input_series:
+      - series: 'synod_loop_delay_seconds{server="S1"}'
+        values: 50 stale _ _ 50 stale _ _ 50 stale _ _ 50 stale _ _
+    alert_rule_test:
+      - { alertname: SynodEventLoopBlocked, eval_time: 4m }
+      - alertname: SynodEventLoopBlocked
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: The event loop of S1 is more than 250 ms late }
+  # Stalls of 100 ms for half of the time, against a twentieth of it.
+  - interval: 1m
+    input_series:
+      - series: 'synod_loop_delay_seconds{server="S1"}'
+        values: 0.1x30
+      - series: 'synod_loop_stall_seconds_sum{server="S1"}'
+        values: 0+30x30
+      - series: 'synod_loop_delay_seconds{server="S2"}'
+        values: 0.1x30
+      - series: 'synod_loop_stall_seconds_sum{server="S2"}'
+        values: 0+3x30
+    alert_rule_test:
+      - { alertname: SynodEventLoopBlocked, eval_time: 5m }
+      - alertname: SynodEventLoopBlocked
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: The event loop of S1 is more than 250 ms late }
+  # One stall of two minutes never fires.
+  - interval: 15s
+    input_series:
+      - series: 'synod_loop_delay_seconds{server="S1"}'
+        values: 0.01x3 stale _x7 120 120 0.01x60
+      - series: 'synod_loop_stall_seconds_sum{server="S1"}'
+        values: 0x3 stale _x7 120x62
+    alert_rule_test:
+      - { alertname: SynodEventLoopBlocked, eval_time: 5m }
+      - { alertname: SynodEventLoopBlocked, eval_time: 6m }
+      - { alertname: SynodEventLoopBlocked, eval_time: 7m }
+      - { alertname: SynodEventLoopBlocked, eval_time: 8m }
+      - { alertname: SynodEventLoopBlocked, eval_time: 9m }
+      - { alertname: SynodEventLoopBlocked, eval_time: 10m }

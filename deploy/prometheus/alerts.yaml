@@ -1,27 +1,30 @@
 # Alert rules for Synod. SynodServerDown expects the scrape job to be named "synod".
+#
+# One good or failed scrape restarts the wait of `for`, so no rule looks only at the last sample:
+# `changes(...) > 4` finds three outages in the range, and `..._over_time` bridges scrapes that fail.
 groups:
   - name: synod
     rules:
       - alert: SynodServerDown
-        expr: up{job="synod"} == 0
+        expr: up{job="synod"} == 0 or changes(up{job="synod"}[10m]) > 4
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} does not respond to Prometheus'
       - alert: SynodNoMajority
-        expr: synod_has_majority == 0
+        expr: last_over_time(synod_has_majority[2m]) == 0 or changes(synod_has_majority[10m]) > 4
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.server }} has no majority and cannot serve'
       - alert: SynodPeerNotResponding
-        expr: synod_peer_responding == 0
+        expr: last_over_time(synod_peer_responding[2m]) == 0 or changes(synod_peer_responding[15m]) > 4
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.peer }} does not respond to {{ $labels.server }}'
       - alert: SynodFarBehind
-        expr: synod_lag_blocks > 100
+        expr: quantile_over_time(0.5, synod_lag_blocks[3m]) > 100
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -38,8 +41,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Durable writes on {{ $labels.server }} take more than 250 ms at the 99th percentile'
+      - alert: SynodDiskStalls
+        # A stall delays every request but counts as one write, so the percentile above can miss it.
+        expr: rate(synod_write_stall_seconds_sum[5m]) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.server }} spends more than 10 % of its time in writes that take over 250 ms'
       - alert: SynodEventLoopBlocked
-        expr: synod_loop_delay_seconds > 0.25
+        # Stalls that recur; stalls that make most scrapes fail; stalls that are short, or fall between scrapes.
+        # A single stall leaves each range before five minutes are over.
+        expr: >-
+          max_over_time(synod_loop_delay_seconds[2m]) > 0.25
+          or last_over_time(synod_loop_delay_seconds[4m]) > 0.25
+          or rate(synod_loop_stall_seconds_sum[3m]) > 0.25
         for: 5m
         labels: { severity: warning }
         annotations:

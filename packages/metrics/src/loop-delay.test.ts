@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { monitorLoopDelay } from './loop-delay.js';
 
 test('a blocked event loop shows as delay', async () => {
@@ -12,6 +12,54 @@ test('a blocked event loop shows as delay', async () => {
   } finally {
     delay.close();
   }
+});
+
+describe('on a simulated clock', () => {
+  let now: number;
+  let delay: ReturnType<typeof monitorLoopDelay>;
+  beforeEach(() => {
+    now = 0;
+    jest.useFakeTimers({ doNotFake: ['performance'] });
+    jest.spyOn(performance, 'now').mockImplementation(() => now);
+    delay = monitorLoopDelay();
+  });
+  afterEach(() => {
+    delay.close();
+    jest.restoreAllMocks();
+    jest.useRealTimers();
+  });
+
+  function idle(ms: number): void {
+    for (let passed = 0; passed < ms; passed += 10) {
+      now += 10;
+      jest.advanceTimersByTime(10);
+    }
+  }
+
+  test.each([
+    [3_000, 2_000],
+    [60_000, 10_000],
+    [400, 5_000],
+    [50, 30],
+  ])('stalls of %i ms with %i ms between them show at every reading, and add up', (stallMs, quietMs) => {
+    for (let round = 1; round <= 20; round++) {
+      now += stallMs;
+      idle(quietMs);
+      for (let reader = 0; reader < 2; reader++) expect(delay.p99Ms / stallMs).toBeCloseTo(1, 1);
+      expect(delay.stalls).toEqual({ count: round, totalMs: round * stallMs });
+    }
+  });
+
+  test('a stall shows before the timer has run, is counted once, and leaves the gauge after 30 s', () => {
+    idle(14_000);
+    now += 2_010;
+    expect(delay.p99Ms).toBeGreaterThanOrEqual(2_000);
+    idle(14_000);
+    expect(delay.p99Ms).toBeGreaterThanOrEqual(2_000);
+    idle(16_000);
+    expect(delay.p99Ms).toBeLessThan(1);
+    expect(delay.stalls).toEqual({ count: 1, totalMs: 2_000 });
+  });
 });
 
 /** Until the monitor's own timer has run about so many times. */

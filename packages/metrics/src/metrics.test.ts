@@ -162,6 +162,18 @@ test('histograms count cumulatively, and only summaries have quantiles', async (
   );
 });
 
+test('the time in stalled writes shows, although the 99th percentile hides them', async () => {
+  for (let i = 0; i < 1000; i++) metrics.written(1, 1);
+  for (const ms of [250, 3000, 500]) metrics.written(1, ms);
+  expect(metrics.report().writes.p99Ms).toBe(1);
+  expect((await metrics.prometheus()).split('\n')).toEqual(
+    expect.arrayContaining([
+      'synod_write_stall_seconds_sum{server="S1"} 3.5',
+      'synod_write_stall_seconds_count{server="S1"} 2',
+    ]),
+  );
+});
+
 test('closing stops the watch on the event loop', () => {
   metrics.close();
   expect(closed).toBe(1);

@@ -20,6 +20,9 @@ export interface ReportOptions {
   readonly recent?: number;
 }
 
+/** A durable write that takes longer is a stall. */
+const WRITE_STALL_MS = 250;
+
 interface Calls {
   readonly times: Times;
   failed: number;
@@ -38,6 +41,7 @@ export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserve
   readonly #rate: Rate;
   readonly #recent: RecentRequests;
   readonly #writes = new Times();
+  readonly #writeStalls = { count: 0, totalMs: 0 };
   readonly #loopDelay: DelayGauge;
   #puts = 0;
 
@@ -53,6 +57,9 @@ export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserve
   written(puts: number, ms: number): void {
     this.#puts += puts;
     this.#writes.record(ms);
+    if (ms <= WRITE_STALL_MS) return;
+    this.#writeStalls.count++;
+    this.#writeStalls.totalMs += ms;
   }
 
   /** A call of an RPC method ended. */
@@ -99,6 +106,8 @@ export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserve
       statuses: this.#statuses,
       writes: this.#writes,
       puts: this.#puts,
+      writeStalls: this.#writeStalls,
+      loopStalls: this.#loopDelay.stalls,
     });
     return prometheusText(this.#server, [...own, ...more]);
   }

@@ -23,7 +23,11 @@ export interface Totals {
   readonly writes: Times;
   /** Puts in durable writes. */
   readonly puts: number;
+  readonly writeStalls: Sum;
+  readonly loopStalls: Sum | undefined;
 }
+
+type Sum = Pick<Times, 'count' | 'totalMs'>;
 
 type Timed = readonly { readonly times: Times; readonly labels?: Labels }[];
 
@@ -47,7 +51,8 @@ export async function prometheusText(server: NodeId, families: readonly MetricFa
 }
 
 /** The totals as metrics, with times in seconds as Prometheus' naming rules ask. */
-export function familiesOf({ report, methods, requests, statuses, writes, puts }: Totals): MetricFamily[] {
+export function familiesOf(totals: Totals): MetricFamily[] {
+  const { report, methods, requests, statuses, writes, puts, writeStalls, loopStalls } = totals;
   const calls = report.methods.map((stats) => {
     return { ...stats, times: methods.get(stats.method)!.times, labels: { method: stats.method } };
   });
@@ -83,8 +88,15 @@ export function familiesOf({ report, methods, requests, statuses, writes, puts }
     counter('synod_writes_total', 'Durable writes, one per group commit', [{ value: writes.count }]),
     counter('synod_write_puts_total', 'Puts in durable writes', [{ value: puts }]),
     ...latency('synod_write', 'How long durable writes took', [{ times: writes }]),
-    gauge('synod_loop_delay_seconds', 'Event loop delay, 99th percentile', report.loopDelayMs / 1000),
+    ...stalls('synod_write_stall_seconds', 'Durable writes that took more than 250 ms', writeStalls),
+    gauge('synod_loop_delay_seconds', 'Event loop delay, 99th percentile over time', report.loopDelayMs / 1000),
+    ...stalls('synod_loop_stall_seconds', 'Event loop delays of more than 10 ms', loopStalls),
   ];
+}
+
+/** The rate of the sum is the share of time lost in stalls, whenever and however often the server is scraped. */
+function stalls(name: string, help: string, sum: Sum | undefined): MetricFamily[] {
+  return sum ? [{ name, help, type: 'summary', values: sumAndCount(name, sum) }] : [];
 }
 
 /** The same durations twice: as a summary, and as a histogram that can be aggregated over servers and over time. */
@@ -112,7 +124,7 @@ function latency(prefix: string, help: string, timed: Timed): MetricFamily[] {
   ];
 }
 
-function sumAndCount(name: string, { totalMs, count }: Times, labels: Labels = {}): MetricFamily['values'] {
+function sumAndCount(name: string, { totalMs, count }: Sum, labels: Labels = {}): MetricFamily['values'] {
   return [
     { metricName: `${name}_sum`, labels, value: totalMs / 1000 },
     { metricName: `${name}_count`, labels, value: count },
