@@ -39,7 +39,7 @@ test('a signal in the middle of a run ends it at once, and it does not count as 
   expect(await synod.kill('SIGINT')).toEqual({ code: 1, signal: null });
   expect(synod.stderr).toBe('synod: terminated by SIGINT\n');
   expect(bench.servers()).toEqual([]);
-  expect(kept()).toEqual(['dump.json', 'file.csv']);
+  expect(kept()).toEqual(['file.csv']);
 });
 
 test('a reader that goes away quietly ends the run, all servers and the data', async () => {

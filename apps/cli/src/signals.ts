@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { endAtOnce } from './files/undo.js';
 import { onLauncher } from './shell/launch/launched.js';
 
 /**
@@ -7,7 +8,7 @@ import { onLauncher } from './shell/launch/launched.js';
  * second signal ends the process at once; but SIGHUP, which comes from the shell and from the system when a terminal is closed.
  */
 export function untilSignal(): Promise<never> {
-  return new Promise((_, reject) => {
+  const interrupted = new Promise<never>((_, reject) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       let isSecond = false;
       // Not `once`: a library that finds nobody else listening takes it that the signal is to end the process.
@@ -20,14 +21,11 @@ export function untilSignal(): Promise<never> {
     onLauncher((what) => reject(endedBy(what)));
     for (const output of [process.stdout, process.stderr]) output.on('error', reject);
   });
+  interrupted.catch(() => {}); // a signal may come before anybody waits for it
+  return interrupted;
 }
 
 /** Some of what was under way was done. */
 function endedBy(what: string): SynodError {
   return new SynodError('cancelled', `terminated by ${what}`, { definite: false });
-}
-
-function endAtOnce(signal: NodeJS.Signals): void {
-  process.removeAllListeners(signal);
-  process.kill(process.pid, signal);
 }

@@ -1,9 +1,8 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { open, rename, rm, type FileHandle } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { open, type FileHandle } from 'node:fs/promises';
 import { ByteReader, ByteWriter, SynodError, type KeyRange } from '@synod/kernel';
-import { syncPath } from '@synod/storage';
+import { refusePath, replaceFile } from '../files/output-file.js';
 import { corrupt, type Image } from './image.js';
 
 // The format is described in docs/reference/formats.md.
@@ -31,16 +30,22 @@ export type AddImage = (
 ) => Promise<void>;
 
 /**
- * Writes a backup file that only its owner can read. It appears under `path`, in place of any file there, only when it is
- * durable and `check` has accepted what was read back from it.
+ * Writes a backup as {@link replaceFile} does: it reaches `path` only when it is complete and `check` has accepted what was
+ * read back from it.
  */
-export async function writeBackup<T>(
+export function writeBackup<T>(
   path: string,
   fill: (add: AddImage) => Promise<void>,
   check: (backup: Backup) => Promise<T>,
 ): Promise<T> {
-  const partial = `${path}.${randomBytes(4).toString('hex')}.partial`;
-  const file = await open(partial, 'wx', 0o600).catch(refusePath('write', path));
+  return replaceFile(path, async (partial) => {
+    await writeFrames(partial, fill);
+    return readBackup(partial, check);
+  });
+}
+
+async function writeFrames(path: string, fill: (add: AddImage) => Promise<void>): Promise<void> {
+  const file = await open(path, 'a');
   try {
     const hash = createHash('sha256');
     const append = (bytes: Uint8Array): Promise<void> => {
@@ -65,15 +70,8 @@ export async function writeBackup<T>(
       await appendFrame(frameTypes.records, frame);
     });
     await file.appendFile(hash.digest());
-    await file.sync();
-    const result = await readBackup(partial, check);
-    await file.close();
-    await rename(partial, path);
-    await syncPath(dirname(path));
-    return result;
   } finally {
     await file.close();
-    await rm(partial, { force: true });
   }
 }
 
@@ -102,13 +100,6 @@ export async function readBackup<T>(path: string, use: (backup: Backup) => Promi
   } finally {
     await file.close();
   }
-}
-
-/** A path that cannot be opened is a mistake in the command, which must not be taken for a damaged backup. */
-function refusePath(verb: string, path: string): (cause: NodeJS.ErrnoException) => never {
-  return (cause) => {
-    throw new SynodError('config', `cannot ${verb} ${path}: ${cause.message.split(',')[0]}`, { cause });
-  };
 }
 
 async function readFrames(file: FileHandle, end: number): Promise<Omit<Backup, 'id'>> {

@@ -1,15 +1,17 @@
-import { existsSync } from 'node:fs';
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { existsSync, mkdirSync, renameSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ByteWriter, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { LevelStorage, syncPath } from '@synod/storage';
+import { makeDirectory, remove, undoOnFailure, type Undo } from '../files/undo.js';
 import { readBackup, writeBackup, type Backup } from './backup-file.js';
 import { allKeys, type Image, type NewCluster, type NewStore } from './image.js';
 import { checkBackup, checkImages, readDisks, systemOf, type BackupReport, type Report } from './verify.js';
 
 /** One write of a restore holds about this many bytes. */
 const writeBytes = 1 << 20;
+const backupName = 'recovered.backup';
 
 /** The result of `synod restore` and `synod recover`. */
 export interface Restored extends BackupReport {
@@ -32,7 +34,7 @@ export async function restore(file: string, configFile: string, server: NodeId, 
         `--id: ${configFile} has no server "${server}", only ${cluster.servers.join(', ')}`,
       );
     }
-    await createStore(backup, cluster, server, directory);
+    await undoOnFailure((undo) => createStore(backup, cluster, server, directory, undo));
     return { ...report, directories: { [server]: directory } };
   });
 }
@@ -60,22 +62,31 @@ export async function recover(
     await plan(disks, configFile);
     const omissions = [systemOf(disks).risk, ...found.omissions];
     await confirm({ ...found, omissions });
-    await mkdir(out, { recursive: true });
-    // The new cluster takes its generation from this file, which also lets `restore` make a directory on another machine.
-    return writeBackup(
-      join(out, 'recovered.backup'),
-      async (add) => {
-        for (const disk of disks) await add(disk, disk.scan(allKeys));
-      },
-      async (backup) => {
-        const cluster = await plan(backup.images, configFile);
-        const directories = cluster.servers.map(
-          (id) => [id, join(out, id.replace(/[^\p{L}\p{N}.-]|^\./gu, '_'))] as const,
-        );
-        for (const [server, directory] of directories) await createStore(backup, cluster, server, directory);
-        return { id: backup.id, time: backup.time, ...found, omissions, directories: Object.fromEntries(directories) };
-      },
-    );
+    return undoOnFailure((undo) => {
+      makeDirectory(out, undo);
+      // The new cluster takes its generation from this file, which also lets `restore` make a directory on another machine.
+      return writeBackup(
+        join(out, backupName),
+        async (add) => {
+          for (const disk of disks) await add(disk, disk.scan(allKeys));
+        },
+        async (backup) => {
+          const cluster = await plan(backup.images, configFile);
+          const directories = cluster.servers.map(
+            (id) => [id, join(out, id.replace(/[^\p{L}\p{N}.-]|^\./gu, '_'))] as const,
+          );
+          for (const [server, directory] of directories) await createStore(backup, cluster, server, directory, undo);
+          undo(() => remove(join(out, backupName)));
+          return {
+            id: backup.id,
+            time: backup.time,
+            ...found,
+            omissions,
+            directories: Object.fromEntries(directories),
+          };
+        },
+      );
+    });
   });
 }
 
@@ -97,30 +108,29 @@ async function createStore(
   cluster: NewCluster<unknown>,
   server: NodeId,
   directory: string,
+  undo: Undo,
 ): Promise<void> {
   const { format, codec } = systemOf(images);
   const unfinished = unfinishedStoreIn(directory);
   await requireEmpty(directory);
-  await mkdir(directory, { recursive: true });
-  await mkdir(unfinished); // fails if another restore was quicker
+  makeDirectory(directory, undo);
+  mkdirSync(unfinished); // fails if another restore was quicker
+  undo(() => remove(unfinished));
+  const identity = { cluster: cluster.id, node: server, format };
+  const storage = await LevelStorage.open({ directory: unfinished, identity });
   try {
-    const identity = { cluster: cluster.id, node: server, format };
-    const storage = await LevelStorage.open({ directory: unfinished, identity });
-    try {
-      const writer = new StoreWriter(storage, codec);
-      writer.putBytes(configurationKey, Buffer.from(cluster.configuration));
-      writer.putBytes(generationKey, Buffer.from(id));
-      await cluster.fill(server, writer);
-      await writer.flush();
-      await storage.checkpoint();
-    } finally {
-      await storage.close();
-    }
-    await rename(unfinished, storeIn(directory));
-    await syncPath(directory);
+    const writer = new StoreWriter(storage, codec);
+    writer.putBytes(configurationKey, Buffer.from(cluster.configuration));
+    writer.putBytes(generationKey, Buffer.from(id));
+    await cluster.fill(server, writer);
+    await writer.flush();
+    await storage.checkpoint();
   } finally {
-    await rm(unfinished, { recursive: true, force: true });
+    await storage.close();
   }
+  renameSync(unfinished, storeIn(directory));
+  undo(() => remove(storeIn(directory)));
+  await syncPath(directory);
 }
 
 /** Gathers records into large writes. */

@@ -4,6 +4,7 @@ import { RollbackDetector, rollbackDetectorKey, SynodError, type NodeId } from '
 import { fromReplica1 } from '@synod/replica/migration';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { Inspection, isLocked } from '@synod/storage';
+import { withTemporaryDirectory } from '../files/undo.js';
 import { readBackup, type Backup } from './backup-file.js';
 import { allKeys, corrupt, type Contents, type Image, type System } from './image.js';
 import { ledger } from './ledger.js';
@@ -59,23 +60,25 @@ export function systemOf([image]: readonly Image[]): System {
 }
 
 /** Opens temporary copies of the stores in data directories, whose servers must be stopped, and passes them to `use`. */
-export async function readDisks<T>(directories: readonly string[], use: (disks: Disk[]) => Promise<T>): Promise<T> {
-  const opened: Inspection[] = [];
-  try {
-    const disks: Disk[] = [];
-    for (const directory of directories) {
-      if (existsSync(unfinishedStoreIn(directory))) throw corrupt(`the restore into ${directory} has not finished`);
-      if (await isLocked(storeIn(directory))) {
-        throw new SynodError('config', `the store in ${storeIn(directory)} is in use: stop its server first`);
+export function readDisks<T>(directories: readonly string[], use: (disks: Disk[]) => Promise<T>): Promise<T> {
+  return withTemporaryDirectory(async (temporary) => {
+    const opened: Inspection[] = [];
+    try {
+      const disks: Disk[] = [];
+      for (const directory of directories) {
+        if (existsSync(unfinishedStoreIn(directory))) throw corrupt(`the restore into ${directory} has not finished`);
+        if (await isLocked(storeIn(directory))) {
+          throw new SynodError('config', `the store in ${storeIn(directory)} is in use: stop its server first`);
+        }
+        const store = await Inspection.open(storeIn(directory), temporary);
+        opened.push(store);
+        disks.push(await diskOf(store));
       }
-      const store = await Inspection.open(storeIn(directory));
-      opened.push(store);
-      disks.push(await diskOf(store));
+      return await use(disks);
+    } finally {
+      for (const store of opened) await store.close();
     }
-    return await use(disks);
-  } finally {
-    for (const store of opened) await store.close();
-  }
+  });
 }
 
 async function diskOf(store: Inspection): Promise<Disk> {

@@ -5,6 +5,7 @@ import { recover, restore, type Restored } from '../backup/restore.js';
 import { takeBackup, type TakenBackup } from '../backup/take-backup.js';
 import { verify, type Report } from '../backup/verify.js';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
+import { isStandardOutput } from '../files/output-file.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
 import { addressesIn } from './target-options.js';
@@ -18,7 +19,7 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     .command('backup')
     .description('write a backup of a running cluster to a file')
     .requiredOption('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered')
-    .requiredOption('--out <file>', 'file to write; an existing one is replaced once the backup is complete')
+    .requiredOption('--out <file>', 'file, pipe or device to write to, once the backup is complete')
     .addOption(
       new Option('--timeout <seconds>', 'how long a server may be silent')
         .argParser(milliseconds({ least: 0.1, most: 3_600 }))
@@ -30,8 +31,10 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
       ...taken.skipped.map((reason) => `skipped ${reason}`),
       ...taken.omissions.map((omission) => `not in the backup: ${omission}`),
     ];
-    const take = async (): Promise<void> =>
-      writeFound(await takeBackup(addressesIn(connect), out, timeout), { json, render });
+    const take = async (): Promise<void> => {
+      const taken = await takeBackup(addressesIn(connect), out, timeout);
+      await writeFound(taken, { json, render, toStderr: isStandardOutput(out) });
+    };
     return request(take, { json, end });
   });
 

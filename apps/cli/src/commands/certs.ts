@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { checkCluster, maxServers, writeCluster } from '@synod/cluster';
@@ -89,10 +88,10 @@ async function init(directory: string, choices: InitChoices): Promise<void> {
     ...servers.map(({ id, address }) => ({ name: id, hosts: [address.replace(/^\[|\]?:\d+$/g, '')] })),
     ...[...new Set(['admin', ...(choices.client ?? [])])].map((name) => ({ name })),
   ];
-  const lines = await issue({ directory: join(directory, 'certs'), subjects, days: choices.days });
   const tls = { ca: 'certs/ca.pem', cert: 'certs/{id}.pem', key: 'certs/{id}.key' };
   const text = writeCluster({ ...cluster, tls });
-  await writeFile(file, registers ? text.replace(/^ledger:\n( .*\n)*/m, '') : text, { flag: 'wx' });
+  const also = { path: file, text: registers ? text.replace(/^ledger:\n( .*\n)*/m, '') : text };
+  const lines = await issue({ directory: join(directory, 'certs'), subjects, days: choices.days, also });
   const command = registers ? 'synod-register-server' : 'synod-paxos-server';
   await print([
     ...lines,

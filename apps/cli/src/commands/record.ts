@@ -5,6 +5,7 @@ import { decide, loadHistory } from '../verify/check/judge.js';
 import type { Judgement } from '../verify/check/judgement.js';
 import { renderJudgement } from '../verify/check/render-judgement.js';
 import { exitCodeOfJudgement, exitCodes, type ExitCode } from '../exit-codes.js';
+import { isStandardOutput, withOutputFile } from '../files/output-file.js';
 import { showEvent, type FaultEvent } from '../verify/nemesis/nemesis.js';
 import { foundCluster, ownCluster, type RecordedCluster } from '../verify/record/recorded-cluster.js';
 import { record } from '../verify/record/recording.js';
@@ -23,11 +24,16 @@ export function addRecord(program: Command, end: (code: ExitCode) => void): void
 
 async function recordAndCheck(choices: RecordChoices): Promise<ExitCode> {
   const { history, check, json, seed = randomInt(2 ** 32) } = choices;
-  const faults = await recordTo(history, seed, choices);
-  const operations = await loadHistory(history);
+  const { faults, operations } = await withOutputFile(history, async (file) => ({
+    faults: await recordTo(file, seed, choices),
+    operations: await loadHistory(file),
+  }));
   const summary = summarise(operations.unpack(), faults);
   const judgement = check ? decide(history, operations) : undefined;
-  await writeFound({ seed, ...summary, judgement }, { json, render: renderRecording });
+  await writeFound(
+    { seed, ...summary, judgement },
+    { json, render: renderRecording, toStderr: isStandardOutput(history) },
+  );
   return judgement ? exitCodeOfJudgement(judgement) : exitCodes.done;
 }
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { RegisterValue } from '@synod/client';
 import { SynodError } from '@synod/kernel';
-import { emptied, openWritable } from '@synod/server/writable';
+import { isStandardOutput, saveFile } from '../files/output-file.js';
 import { renderDeleted, renderSaved, renderValue, renderWritten, valueAnswer } from './answers/register-answers.js';
 import type { ExitCode } from '../exit-codes.js';
 import { writeFound, writeOut } from './write-out.js';
@@ -65,9 +65,8 @@ async function save(key: string, file: string, choices: FileChoices): Promise<vo
   });
   if (!value || !tag) throw nothingToSave(key, tag !== undefined);
   if (file === '-') return writeOut(value);
-  const opened = await emptied(await openWritable('--file', file));
-  await opened.writeFile(value).finally(() => opened.close());
-  await writeFound({ key, file, tag }, { json: choices.json, render: renderSaved });
+  await saveFile('--file', file, value);
+  await writeFound({ key, file, tag }, { json: choices.json, render: renderSaved, toStderr: isStandardOutput(file) });
 }
 
 function nothingToSave(key: string, deleted: boolean): SynodError {

@@ -3,13 +3,13 @@ import { quote } from '@synod/cluster/vocabulary';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { readTextFile } from '@synod/kernel/text';
 import { readSchedule, Tape, type Schedule } from '@synod/simulator';
-import { emptied, openWritable } from '@synod/server/writable';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
+import { isStandardOutput, saveFile } from '../files/output-file.js';
 import { inFile } from './in-file.js';
 import { stepThrough } from '../verify/simulate/step-through.js';
 import { systemNamed } from '../verify/simulate/systems.js';
 import { timelineOf } from '../verify/simulate/timeline-of.js';
-import { writeOut } from './write-out.js';
+import { writeErr, writeOut } from './write-out.js';
 
 interface ReplayChoices {
   readonly step: boolean;
@@ -30,14 +30,12 @@ export function addReplay(program: Command, end: (code: ExitCode) => void): void
 async function replay(path: string, { step, timeline }: ReplayChoices): Promise<ExitCode> {
   const schedule = await load(path);
   const system = systemNamed(schedule.system);
-  const timelineFile = timeline === undefined ? undefined : await openWritable('--timeline', timeline);
   const tape = new Tape(system, schedule);
-  if (timelineFile) {
-    await (await emptied(timelineFile)).writeFile(timelineOf(system, schedule, tape));
-    await timelineFile.close();
-  }
+  if (timeline !== undefined) await saveFile('--timeline', timeline, timelineOf(system, schedule, tape));
   if (step) await stepThrough(tape);
-  await writeOut(`${tape.violation?.message ?? `${escapeLine(path)}: no violation in ${tape.length} steps`}\n`);
+  await (isStandardOutput(timeline) ? writeErr : writeOut)(
+    `${tape.violation?.message ?? `${escapeLine(path)}: no violation in ${tape.length} steps`}\n`,
+  );
   return tape.violation ? exitCodes.failed : exitCodes.done;
 }
 

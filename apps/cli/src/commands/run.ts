@@ -3,6 +3,7 @@ import { toJson } from '@synod/client';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { emptied, ensureWritable, openWritable } from '@synod/server/writable';
 import { LedgerView } from '../cluster/ledger-view.js';
+import { isStandardOutput, withOutputFile } from '../files/output-file.js';
 import { Interpreter } from '../shell/menu/interpreter.js';
 import { LedgerOperator } from '../shell/menu/ledger-operator.js';
 import { Menu } from '../shell/menu/menu.js';
@@ -31,10 +32,12 @@ export function addRun(program: Command): void {
     .description('play all sets of a transaction file non-interactively')
     .option('--json', 'print the run result as JSON on stdout, everything else on stderr', false)
     .option('--dump <out>', 'write the ledger of every server and the outcome of every transfer to this file (JSON)')
-    .action(run);
+    .action((file: string | undefined, choices: RunChoices) =>
+      withOutputFile(choices.dump, (dump) => run(file, choices, dump)),
+    );
 }
 
-async function run(file: string | undefined, choices: RunChoices): Promise<void> {
+async function run(file: string | undefined, choices: RunChoices, dumpPath: string | undefined): Promise<void> {
   const setup = await setUp(file, choices);
   const { transactions } = setup;
   if (!transactions) {
@@ -44,8 +47,8 @@ async function run(file: string | undefined, choices: RunChoices): Promise<void>
     );
   }
   if (setup.data !== undefined) await ensureWritable('--data', setup.data);
-  const dumpFile = choices.dump === undefined ? undefined : await openWritable('--dump', choices.dump);
-  const screen = new Screen(process.cwd(), { toStderr: choices.json });
+  const dumpFile = dumpPath === undefined ? undefined : await openWritable('--dump', dumpPath);
+  const screen = new Screen(process.cwd(), { toStderr: choices.json || isStandardOutput(choices.dump) });
   const start = (place: Place) => startLedger(setup.cluster, place);
   await withServers({ data: setup.data, screen }, start, async (local) => {
     for (const note of notesOn(transactions)) screen.print(note);

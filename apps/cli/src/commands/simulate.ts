@@ -4,6 +4,7 @@ import { quote } from '@synod/cluster/vocabulary';
 import { faultKinds, missing, writeSchedule, type Coverage, type FaultKind, type PlanOptions } from '@synod/simulator';
 import { openWritable } from '@synod/server/writable';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
+import { isStandardOutput, withOutputFile } from '../files/output-file.js';
 import { untilSignal } from '../signals.js';
 import { simulateSeeds, type SeedRange, type SeedsResult } from '../verify/simulate/seed-pool.js';
 import { grouped, renderSimulation, type SimulationReport } from '../verify/simulate/simulation-report.js';
@@ -58,13 +59,15 @@ export function addSimulate(program: Command, end: (code: ExitCode) => void): vo
 async function simulate(name: string, choices: SimulateChoices): Promise<ExitCode> {
   const { seeds: range, servers: nodes, faults, seconds: forMs, json } = choices;
   const options = { nodes, faults, forMs };
-  if (choices.trace !== undefined) await (await openWritable('--trace', choices.trace)).close(); // it is needed when all is done
-  const began = performance.now();
-  const progress = (coverage: Coverage): void => tellProgress(coverage, range, began);
-  const result = await simulateSeeds(name, range, options, { interrupted: untilSignal(), progress });
-  clearProgress();
-  const report = await reportOf(name, choices, options, result, (performance.now() - began) / 1000);
-  await writeFound(report, { json, render: renderSimulation });
+  const report = await withOutputFile(choices.trace, async (output) => {
+    if (output !== undefined) await (await openWritable('--trace', output)).close(); // it is needed when all is done
+    const began = performance.now();
+    const progress = (coverage: Coverage): void => tellProgress(coverage, range, began);
+    const result = await simulateSeeds(name, range, options, { interrupted: untilSignal(), progress });
+    clearProgress();
+    return reportOf(name, choices, options, result, (performance.now() - began) / 1000, output);
+  });
+  await writeFound(report, { json, render: renderSimulation, toStderr: isStandardOutput(choices.trace) });
   return report.violation || report.never.length > 0 ? exitCodes.failed : exitCodes.done;
 }
 
@@ -75,11 +78,12 @@ async function reportOf(
   options: PlanOptions,
   { coverage, violation }: SeedsResult,
   seconds: number,
+  output: string | undefined,
 ): Promise<SimulationReport> {
   const system = systemNamed(name);
   const file = trace ?? `synod-${name}-${violation?.seed}.json`;
-  if (violation) await writeFile(file, writeSchedule(violation.schedule));
-  else if (trace) await writeFile(trace, writeSchedule(system.plan(range.from, options)));
+  if (violation) await writeFile(output ?? file, writeSchedule(violation.schedule));
+  else if (output) await writeFile(output, writeSchedule(system.plan(range.from, options)));
   const isWhole = !violation && coverage.seeds >= seedsThatMeetAll;
   const found = violation && { ...violation, file, replay: `synod replay ${file}` };
   const never = isWhole ? missing(coverage, system, options.faults) : [];

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { Argument, Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
+import { isStandardOutput, withOutputFile } from '../files/output-file.js';
 import { faultClassNames, type FaultClass } from '../verify/nemesis/fault.js';
 import { untilSignal } from '../signals.js';
 import { tortureKv } from '../verify/torture/kv/kv-torture.js';
@@ -89,12 +90,18 @@ async function torture(system: keyof typeof systems, choices: TortureChoices): P
   tell(
     `${system}, ${servers} servers, ${seconds} s, faults ${(hasReplicas ? faults : classes).join(',')}, seed ${seed}`,
   );
-  const report = await run({
-    ...{ servers, seconds, classes, replicaClasses, perSecond: rate, seed, tell },
-    output: choices[output],
-    interrupted: untilSignal(),
+  const path = choices[output];
+  const report = await withOutputFile(path, async (file) => {
+    const found = await run({
+      ...{ servers, seconds, classes, replicaClasses, perSecond: rate, seed, tell },
+      output: file,
+      interrupted: untilSignal(),
+    });
+    // The command to repeat must not name the temporary file of a pipe.
+    if (!found.kept || !path || !file) return found;
+    return { ...found, kept: { ...found.kept, again: found.kept.again.replace(file, () => path) } };
   });
-  await writeFound(report, { json, render: renderReport });
+  await writeFound(report, { json, render: renderReport, toStderr: isStandardOutput(path) });
   return exitCodeOfVerdict[report.verdict];
 }
 

@@ -31,7 +31,6 @@ export async function withServers<Servers extends { stop(): Promise<void> }>(
   work: (servers: Servers, place: Place) => Promise<void>,
 ): Promise<void> {
   const interrupted = untilSignal();
-  interrupted.catch(() => {}); // a signal may come before anybody waits for it
   try {
     screen.progress('starting servers …');
     const directory = data ?? (await mkdtemp(join(tmpdir(), 'synod-')));

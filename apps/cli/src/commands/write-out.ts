@@ -23,17 +23,15 @@ export function writeErr(text: string): void {
 }
 
 /** Writes what was found: with `json` as one object on a line of its own, otherwise as lines for people. */
-export function writeFound<T>(found: T, { json, render }: FoundOptions<T>): Promise<void> {
-  return writeOut(
-    json
-      ? `${toJson(found)}\n`
-      : render(found)
-          .map((line) => `${line}\n`)
-          .join(''),
-  );
+export async function writeFound<T>(found: T, { json, render, toStderr }: FoundOptions<T>): Promise<void> {
+  const text = (json ? [toJson(found)] : render(found)).map((line) => `${line}\n`).join('');
+  if (toStderr) writeErr(text);
+  else await writeOut(text);
 }
 
 export interface FoundOptions<T> {
   readonly json: boolean;
   readonly render: (found: T) => readonly string[];
+  /** For a command whose stdout carries a file. */
+  readonly toStderr?: boolean;
 }

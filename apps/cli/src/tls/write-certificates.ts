@@ -1,9 +1,11 @@
-import { existsSync } from 'node:fs';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { existsSync, writeFileSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { checkCluster, quote } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
+import { followLinks, replaceFile } from '../files/output-file.js';
+import { makeDirectory, remove, undoOnFailure } from '../files/undo.js';
 import { Authority, newCa, newKey, readIssued, type Subject } from './authority.js';
 
 /** What `writeCertificates` is to issue. */
@@ -13,12 +15,14 @@ export interface CertificateOrder {
   readonly days: number;
   /** Replaces certificates that exist, and keeps their keys and hosts. */
   readonly renew?: boolean;
+  /** A new file that belongs with the certificates, such as a `cluster.yaml`. */
+  readonly also?: { readonly path: string; readonly text: string };
 }
 
 interface PlannedFile {
   readonly path: string;
   readonly text: string;
-  readonly kind: 'key' | 'certificate' | 'renewal';
+  readonly kind: 'key' | 'public' | 'renewal';
 }
 
 const dnsName = /^(?=.{1,253}$)(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/;
@@ -27,9 +31,15 @@ const loopback = ['localhost', '127.0.0.1', '::1'];
 /**
  * Writes `NAME.pem` and `NAME.key` for each subject, signed by the directory's CA, which is created if there is none.
  * Returns one line for each certificate. A key is never overwritten. Rejects with `SynodError` `invalid_argument` or
- * `config` before it has written anything.
+ * `config` before it has written anything. If a write fails or a signal comes, the new files are removed.
  */
-export async function writeCertificates({ directory, subjects, days, renew }: CertificateOrder): Promise<string[]> {
+export async function writeCertificates({
+  directory,
+  subjects,
+  days,
+  renew,
+  also,
+}: CertificateOrder): Promise<string[]> {
   checkSubjects(subjects);
   const files: PlannedFile[] = [];
   const lines: string[] = [];
@@ -40,7 +50,7 @@ export async function writeCertificates({ directory, subjects, days, renew }: Ce
   if (ca === undefined && caKey === undefined && !renew) {
     caKey = newKey();
     ca = await newCa(caKey);
-    files.push({ path: caKeyPath, text: caKey, kind: 'key' }, { path: caPath, text: ca, kind: 'certificate' });
+    files.push({ path: caKeyPath, text: caKey, kind: 'key' }, { path: caPath, text: ca, kind: 'public' });
     lines.push(`${caPath}: new CA; keep ca.key off the servers`);
   }
   if (ca === undefined || caKey === undefined) {
@@ -70,18 +80,30 @@ export async function writeCertificates({ directory, subjects, days, renew }: Ce
     const hosts = hostsOf(subject, subjects, issued?.hosts);
     const { pem, notAfter } = await parsing(keyPath, () => authority.issue({ ...subject, hosts }, key, days));
     if (oldKey === undefined) files.push({ path: keyPath, text: key, kind: 'key' });
-    files.push({ path, text: pem, kind: old === undefined ? 'certificate' : 'renewal' });
+    files.push({ path, text: pem, kind: old === undefined ? 'public' : 'renewal' });
     lines.push(`${path}: ${role} ${subject.name}, valid until ${notAfter.toISOString().slice(0, 10)}`);
   }
 
-  await mkdir(directory, { recursive: true });
-  for (const { path, text, kind } of files) {
-    // A running server must never see half of a renewed certificate.
-    const target = kind === 'renewal' ? `${path}.${process.pid}.new` : path;
-    await writeFile(target, text, { flag: 'wx', mode: kind === 'key' ? 0o600 : 0o644, flush: true });
-    if (target !== path) await rename(target, path);
-  }
+  if (also) files.push({ ...also, kind: 'public' });
+  await writeFiles(directory, files);
   return lines;
+}
+
+function writeFiles(directory: string, files: readonly PlannedFile[]): Promise<void> {
+  return undoOnFailure(async (undo) => {
+    makeDirectory(directory, undo);
+    for (const { path, text, kind } of files) {
+      if (kind === 'renewal') {
+        // A running server must never see half of a renewed certificate.
+        await replaceFile(path, (file) => writeFile(file, text));
+        continue;
+      }
+      const target = followLinks(path);
+      writeFileSync(target, '', { flag: 'wx', mode: kind === 'key' ? 0o600 : 0o644 });
+      undo(() => remove(target));
+      await writeFile(target, text, { flag: 'r+', flush: true });
+    }
+  });
 }
 
 /** A DNS name in a certificate counts as a server id, so no server gets the id of another one as a host. */
