@@ -53,8 +53,12 @@ spec:
   serviceName: synod
   # The number of servers in cluster.yaml. Scaling does not change the membership.
   replicas: 3
-  # The first start needs all servers at once. Updates still go one pod at a time.
+  # The first start needs all servers at once.
   podManagementPolicy: Parallel
+  # With Parallel, a rolling update would stop a pod while another one is down. Restart them with restart-pods.sh.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null # clears the default in a StatefulSet that exists
   # Time for a restarted server to catch up, and for cached DNS answers to expire.
   minReadySeconds: 30
   selector:

@@ -52,6 +52,13 @@ test('the configured servers are the pods, at the names that the service gives t
   expect(PodDisruptionBudget.spec.selector.matchLabels).toEqual(pod.metadata.labels);
 });
 
+test('only evictions stop pods, one at a time, and the manual advises no rollout by the controller', () => {
+  expect(StatefulSet.spec.updateStrategy.type).toBe('OnDelete');
+  expect(PodDisruptionBudget.spec.maxUnavailable).toBe(1);
+  expect(container.readinessProbe.httpGet.path).toBe('/readyz');
+  expect(read('docs/operating/deploying.md')).not.toMatch(/rollout (restart|status) statefulset/);
+});
+
 test('the image and the pod have the same user, ports and data directory', () => {
   const { runAsUser, runAsGroup } = pod.spec.securityContext;
   expect(read('deploy/Dockerfile').split('\n')).toEqual(
