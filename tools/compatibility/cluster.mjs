@@ -1,4 +1,5 @@
 // Three servers of a built checkout on given data directories, and those directories as one compressed file.
+import assert from 'node:assert/strict';
 import { execFile, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -21,7 +22,46 @@ export function load(checkout, name) {
 }
 
 /**
- * Starts S1, S2 and S3 on `<directory>/data/<id>` and free ports, in one process, and waits until all are ready.
+ * Runs the command `synod` of a built checkout, and resolves to what it printed.
+ *
+ * @param {{ checkout: string, directory: string }} place
+ * @param {string[]} args
+ */
+export async function synod({ checkout, directory }, ...args) {
+  const program = join(checkout, 'apps/cli/bin/synod.js');
+  return (await promisify(execFile)(process.execPath, [program, ...args], { cwd: directory })).stdout;
+}
+
+/**
+ * Writes a system's configuration files for S1, S2 and S3 on free ports.
+ *
+ * @param {{ checkout: string, directory: string, files: (servers: Member[]) => Record<string, object> }} options
+ * @returns {Promise<Member[]>}
+ */
+export async function configure({ checkout, directory, files }) {
+  const free = await (await load(checkout, 'cluster')).freeAddresses(2 * ids.length);
+  const members = ids.map((id, i) => ({ id, address: free[2 * i], admin: free[2 * i + 1] }));
+  for (const [name, content] of Object.entries(files(members))) {
+    writeFileSync(join(directory, name), JSON.stringify(content));
+  }
+  return members;
+}
+
+/**
+ * Restores a backup into `<directory>/data/<id>` for every server.
+ *
+ * @param {Parameters<typeof configure>[0]} options
+ * @param {string} file
+ */
+export async function restore(options, file) {
+  await configure(options);
+  for (const id of ids) {
+    await synod(options, 'restore', file, '--config', 'cluster.yaml', '--id', id, '--data', join('data', id));
+  }
+}
+
+/**
+ * Starts S1, S2 and S3 on `<directory>/data/<id>` and free ports, and waits until all are ready.
  *
  * @param {object} options
  * @param {string} options.checkout
@@ -31,49 +71,67 @@ export function load(checkout, name) {
  * @param {string} [options.replacedAt] where S3 listens since it was replaced; its peers have that on their disks
  * @param {boolean} [options.replace] S3 is empty, and is given its place at `replacedAt` now
  * @param {boolean} [options.joins] S3 was removed, and starts with `join`
+ * @param {boolean} [options.separate] each server gets a process of its own, which `restart` needs
  */
-export async function startCluster({ checkout, directory, system, files, replacedAt, replace = false, joins = false }) {
-  const [{ freeAddresses }, { connect }] = await Promise.all([load(checkout, 'cluster'), load(checkout, 'client')]);
-  const free = await freeAddresses(2 * ids.length);
-  const members = ids.map((id, i) => ({ id, address: free[2 * i], admin: free[2 * i + 1] }));
-  for (const [name, content] of Object.entries(files(members))) {
-    writeFileSync(join(directory, name), JSON.stringify(content));
-  }
-  const servers = ids.map((id) => ({
-    id,
+export async function startCluster(options) {
+  const { checkout, directory, system, replacedAt, replace, joins, separate } = options;
+  const members = await configure(options);
+  const servers = members.map((member) => ({
+    id: member.id,
     members,
-    dataDirectory: join(directory, 'data', id),
-    ...(id === 'S3' && replacedAt && { listen: replacedAt, replacement: replace }),
-    ...(id === 'S3' && joins && { ...members[2], join: [members[0]?.address] }),
+    dataDirectory: join(directory, 'data', member.id),
+    ...(member.id === 'S3' && replacedAt && { listen: replacedAt, replacement: replace ?? false }),
+    ...(member.id === 'S3' && joins && { ...member, join: [members[0]?.address] }),
   }));
 
   if (replacedAt) await until(() => isFree(replacedAt), `${replacedAt} is free`); // another test run may hold it
 
-  // S3 starts first: if its address is taken after all, nobody dials it.
-  const task = { checkout, system, config: join(directory, 'cluster.yaml'), servers: servers.toReversed() };
-  const host = fork(new URL('host.mjs', import.meta.url), [JSON.stringify(task)], { execArgv: [], silent: true });
-  let stderr = '';
-  host.stderr?.on('data', (text) => (stderr += text));
-  const closed = once(host, 'close');
-  const failed = closed.then(() => Promise.reject(new Error(`the servers ended: ${stderr}`)));
-  const answer = async () => (await Promise.race([once(host, 'message'), failed]))[0].result;
+  /** @type {Record<string, ReturnType<typeof startHost>>} */
+  const hosts = {};
+  /** @type {(build: string, group: typeof servers) => Promise<unknown>} */
+  const launch = (build, group) => {
+    const host = startHost({ checkout: build, system, config: join(directory, 'cluster.yaml'), servers: group });
+    for (const { id } of group) hosts[id] = host;
+    return host.started;
+  };
+  const hostOf = (/** @type {string} */ id) => hosts[id] ?? assert.fail(`there is no server ${id}`);
+  const untilReady = async () => {
+    for (const { id, admin } of members) {
+      const health = () => Promise.race([fetch(`http://${admin}/health`), hostOf(id).failed]);
+      await until(async () => (await health()).ok, `${id} is ready`);
+    }
+  };
   /** @type {import('@synod/client').SynodClient} */
-  const client = connect({
+  const client = (await load(checkout, 'client')).connect({
     servers: members.map(({ id, address }) => ({ id, address: (id === 'S3' && replacedAt) || address })),
     timeoutMs: 60_000,
   });
   const cluster = {
     client,
+    /** The address of S1. */
+    address: members[0]?.address ?? '',
     /**
-     * Calls a method of a server in its process; one call at a time.
+     * Calls a method of a server in its process; one call at a time for each process.
      *
      * @type {(id: string, method: string, argument?: unknown) => Promise<unknown>}
      */
-    call: (id, method, argument) => (host.send({ id, method, argument }), answer()),
+    call: (id, method, argument) => hostOf(id).call({ id, method, argument }),
+    /**
+     * Stops a server in order, awaits `meanwhile`, and starts the server again from the checkout `build`.
+     *
+     * @type {(id: string, build: string, meanwhile: () => Promise<void>) => Promise<void>}
+     */
+    async restart(id, build, meanwhile) {
+      await cluster.call(id, 'stop');
+      await hostOf(id).kill();
+      await meanwhile();
+      const group = servers.filter((server) => server.id === id);
+      await launch(build, group);
+      await untilReady();
+    },
     async kill() {
       client.close();
-      host.kill('SIGKILL');
-      await closed;
+      await Promise.all(Object.values(hosts).map((host) => host.kill()));
     },
     async stop() {
       client.close();
@@ -82,20 +140,40 @@ export async function startCluster({ checkout, directory, system, files, replace
     },
   };
   try {
-    await answer();
-    if (replace) {
-      const command = ['cluster', 'replace', 'S3', replacedAt, '--connect', members[0]?.address];
-      await promisify(execFile)(process.execPath, [join(checkout, 'node_modules/.bin/synod'), ...command]);
-    }
-    for (const { id, admin } of members) {
-      const health = () => Promise.race([fetch(`http://${admin}/health`), failed]);
-      await until(async () => (await health()).ok, `${id} is ready`);
-    }
+    // S3 starts first: if its address is taken after all, nobody dials it.
+    const groups = separate ? servers.map((server) => [server]) : [servers.toReversed()];
+    await Promise.all(groups.map((group) => launch(checkout, group)));
+    if (replace && replacedAt)
+      await synod(options, 'cluster', 'replace', 'S3', replacedAt, '--connect', cluster.address);
+    await untilReady();
     return cluster;
   } catch (error) {
     await cluster.kill();
     throw error;
   }
+}
+
+/** Starts host.mjs. @param {object} task */
+function startHost(task) {
+  const host = fork(new URL('host.mjs', import.meta.url), [JSON.stringify(task)], { execArgv: [], silent: true });
+  let stderr = '';
+  host.stderr?.on('data', (text) => (stderr += text));
+  const closed = once(host, 'close');
+  const failed = closed.then(() => Promise.reject(new Error(`the servers ended: ${stderr}`)));
+  const answer = async () => (await Promise.race([once(host, 'message'), failed]))[0].result;
+  return {
+    started: answer(),
+    failed,
+    /** @param {object} message */
+    call(message) {
+      host.send(message);
+      return answer();
+    },
+    async kill() {
+      host.kill('SIGKILL');
+      await closed;
+    },
+  };
 }
 
 /** @param {string} address @returns {Promise<boolean>} */

@@ -73,8 +73,10 @@ const starters = {
     const own = { cluster: 'fixture', servers: options.members, client: '127.0.0.1:0', snapshotEvery: 40 };
     /** @type {import('@synod/kv').Kv} */
     const kv = await openKv({ ...options, ...own });
+    const version = async (/** @type {string} */ key) => (await kv.get(key))?.version;
     return {
       stop: () => kv.close(),
+      version,
       /** @param {string} prefix */
       async write(prefix) {
         await kv.put(`${prefix}expired`, '', { ttl: 2 });
@@ -87,7 +89,7 @@ const starters = {
         await kv.lock(`${prefix}lock`, untilExpired, { ttl: 3, value: 'holder' });
       },
       /** Resolves to the key's new version. @param {string} key */
-      put: (key) => kv.put(key, '').then(async () => (await kv.get(key))?.version),
+      put: (key) => kv.put(key, '').then(() => version(key)),
       /** The keys at each revision that is not compacted. */
       async read() {
         const states = [];

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { pack, startCluster } from './cluster.mjs';
+import { pack, restore, startCluster, synod } from './cluster.mjs';
 import { phases, plain, systems } from './systems.mjs';
 
 const [checkout, name, ...wanted] = process.argv.slice(2);
@@ -14,7 +14,14 @@ mkdirSync(target); // fails if it exists: fixtures are never rewritten
 
 for (const [i, [system, { files, write, observe }]] of Object.entries(systems).entries()) {
   // `rejoined`: S3 is removed and joins again with an empty disk. Then all are killed.
-  for (const history of ['stopped', 'killed', 'replaced', ...(system === 'snapshots' ? ['rejoined'] : [])]) {
+  // `restored`: a backup, and the cluster that was restored from it, started and killed.
+  for (const history of [
+    'stopped',
+    'killed',
+    'replaced',
+    'restored',
+    ...(system === 'snapshots' ? ['rejoined'] : []),
+  ]) {
     if (wanted.length > 0 && !wanted.includes(`${system}-${history}`)) continue;
     const joins = history === 'rejoined' || undefined;
     const directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
@@ -30,9 +37,17 @@ for (const [i, [system, { files, write, observe }]] of Object.entries(systems).e
       if (replacedAt || joins) rmSync(join(directory, 'data/S3'), { recursive: true });
       cluster = await startCluster({ ...options, replacedAt, replace: history === 'replaced', joins });
       await write(cluster, phases[1]);
-      const contents = plain(await observe(cluster));
-      await (history === 'killed' || joins ? cluster.kill() : cluster.stop());
       const file = join(target, `${system}-${history}`);
+      if (history === 'restored') {
+        await synod(options, 'backup', '--connect', cluster.address, '--out', `${file}.backup`);
+        await cluster.kill();
+        rmSync(join(directory, 'data'), { recursive: true });
+        await restore(options, `${file}.backup`);
+        cluster = await startCluster(options);
+        await observe(cluster); // submits the pending transfers again, which a backup leaves out
+      }
+      const contents = plain(await observe(cluster));
+      await (['stopped', 'replaced'].includes(history) ? cluster.stop() : cluster.kill());
       writeFileSync(`${file}.json`, `${JSON.stringify({ system, replacedAt, joins, contents }, null, 2)}\n`);
       writeFileSync(`${file}.data.gz`, pack(join(directory, 'data')));
     } finally {

@@ -1,19 +1,19 @@
 // Stored data opens: today's build starts on clusters that earlier builds wrote (tools/compatibility/make-stores.mjs).
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from '@jest/globals';
-import { ids, pack, startCluster, unpack } from './cluster.mjs';
+import { configure, ids, pack, restore, startCluster, synod, unpack } from './cluster.mjs';
 import { plain, systems } from './systems.mjs';
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const stores = join(checkout, 'tools/compatibility/stores');
-const fixtures = readdirSync(stores, { recursive: true }).flatMap((path) => path.match(/^(.*)\.data\.gz$/)?.[1] ?? []);
+const fixtures = readdirSync(stores, { recursive: true }).filter((path) => /\.(data\.gz|backup)$/.test(path));
+const described = (fixture) => JSON.parse(readFileSync(join(stores, fixture.replace(/\..*/, '.json')), 'utf8'));
 
 const continueWith = {
-  async ledger({ client: { ledger } }, { blocks }) {
+  async ledger({ client: { ledger } }, { blocks }, fixture) {
     const reused = { id: 'first-committed', from: 'carol', to: 'bob', amount: 12n };
     await expect(ledger.transfer(reused)).rejects.toMatchObject({ code: 'id_conflict' });
     await ledger.transfer({ id: 'new', from: 'carol', to: 'dave', amount: 1n });
@@ -21,9 +21,10 @@ const continueWith = {
     const added = [];
     for await (const block of ledger.blocks('S1', { from: blocks.length + 1, limit: 1 })) added.push(block);
     expect(added[0].previous).toBe(blocks.at(-1).hash);
+    // A restore commits the local logs.
+    const local = fixture.includes('-restored') ? [] : ['S1 2 second-local', 'S2 2 second-local'];
     expect(added[0].entries.map(({ owner, sequence, value }) => `${owner} ${sequence} ${value.id}`)).toEqual([
-      'S1 2 second-local',
-      'S2 2 second-local',
+      ...local,
       'S3 3 new',
     ]);
   },
@@ -57,38 +58,32 @@ afterEach(async () => {
 });
 
 test.each(fixtures)('%s opens, holds everything, and takes new writes', async (name) => {
-  const { system, replacedAt, joins, contents } = JSON.parse(readFileSync(join(stores, `${name}.json`), 'utf8'));
+  const { system, replacedAt, joins, contents } = described(name);
   const { files, observe } = systems[system];
   directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
-  unpack(readFileSync(join(stores, `${name}.data.gz`)), join(directory, 'data'));
+  if (name.endsWith('.backup')) await restore({ checkout, directory, files }, join(stores, name));
+  else unpack(readFileSync(join(stores, name)), join(directory, 'data'));
   cluster = await startCluster({ checkout, directory, system, files, replacedAt, joins });
+  if (name.endsWith('ledger-restored.backup')) await observe(cluster); // submits the pending transfers again
   // Answers may gain fields; lists must match in length.
   const found = plain(await observe(cluster));
   expect(found).toMatchObject(contents);
   // A deleted register has no value, which the match above would not notice.
   for (const [key, { value }] of Object.entries(contents.registers ?? {}))
     expect(found.registers[key].value).toBe(value);
-  await continueWith[system](cluster, contents);
+  await continueWith[system](cluster, contents, name);
 });
 
-test.each(fixtures.filter((name) => name.endsWith('-replaced')))('%s can be verified and recovered', async (name) => {
-  const { system, contents } = JSON.parse(readFileSync(join(stores, `${name}.json`), 'utf8'));
+test.each(fixtures.filter((name) => name.includes('-replaced')))('%s can be verified and recovered', async (name) => {
+  const { system, contents } = described(name);
   const { files, observe } = systems[system];
   directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
-  unpack(readFileSync(join(stores, `${name}.data.gz`)), join(directory, 'old'));
+  unpack(readFileSync(join(stores, name)), join(directory, 'old'));
   const before = pack(join(directory, 'old'));
-  const members = ids.map((id, i) => ({ id, address: `127.0.0.1:${i + 1}` }));
-  const configuration = { 'cluster.yaml': { cluster: 'fixture', servers: members }, ...files(members) };
-  for (const [file, content] of Object.entries(configuration)) {
-    writeFileSync(join(directory, file), JSON.stringify(content));
-  }
-  const synod = (...args) =>
-    execFileSync(process.execPath, [join(checkout, 'apps/cli/bin/synod.js'), ...args], {
-      cwd: directory,
-      stdio: 'pipe',
-    });
-  expect(String(synod('verify', 'old/S3'))).toMatch(/^old\/S3 is sound/);
-  synod('recover', 'old/S1', 'old/S2', 'old/S3', '--config', 'cluster.yaml', '--out', 'data', '--yes');
+  const place = { checkout, directory, files };
+  await configure(place);
+  expect(await synod(place, 'verify', 'old/S3')).toMatch(/^old\/S3 is sound/);
+  await synod(place, 'recover', 'old/S1', 'old/S2', 'old/S3', '--config', 'cluster.yaml', '--out', 'data', '--yes');
   expect(pack(join(directory, 'old')).equals(before)).toBe(true);
 
   cluster = await startCluster({ checkout, directory, system, files });

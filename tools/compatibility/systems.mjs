@@ -183,7 +183,7 @@ async function each(keys, read) {
  * @template T
  * @param {AsyncIterable<T> | Promise<AsyncIterable<T>>} items
  */
-async function collect(items) {
+export async function collect(items) {
   const all = [];
   for await (const item of await items) all.push(item);
   return all;
