@@ -1,0 +1,118 @@
+// An upgrade from a release is rolling: its servers are replaced by today's one at a time, while its clients write.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
+import { ids, startCluster, synod } from '../compatibility/cluster.mjs';
+import { collect, phases, systems } from '../compatibility/systems.mjs';
+import { repository } from '../shipped.mjs';
+import { buildRelease } from './build.mjs';
+import { releases } from './releases.mjs';
+
+const accountAt = { S1: 'alice', S2: 'bob', S3: 'carol' };
+
+const replicaLoad = {
+  write: async ({ call }, { at, n }) => expect(await call(at, 'submit', { n })).toEqual(expect.any(Number)),
+  async expectWritten({ call }, at, count) {
+    const applied = await call(at, 'applied');
+    expect(applied.flatMap(({ command }) => command.n ?? [])).toEqual(upTo(count));
+  },
+};
+
+/** For each system: write number `n` at one server, and check at another that writes 1 to `count` happened once. */
+const loads = {
+  ledger: {
+    async write({ client: { ledger } }, { at, other, n }) {
+      const transfer = { id: `load-${n}`, from: accountAt[at], to: accountAt[other], amount: 1n };
+      expect(await ledger.transfer(transfer, { durability: 'committed' })).toMatchObject({ status: 'executed' });
+    },
+    async expectWritten({ client: { ledger } }, at, count) {
+      const committed = async () => {
+        const transfers = (await collect(ledger.blocks(at))).flatMap(({ entries }) => entries);
+        return transfers.map(({ value }) => value.id).filter((id) => id.startsWith('load-'));
+      };
+      await until(async () => (await committed()).includes(`load-${count}`), `${at} has the last transfer`);
+      expect(await committed()).toEqual(upTo(count).map((n) => `load-${n}`));
+    },
+  },
+  registers: {
+    write: ({ client }, { n }) => client.register('shared').write(String(n)),
+    async expectWritten({ client }, at, count) {
+      const { value, tag } = await client.register('shared').read();
+      expect(Buffer.from(value).toString()).toBe(String(count));
+      const isLast = ({ key, cell }) => key === 'shared' && isDeepStrictEqual(cell.tag, tag);
+      await until(async () => (await collect(client.registers.cells(at))).some(isLast), `${at} has the last value`);
+    },
+  },
+  replica: replicaLoad,
+  snapshots: replicaLoad,
+  kv: {
+    write: async ({ call }, { at, n }) => expect(await call(at, 'put', 'load')).toBe(n),
+    expectWritten: async ({ call }, at, count) => expect(await call(at, 'version', 'load')).toBe(count),
+  },
+};
+
+/** The first release has no key-value store, and its replicas speak another protocol (docs/operating/upgrading.md). */
+const systemsOf = (release) => (release === 'd69f717' ? ['ledger', 'registers'] : Object.keys(systems));
+
+/** More than the fixtures' `snapshotEvery`, so that a replica that was down needs a snapshot. */
+const writesWhileDown = 100;
+
+let directory, cluster;
+afterEach(async () => {
+  await cluster?.kill();
+  if (directory) rmSync(directory, { recursive: true });
+  directory = cluster = undefined;
+});
+
+describe.each(releases)('from %s', (release) => {
+  let checkout;
+  beforeAll(() => void (checkout = buildRelease(release)), 900_000);
+
+  test.each(systemsOf(release))(
+    '%s: every write succeeds and happens once, and old and new servers catch up from each other',
+    async (system) => {
+      const { files, write: fill, observe } = systems[system];
+      const { write, expectWritten } = loads[system];
+      directory = mkdtempSync(join(tmpdir(), 'synod-rolling-'));
+      cluster = await startCluster({ checkout, directory, system, files, separate: true });
+      await fill(cluster, phases[0]);
+
+      let count = 0;
+      async function restartUnderLoad(id, build) {
+        const others = ids.filter((it) => it !== id);
+        let isBack = false;
+        async function load() {
+          while (!isBack) {
+            const [at, other] = count % 2 === 0 ? others : others.toReversed();
+            await write(cluster, { at, other, n: ++count });
+          }
+        }
+        const whileDown = () => {
+          const target = count + writesWhileDown;
+          return until(() => count > target, `${writesWhileDown} writes succeed without ${id}`);
+        };
+        await Promise.all([load(), cluster.restart(id, build, whileDown).finally(() => (isBack = true))]);
+        await write(cluster, { at: id, other: others[0], n: ++count });
+        for (const at of ids) await expectWritten(cluster, at, count);
+      }
+
+      await restartUnderLoad('S1', repository); // a new server among old ones
+      await restartUnderLoad('S3', checkout); // an old and a new server are the majority
+      await restartUnderLoad('S2', repository);
+      await restartUnderLoad('S3', checkout); // an old server among new ones
+      await restartUnderLoad('S3', repository);
+
+      await fill(cluster, phases[1]);
+      await observe(cluster); // waits until all servers hold the same
+      await synod({ checkout: repository, directory }, 'status', '--config', 'cluster.yaml');
+    },
+    300_000,
+  );
+});
+
+function upTo(count) {
+  return Array.from({ length: count }, (_, i) => i + 1);
+}
