@@ -70,6 +70,7 @@ describe('with real servers', () => {
 
   /** It lasts longer where the machine is slow: until each class of faults was made. */
   const flags = ['--seconds', `${seconds}`, '--seed', `${seed}`, '--json'];
+  const replicaFlags = ['--servers', '4', '--faults', 'all', '--history', 'h.jsonl'];
 
   test(
     'registers: every class of faults is made and counted, servers are killed at failpoints, and all is judged',
@@ -109,21 +110,10 @@ describe('with real servers', () => {
   test(
     'replicas: the history is linearizable and each write is applied once while servers crash, stop, join and leave',
     async () => {
-      // Disk faults restart a server nine times, so only a soak run has them.
-      const faults = ['--servers', '4', '--faults', isSoak ? 'all' : 'kill,stop,membership'];
-      const { code, stdout, stderr } = await bench.run(
-        'torture',
-        'replica',
-        ...flags,
-        ...faults,
-        '--history',
-        'h.jsonl',
-      );
+      const { code, stdout, stderr } = await bench.run('torture', 'replica', ...flags, ...replicaFlags);
       const report = reportOfSuccess(code, stdout, stderr);
       expect(report).toMatchObject({ system: 'replica', verdict: 'good', judgement: { verdict: 'linearizable' } });
-      expect(made(report, 'kill')).toBeGreaterThan(0);
-      expect(report.replica?.orderlyStops).toBeGreaterThan(0);
-      expect(report.replica?.membershipChanges).toBeGreaterThanOrEqual(2);
+      expectEveryReplicaFault(report);
       expect(stderr).toMatch(/ add S5\n.* remove S\d/s);
       expect(bench.files()).toEqual(['h.jsonl']);
       expect(bench.servers()).toEqual([]);
@@ -134,8 +124,8 @@ describe('with real servers', () => {
   test(
     'the key-value store: swaps, locks and watches are correct across compactions, snapshots and membership changes',
     async () => {
-      const faults = isSoak ? [] : ['--servers', '4', '--faults', 'membership', '--rate', '100'];
-      const { code, stdout, stderr } = await bench.run('torture', 'kv', ...flags, ...faults, '--history', 'h.jsonl');
+      const rate = isSoak ? [] : ['--rate', '100'];
+      const { code, stdout, stderr } = await bench.run('torture', 'kv', ...flags, ...replicaFlags, ...rate);
       const report = reportOfSuccess(code, stdout, stderr);
       expect(report).toMatchObject({
         system: 'kv',
@@ -143,6 +133,7 @@ describe('with real servers', () => {
         missing: [],
         judgement: { verdict: 'linearizable' },
       });
+      expectEveryReplicaFault(report);
       expect(report.kv?.swaps).toBeGreaterThan(0);
       expect(report.kv?.fenced).toBeGreaterThan(0);
       expect(report.replica?.snapshotsInstalled).toBeGreaterThan(0);
@@ -162,6 +153,12 @@ describe('with real servers', () => {
     if (missing.length > 0) lines.push(`never happened: ${missing.join(', ')}`);
     if (judgement) lines.push(JSON.stringify(judgement).slice(0, 1000));
     throw new Error([...lines, 'stderr, last line first:', ...stderr.trimEnd().split('\n').reverse()].join('\n'));
+  }
+
+  function expectEveryReplicaFault(report: TortureReport): void {
+    expect(faultClassNames.filter((name) => made(report, name) === 0)).toEqual([]);
+    expect(report.replica?.orderlyStops).toBeGreaterThan(0);
+    expect(report.replica?.membershipChanges).toBeGreaterThanOrEqual(2);
   }
 
   /** What is counted is what was told as it happened. */
