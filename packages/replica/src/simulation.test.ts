@@ -10,7 +10,7 @@ const from = Number(process.env['FROM'] ?? 1);
 
 test(
   `replicas keep their guarantees through all faults, snapshots and changes of membership (${seeds} seeds)`,
-  () => void simulate(replicaSystem, { from, to: from + seeds - 1, complete: seeds >= 200 }),
+  () => void simulate(replicaSystem, { from, to: from + seeds - 1 }),
   60_000 + seeds * 2000,
 );
 
