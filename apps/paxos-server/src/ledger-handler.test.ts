@@ -1,15 +1,20 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { freeAddresses } from '@synod/server/testing';
+import { GrpcHost } from '@synod/transport/server';
 import { LedgerHandler } from './ledger-handler.js';
 import { Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
 let admin: string;
 beforeEach(async () => {
-  workspace = await Workspace.make(3);
+  workspace = await Workspace.make(1);
   admin = (await freeAddresses(1))[0]!;
-  const servers = workspace.cluster.servers.map((server) => (server.id === 'S1' ? { ...server, admin } : server));
+  const servers = workspace.cluster.servers.map((server) => ({ ...server, admin }));
+  const setServing = jest.spyOn(GrpcHost.prototype, 'setServing');
   await workspace.start('S1', { cluster: { ...workspace.cluster, servers } });
+  // Until then the server polls its own status, which the tests would count.
+  await until(() => setServing.mock.calls.some(([isServing]) => isServing), 'the server is ready');
 });
 afterEach(async () => {
   jest.restoreAllMocks();
