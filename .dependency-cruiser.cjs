@@ -155,7 +155,8 @@ module.exports = {
       })),
   ],
   options: {
-    doNotFollow: { path: 'node_modules' },
+    // Every rule is about the imports of this package, so other packages need not be read.
+    doNotFollow: { path: ['node_modules', '^\\.\\./'] },
     tsPreCompilationDeps: true,
     combinedDependencies: false,
     enhancedResolveOptions: {
