@@ -16,7 +16,6 @@ const typeChecker = fileURLToPath(new URL('./mutant-types.mjs', import.meta.url)
 /** A mutant that makes its test run for ever is not killed by an assertion, and so not killed. */
 const longestRunMs = 110_000;
 const patienceMs = longestRunMs + 10_000;
-const isSoak = process.env.npm_lifecycle_event === 'soak';
 
 /**
  * The type errors that mutants bring into their files, each after the name of its mutant.
@@ -35,10 +34,9 @@ export function typeErrorsOf(folder, mutants) {
  *
  * A mutant is `{ name, rule, file, find, replace, killedBy: { file, test } }`: `rule` quotes what it breaks; `file` and
  * `killedBy.file` are relative to the package; `find` occurs exactly once in `file`; `killedBy.test` is a part of the
- * full names of the tests that must fail. With `soak: true` that takes long: `npm run soak` tries it, `npm test` does not.
+ * full names of the tests that must fail.
  */
 export function testMutants(folder, mutants) {
-  const tried = mutants.filter(({ soak = false }) => isSoak || !soak);
   let runner;
 
   afterAll(async () => {
@@ -47,7 +45,7 @@ export function testMutants(folder, mutants) {
 
   test('every mutant type-checks', () => expect(typeErrorsOf(folder, mutants)).toEqual([]));
 
-  describe.each(tried)('$name', ({ file, find, replace, killedBy }) => {
+  describe.each(mutants)('$name', ({ file, find, replace, killedBy }) => {
     test(
       `is noticed by "${killedBy.test}"`,
       async () => {

@@ -1,40 +1,77 @@
-// The test suites. Each is an Nx target of the same name, and a test file's path decides which one runs it.
-import { readdirSync } from 'node:fs';
+// The test suites, and the tier that runs each. A test file's path decides its suite.
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { repository } from './shipped.mjs';
 
-/** Patterns for paths relative to the project. The first match wins, and the last one matches every path. */
+/** Suites of the long tier whose files are named after them, in tools/ or tools/e2e/. */
+const toolSuites = ['seeds', 'releases', 'install', 'newest-node', 'long-runs', 'network', 'kubernetes', 'workflow'];
+
+/** The suites of `npm test`, of `.ci/run` after that, and of `npm run test:long`, in the order in which they run. */
+export const tiers = {
+  quick: ['test'],
+  ci: ['compatibility', 'e2e'],
+  long: ['large', 'processes', 'mutants', 'benchmarks', ...toolSuites],
+};
+
+/** Patterns for paths relative to the repository. The first match wins, and the last one matches every path. */
 const rules = [
-  { suite: 'test', path: /^e2e\/smoke\// },
-  { suite: 'e2e', path: /^e2e\// },
-  { suite: 'mutants', path: /^mutants\.test\./ },
-  { suite: 'compatibility', path: /^compatibility\// },
-  { suite: 'pack', path: /^(pack|install)[./-]/ },
+  { suite: 'mutants', path: /\/mutants\.test\./ },
+  { suite: 'compatibility', path: /^tools\/(compatibility\/|pack)/ },
+  ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/(e2e/)?${suite}\\b`) })),
+  { suite: 'benchmarks', path: /\/e2e\/(bench|versus)\./ },
+  { suite: 'test', path: /\/e2e\/smoke\// },
+  { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/torture\.)/ },
+  { suite: 'processes', path: /^(tools|\w+\/[^/]+)\/e2e\// },
   { suite: 'test', path: /^/ },
 ];
 
-export const suites = [...new Set(rules.map(({ suite }) => suite))];
+/** A test with this in its name, or in that of its `describe`, moves from the suite `test` to the suite `large`. */
+const largeTag = '(large)';
 
 /**
  * The suite that runs a test file.
  *
- * @param {string} file relative to its project, with forward slashes
+ * @param {string} file relative to the repository, with forward slashes
  * @returns {string | undefined}
  */
 export function suiteOf(file) {
   return rules.find(({ path }) => path.test(file))?.suite;
 }
 
+/** The folders of all projects, relative to the repository. */
+export const projects = [
+  ...['packages', 'apps'].flatMap((parent) => readdirSync(join(repository, parent)).map((it) => `${parent}/${it}`)),
+  'tools',
+];
+
 /**
- * All test files of a project, relative to its folder.
+ * The test files of a project that a suite runs, relative to the repository.
  *
- * @param {string} project the project's folder
- * @param {string} [prefix] the subfolder to search, with a trailing slash
+ * @param {string} suite
+ * @param {string} project
  * @returns {string[]}
  */
-export function testFilesOf(project, prefix = '') {
-  return readdirSync(join(project, prefix), { withFileTypes: true }).flatMap((entry) => {
-    const path = prefix + entry.name;
+export function filesOf(suite, project) {
+  if (suite !== 'large') return testFilesIn(project).filter((file) => suiteOf(file) === suite);
+  return filesOf('test', project).filter((file) => readFileSync(join(repository, file), 'utf8').includes(largeTag));
+}
+
+/**
+ * The names of the tests that a suite runs in its files.
+ *
+ * @param {string} suite
+ * @returns {RegExp}
+ */
+export function namesOf(suite) {
+  const tag = largeTag.replaceAll(/[()]/g, '\\$&');
+  return new RegExp({ test: `^(?![^]*${tag})`, large: tag }[suite] ?? '^');
+}
+
+/** @param {string} folder @returns {string[]} */
+function testFilesIn(folder) {
+  return readdirSync(join(repository, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
     if (!entry.isDirectory()) return /\.test\.(tsx?|mjs)$/.test(path) ? [path] : [];
-    return ['node_modules', 'dist'].includes(entry.name) ? [] : testFilesOf(project, `${path}/`);
+    return ['node_modules', 'dist'].includes(entry.name) ? [] : testFilesIn(path);
   });
 }

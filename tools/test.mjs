@@ -1,79 +1,106 @@
-// `npm test [-- nx options]`: the quick checks of every project, then one line of totals.
-// `node tools/test.mjs --rest`, which .ci/run calls next: the other suites, then the totals of both runs.
+// Runs one tier of checks (tools/suites.mjs), and ends with one line of totals.
+//   node tools/test.mjs [nx options]        `npm test`: the quick tests
+//   node tools/test.mjs --ci                types, lint and the suites of .ci/run; the totals include `npm test`
+//   node tools/test.mjs --long [suite...]   `npm run test:long`: the whole long tier, or the named suites of any tier
 // A passed test is one that Jest counted. Everything else that fails or did not run (a build, a lint, a type check,
 // a suite that does not load, a test task without results) counts as one failure each.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { resultsFile, resultsFolder } from './results.mjs';
-import { suites } from './suites.mjs';
+import { resultsFile, resultsFolder, resultsOptions } from './results.mjs';
+import { filesOf, namesOf, projects, tiers } from './suites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const planFile = `${root}.nx/plan.json`;
-const runFile = `${root}.nx/cache/run.json`;
 const totalsFile = `${root}.nx/totals.json`;
+const [tier, ...names] = process.argv.slice(2);
+const totals = { passed: 0, skipped: [], failures: [] };
 
-const isRest = process.argv[2] === '--rest';
-// An e2e task runs three clusters at once, which fills two cores. Beside another task its servers miss their deadlines.
-const options = isRest ? ['--parallel=1', ...process.argv.slice(3)] : process.argv.slice(2);
-const targets = isRest
-  ? suites.filter((suite) => suite !== 'test')
-  : ['compile', 'longest-test', 'test', 'eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
-
-const none = { passed: 0, skipped: 0, failures: [] };
-const before = isRest ? (readJson(totalsFile) ?? { ...none, failures: ['npm test left no totals'] }) : none;
-for (const path of [planFile, runFile, totalsFile]) rmSync(path, { force: true });
-if (!isRest) rmSync(resultsFolder, { recursive: true, force: true });
-
-nx([...options, `--graph=${planFile}`], 'ignore');
-const exitCode = nx([...options, '--outputStyle=static-failures-only'], 'inherit');
-
-const tasks = Object.values(readJson(planFile)?.tasks.tasks ?? {});
-const planned = tasks.filter(({ target }) => target.target !== 'longest-test'); // it does nothing
-const statuses = new Map((readJson(runFile)?.tasks ?? []).map(({ taskId, status }) => [taskId, status]));
-
-let { passed, skipped } = before;
-const failures = [];
-for (const { id, target } of planned) {
-  const status = statuses.get(id);
-  const isSuite = suites.includes(target.target);
-  const tests = isSuite ? readJson(resultsFile(target.project, target.target)) : undefined;
-  const failed = failedTests(tests?.testResults ?? []);
-  passed += tests?.numPassedTests ?? 0;
-  skipped += tests?.numPendingTests ?? 0;
-  failures.push(...failed);
-  if (status === undefined) failures.push(`${id} did not run`);
-  else if (status !== 0 && failed.length === 0) failures.push(`${id} failed`);
-  else if (status === 0 && isSuite && !tests) failures.push(`${id} left no results`);
+if (tier === '--long') {
+  runSuites(names.length > 0 ? names : tiers.long);
+} else if (tier === '--ci') {
+  Object.assign(totals, readJson(totalsFile) ?? { failures: ['npm test left no totals'] });
+  runTargets(['eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip']);
+  runSuites(tiers.ci);
+} else {
+  for (const path of [totalsFile, resultsFolder]) rmSync(path, { recursive: true, force: true });
+  runTargets(['compile', 'longest-test', 'test'], process.argv.slice(2));
+  writeFileSync(totalsFile, JSON.stringify(totals));
 }
-if (planned.length === 0) failures.push('there was nothing to run');
-else if (exitCode !== 0 && failures.length === 0) failures.push('nx failed');
-failures.unshift(...before.failures);
-if (!isRest) writeFileSync(totalsFile, JSON.stringify({ passed, skipped, failures }));
 
+const { passed, skipped, failures } = totals;
+for (const name of skipped) console.log(`skipped: ${name}`);
 for (const failure of failures) console.log(`✗ ${failure}`);
-if (skipped > 0) console.log(`${skipped} skipped`);
 console.log(`${passed} passed, ${failures.length} failed`);
 process.exit(failures.length === 0 ? 0 : 1);
 
-function nx(args, output) {
-  const entry = `${root}node_modules/nx/dist/bin/nx.js`;
-  return spawnSync(process.execPath, [entry, 'run-many', '-t', ...targets, ...args], {
-    cwd: root,
-    stdio: ['ignore', output, 'inherit'],
-  }).status;
+/** Runs Nx tasks, which are cached and run side by side. */
+function runTargets(targets, options = []) {
+  const failedBefore = totals.failures.length;
+  const [planFile, runFile] = [`${root}.nx/plan.json`, `${root}.nx/cache/run.json`];
+  const nx = (option, output) =>
+    spawnSync(process.execPath, ['node_modules/nx/dist/bin/nx.js', 'run-many', '-t', ...targets, ...options, option], {
+      cwd: root,
+      stdio: ['ignore', output, 'inherit'],
+    }).status;
+
+  for (const path of [planFile, runFile]) rmSync(path, { force: true });
+  nx(`--graph=${planFile}`, 'ignore');
+  const exitCode = nx('--outputStyle=static-failures-only', 'inherit');
+
+  const tasks = Object.values(readJson(planFile)?.tasks.tasks ?? {});
+  const planned = tasks.filter(({ target }) => target.target !== 'longest-test'); // it does nothing
+  const statuses = new Map((readJson(runFile)?.tasks ?? []).map(({ taskId, status }) => [taskId, status]));
+  for (const { id, target } of planned) {
+    const status = statuses.get(id);
+    if (status === undefined) totals.failures.push(`${id} did not run`);
+    else if (target.target === 'test') count(target.project, 'test', status);
+    else if (status !== 0) totals.failures.push(`${id} failed`);
+  }
+  if (planned.length === 0) totals.failures.push('there was nothing to run');
+  else if (exitCode !== 0 && totals.failures.length === failedBefore) totals.failures.push('nx failed');
+}
+
+/** Runs suites on the existing build. One project runs at a time, because its servers fill two cores. */
+function runSuites(suites) {
+  const known = Object.values(tiers).flat();
+  const unknown = suites.find((suite) => !known.includes(suite));
+  if (unknown !== undefined) {
+    console.error(`there is no suite "${unknown}"; the suites are ${known.join(', ')}`);
+    process.exit(2);
+  }
+  const times = suites.map((suite) => {
+    const start = performance.now();
+    const folders = projects.filter((project) => filesOf(suite, project).length > 0);
+    if (folders.length === 0) totals.failures.push(`the suite ${suite} has no tests`);
+    for (const project of folders) {
+      console.log(`\n> ${suite}: ${project}`);
+      rmSync(resultsFile(project, suite), { force: true });
+      const args = [`${root}tools/jest.mjs`, `--suite=${suite}`, '--verbose=false', ...resultsOptions(project, suite)];
+      count(project, suite, spawnSync(process.execPath, args, { cwd: root + project, stdio: 'inherit' }).status);
+    }
+    return `${suite} ${Math.round((performance.now() - start) / 1000)} s`;
+  });
+  console.log(`\n${times.join(', ')}`);
+}
+
+/** Adds one run of Jest to the totals: a line for each failed or skipped test, and for each file that failed as a whole. */
+function count(project, suite, exitCode) {
+  const results = readJson(resultsFile(project, suite));
+  const failures = [];
+  for (const { status, name, assertionResults } of results?.testResults ?? []) {
+    const file = name.replace(root, '');
+    const tests = assertionResults.filter(({ fullName }) => namesOf(suite).test(fullName));
+    const those = (wanted) => tests.filter((it) => it.status === wanted).map((it) => `${file} › ${it.fullName}`);
+    totals.passed += those('passed').length;
+    totals.skipped.push(...those('pending'));
+    failures.push(...those('failed'));
+    if (status === 'failed' && those('failed').length === 0) failures.push(`${file} did not run`);
+  }
+  if (exitCode !== 0 && failures.length === 0) failures.push(`${project}:${suite} failed`);
+  else if (!results) failures.push(`${project}:${suite} left no results`);
+  totals.failures.push(...failures);
 }
 
 function readJson(file) {
   return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
-}
-
-/** One line for each failed test, and for each file that failed as a whole. */
-function failedTests(files) {
-  return files.flatMap(({ status, name, assertionResults }) => {
-    const file = name.replace(root, '');
-    const failed = assertionResults.filter((assertion) => assertion.status === 'failed');
-    if (status === 'failed' && failed.length === 0) return [`${file} did not run`];
-    return failed.map(({ fullName }) => `${file} › ${fullName}`);
-  });
 }

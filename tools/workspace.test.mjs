@@ -5,15 +5,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from '@jest/globals';
-import { suiteOf, suites, testFilesOf } from './suites.mjs';
+import { filesOf, namesOf, projects, suiteOf, tiers } from './suites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 test('what is generated from proto/ is there before anything builds, lints or type-checks that rests on it', () => {
   const { graph, tasks } = plan('build', 'lint', 'typecheck');
-  const projects = (name) => graph.dependencies[name].map(({ target }) => target);
+  const imported = (name) => graph.dependencies[name].map(({ target }) => target);
   const restsOnWire = Object.values(tasks.tasks).filter(
-    ({ target }) => target.target !== 'codegen' && reachable(target.project, projects).includes('@synod/rpc'),
+    ({ target }) => target.target !== 'codegen' && reachable(target.project, imported).includes('@synod/rpc'),
   );
   expect(restsOnWire.map(({ id }) => id)).toEqual(
     expect.arrayContaining(['@synod/transport:build', '@synod/client:lint', '@synod/cli:typecheck']),
@@ -23,13 +23,15 @@ test('what is generated from proto/ is there before anything builds, lints or ty
   expect(early.map(({ id }) => id)).toEqual([]);
 });
 
-test('every test file is run by a target of its project', () => {
-  const { graph, tasks } = plan(...suites);
-  const run = Object.values(tasks.tasks).flatMap(({ target: { project, target } }) => {
-    const folder = graph.nodes[project].data.root;
-    const files = testFilesOf(join(root, folder)).filter((file) => suiteOf(file) === target);
-    return files.map((file) => join(folder, file));
-  });
+test('every test file is run by exactly one tier, and every suite has files', () => {
+  const { graph, tasks } = plan('test');
+  const quick = Object.values(tasks.tasks)
+    .filter(({ target }) => target.target === 'test')
+    .flatMap(({ target }) => filesOf('test', graph.nodes[target.project].data.root));
+  const filesIn = (suite) => projects.flatMap((project) => filesOf(suite, project));
+  const slow = [...tiers.ci, ...tiers.long];
+  expect(slow.filter((suite) => filesIn(suite).length === 0)).toEqual([]);
+  const run = [...quick, ...slow.filter((suite) => suite !== 'large').flatMap(filesIn)];
   const all = ['packages', 'apps', 'tools', 'examples']
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((path) => join(folder, path)))
     .filter((path) => /\.(test|spec)\.[cm]?[jt]sx?$/.test(path) && !/\b(node_modules|dist)\b/.test(path));
@@ -38,13 +40,23 @@ test('every test file is run by a target of its project', () => {
 });
 
 test.each([
-  ['src/e2e/pack.test.ts', 'test'],
-  ['e2e/smoke/run.test.ts', 'test'],
-  ['e2e/run.test.ts', 'e2e'],
-  ['mutants.test.mjs', 'mutants'],
-  ['compatibility/stores.test.mjs', 'compatibility'],
-  ['pack.test.mjs', 'pack'],
+  ['packages/kv/src/e2e/pack.test.ts', 'test'],
+  ['apps/cli/e2e/smoke/run.test.ts', 'test'],
+  ['apps/cli/e2e/torture.test.ts', 'e2e'],
+  ['apps/kv-server/e2e/etcdctl.test.ts', 'e2e'],
+  ['apps/cli/e2e/bench.test.ts', 'benchmarks'],
+  ['packages/kv/mutants.test.mjs', 'mutants'],
+  ['tools/compatibility/stores.test.mjs', 'compatibility'],
+  ['tools/pack-root.test.mjs', 'compatibility'],
+  ['tools/releases/rolling.test.mjs', 'releases'],
 ])('%s belongs to the suite "%s"', (file, suite) => expect(suiteOf(file)).toBe(suite));
+
+test.each([
+  ['a log (large) keeps a million entries', ['large']],
+  ['a large log\nkeeps its entries', ['test']],
+])('in a quick file, the test %j is run by %j', (name, suites) => {
+  expect(['test', 'large'].filter((suite) => namesOf(suite).test(name))).toEqual(suites);
+});
 
 /** What Nx would run, and the projects it knows. */
 function plan(...targets) {

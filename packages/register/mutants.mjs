@@ -36,7 +36,6 @@ export const mutants = [
     file: 'src/coordinator/reader.ts',
     find: 'if (highest && !round.isUnanimous) this.impose',
     replace: 'if (highest && !highest) this.impose',
-    soak: true,
     killedBy: { file: simulation, test: '3 nodes' },
   },
   {
@@ -94,7 +93,6 @@ export const mutants = [
     file: 'src/replica/registers.ts',
     find: '    if (!isNewer(cell, this.#cells.timestamp(key))) return;',
     replace: '',
-    soak: true,
     killedBy: { file: simulation, test: '3 nodes' },
   },
   {
@@ -260,7 +258,6 @@ export const mutants = [
     file: 'src/membership/membership.ts',
     find: "return this.#state === 'member' && this.#isKnownTo(set.others);",
     replace: 'return this.#isKnownTo(set.others);',
-    soak: true,
     killedBy: { file: simulation, test: '5 nodes' },
   },
   {
@@ -503,7 +500,6 @@ export const mutants = [
     find: '    if (this.#waiting.length === 0) this',
     replace:
       '    if (this.running) this.running.operations.push(operation);\n    else if (this.#waiting.length === 0) this',
-    soak: true,
     killedBy: { file: simulation, test: '4 nodes' },
   },
   {
@@ -633,7 +629,6 @@ export const mutants = [
     file: 'src/coordinator/quorum-read-votes.ts',
     find: 'return compareTimestamps(one.timestamp, other.timestamp) === 0;',
     replace: 'return true;',
-    soak: true,
     killedBy: { file: simulation, test: '3 nodes' },
   },
   {

@@ -76,7 +76,7 @@ test('the same ids asked at once by fifty callers are executed once, and all cal
   expect(await bank.ask('S1', { type: 'log' })).toMatchObject({ log: { pending: [{ id: 'b' }] } });
 });
 
-test('100,000 transfers commit in one block', async () => {
+test('100,000 transfers commit in one block (large)', async () => {
   const homes = ['S1', 'S2', 'S3'];
   bank = await MemoryBank.open(3, { accounts: homes.map((id) => ({ id, home: id, initial: 1_000_000n })) });
   const count = 100_000;
@@ -89,7 +89,7 @@ test('100,000 transfers commit in one block', async () => {
   expect(await bank.own()).toEqual({ S1: 899_999n, S2: 1_100_000n, S3: 1_000_001n });
 });
 
-test('100,000 transfers that wait leave the queue with one block', async () => {
+test('100,000 transfers that wait leave the queue with one block (large)', async () => {
   const accounts = ['S1', 'S2', 'S3'].map((id) => ({ id, home: id, initial: id === 'S1' ? 0n : 100_000n }));
   bank = await MemoryBank.open(3, { accounts });
   const statuses = await Promise.all(

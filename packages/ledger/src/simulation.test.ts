@@ -9,7 +9,7 @@ const longestMs = 60_000 + seeds * 1000;
 
 describe.each([3, 4, 5])('%i servers, through every fault but a disk that lies', (nodes) => {
   test(
-    `keep every invariant of the ledger, and leave no covered head waiting (${seeds} seeds)`,
+    `keep every invariant of the ledger, and leave no covered head waiting (${seeds} seeds)${nodes === 3 ? '' : ' (large)'}`,
     () => void simulate(ledgerSystem, { from, to: from + seeds - 1, nodes }),
     longestMs,
   );

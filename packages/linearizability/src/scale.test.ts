@@ -21,7 +21,7 @@ function* lines(length: number, change: (i: number, value: number) => number): I
   for (const { last } of open.slice(-9)) yield last;
 }
 
-test('100,000 operations with unique writes', () => {
+test('100,000 operations with unique writes (large)', () => {
   const history = readHistory(lines(100_000, (_, value) => value));
   expect(history).toHaveLength(100_000);
   const { verdict, keys } = checkHistory(history);

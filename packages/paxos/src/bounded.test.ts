@@ -69,7 +69,7 @@ describe('without a majority every append ends in bounded time', () => {
     }
   });
 
-  test('any servers behind any one-way cuts; while somebody reaches a majority both ways, the chain grows (25 seeds)', () => {
+  test('any servers behind any one-way cuts; while somebody reaches a majority both ways, the chain grows (25 seeds) (large)', () => {
     for (let seed = 1; seed <= 25; seed++) {
       const cluster = new Cluster({ seed, servers: 5 });
       const { simulation, servers, checker } = cluster;

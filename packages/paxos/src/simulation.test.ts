@@ -35,7 +35,7 @@ describe.each([3, 4, 5])(
   '%i servers, through crashes, partitions, loss, duplication, reordering and swapped disks',
   (servers) => {
     test(
-      `keep one chain and every acknowledged entry, and agree after healing (${seeds} seeds)`,
+      `keep one chain and every acknowledged entry, and agree after healing (${seeds} seeds)${servers === 3 ? '' : ' (large)'}`,
       () => {
         let acknowledged = 0;
         let synced = 0;

@@ -9,7 +9,7 @@ const longestMs = 60_000 + seeds * 1000;
 
 describe.each([2, 3, 4, 5])('%i nodes, through every fault but a disk that lies', (nodes) => {
   test(
-    `keep every register linearizable, and answer after healing (${seeds} seeds)`,
+    `keep every register linearizable, and answer after healing (${seeds} seeds)${nodes === 3 ? '' : ' (large)'}`,
     () => {
       const coverage = simulate(registerSystem, { from, to: from + seeds - 1, nodes });
       expect(coverage.answers['written']! + coverage.answers['read']!).toBeGreaterThan(200 * seeds);

@@ -140,7 +140,7 @@ describe('a journal is refused', () => {
     },
   );
 
-  test('with a bit flipped in any byte of the header of any of its files', async () => {
+  test('with a bit flipped in any byte of the header of any of its files (large)', async () => {
     for (const name of ['journal-1', 'journal-2']) {
       const file = `${await store.directory()}/${name}`;
       const bytes = await readFile(file);

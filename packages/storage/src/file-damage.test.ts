@@ -72,7 +72,7 @@ test('a table that the manifest does not name is none in use, and may be damaged
 
 describe('cut short', () => {
   test(
-    'the journal: wherever it ends, what is left is a prefix of whole groups',
+    'the journal: wherever it ends, what is left is a prefix of whole groups (large)',
     async () => {
       const tally = new Tally();
       for (const file of await store.files(/^journal/)) {
@@ -116,7 +116,7 @@ describe('cut short', () => {
 });
 
 test.each(['CURRENT', 'MANIFEST', '.log', '.ldb', 'journal'])(
-  'with a bit flipped, %s is refused, or reads as before; of the journal the last group may be lost',
+  'with a bit flipped, %s is refused, or reads as before; of the journal the last group may be lost (large)',
   async (kind) => {
     const files = await store.files(new RegExp(kind));
     const whole = await Promise.all(files.map((file) => store.bytesOf(file)));
@@ -142,7 +142,7 @@ test.each(['CURRENT', 'MANIFEST', '.log', '.ldb', 'journal'])(
 );
 
 test(
-  'no bit that flips in the log costs a group, not even one of the last checkpoint: the journal still has what that took',
+  'no bit that flips in the log costs a group, not even one of the last checkpoint: the journal still has what that took (large)',
   async () => {
     const stopped = await WrittenStore.make({ keys: 20, tail: 3, checkpointed: true });
     try {

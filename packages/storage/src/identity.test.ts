@@ -60,7 +60,7 @@ test('a store that is open already is refused with where it is', async () => {
   expect(read(first, 'a')).toBe('1');
 });
 
-test('a store that a process works in is locked, never damaged, whatever files come and go meanwhile', async () => {
+test('a store that a process works in is locked, never damaged, whatever files come and go meanwhile (large)', async () => {
   const first = await store.open({ checkpointBytes: 1 << 20 });
   const value = 'x'.repeat(400_000);
   let tried = false;

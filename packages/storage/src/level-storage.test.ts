@@ -6,7 +6,7 @@ storageSuite({ name: 'LevelStorage', test, place: () => new TemporaryStore(), su
 
 // So small that checkpoints run all the time, also while the next groups are written.
 storageSuite({
-  name: 'LevelStorage with small checkpoints',
+  name: 'LevelStorage with small checkpoints (large)',
   test,
   place: () => new TemporaryStore({ checkpointOperations: 7 }),
   survives: 'crash',

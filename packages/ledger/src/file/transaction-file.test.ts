@@ -430,7 +430,7 @@ describe('large files', () => {
     expect(problems(rows.join('\n'))).toEqual(['line 5000: unknown account "S7": there are S1, S2, S3, S4, S5']);
   });
 
-  test('100,000 rows with set and live list on each are read', () => {
+  test('100,000 rows with set and live list on each are read (large)', () => {
     const rows = Array.from(
       { length: 100_000 },
       (_, i) => `${Math.floor(i / 100)},"(S1, S3, 45)","[S1, S2, S3, S4, S5]"`,

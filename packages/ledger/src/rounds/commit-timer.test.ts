@@ -58,7 +58,7 @@ test('the receiver sees a local transfer, also after its home has crashed', () =
 const seeds = Number(process.env['SEEDS'] ?? 6);
 
 test(
-  `every invariant holds under faults with an interval (${seeds} seeds)`,
+  `every invariant holds under faults with an interval (${seeds} seeds) (large)`,
   () => {
     const plan: typeof ledgerSystem.plan = (seed, options) => {
       const schedule = ledgerSystem.plan(seed, options);

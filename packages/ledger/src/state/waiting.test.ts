@@ -80,7 +80,7 @@ describe('Waiting', () => {
   });
 
   // A fraction of a second; minutes, and so the end of Jest's patience, if each shift looked for its front.
-  test('empties a line of a million in linear time', () => {
+  test('empties a line of a million in linear time (large)', () => {
     const waiting = new Waiting();
     for (let i = 0; i < 1_000_000; i++) waiting.push(item(`t${i}`));
     let shifted = 0;

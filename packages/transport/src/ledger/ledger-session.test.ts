@@ -87,7 +87,7 @@ test('what one turn submits travels in one frame', async () => {
   expect(turns.size).toBe(1);
 });
 
-test('a turn of more than a message may hold travels in several frames', async () => {
+test('a turn of more than a message may hold travels in several frames (large)', async () => {
   const bank = new Bank();
   const calls = opened(new LedgerConnection(opened(await serveBank(bank)).address));
   const session = calls.session();

@@ -33,7 +33,7 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   return all;
 }
 
-test('a block of 100,000 transfers comes back whole, with its hash', async () => {
+test('a block of 100,000 transfers comes back whole, with its hash (large)', async () => {
   const bank = new Bank();
   addBlock(bank, entries(3));
   addBlock(bank, entries(100_000));
@@ -56,7 +56,7 @@ test('no page of it is longer than 256 KiB, also in an alphabet of three bytes a
   expect(Math.max(...sizes)).toBeLessThan(256 * 1024);
 });
 
-test('a log of 100,000 transfers and a long queue come back whole', async () => {
+test('a log of 100,000 transfers and a long queue come back whole (large)', async () => {
   const bank = new Bank();
   bank.log.push(...entries(100_000));
   bank.pending.push(...entries(5_000).map(({ value }) => value));

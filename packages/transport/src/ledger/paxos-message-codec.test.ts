@@ -100,7 +100,7 @@ test('every message comes back as it was', () => {
   );
 });
 
-test('bytes that are cut short or flipped make a message or an invalid_argument, nothing else', () => {
+test('bytes that are cut short or flipped make a message or an invalid_argument, nothing else (large)', () => {
   fc.assert(
     fc.property(message, fc.nat(), fc.nat(255), (sent, position, flip) => {
       const bytes = paxosMessageCodec.encode(sent);
@@ -206,7 +206,7 @@ describe('nonsense is refused by the name of its field', () => {
   });
 });
 
-test('a block of 100,000 transfers is written and read', () => {
+test('a block of 100,000 transfers is written and read (large)', () => {
   const log = Array.from({ length: 100_000 }, (_, i) => ({
     owner: `S${(i % 5) + 1}`,
     sequence: i + 1,

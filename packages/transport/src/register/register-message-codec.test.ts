@@ -102,7 +102,7 @@ describe('comes back as it was', () => {
   });
 });
 
-test('bytes that are cut short or flipped make a message or an invalid_argument, nothing else', () => {
+test('bytes that are cut short or flipped make a message or an invalid_argument, nothing else (large)', () => {
   fc.assert(
     fc.property(fc.oneof(...Object.values(messages)), fc.nat(), fc.nat(255), (sent, position, flip) => {
       const bytes = registerMessageCodec.encode(sent);

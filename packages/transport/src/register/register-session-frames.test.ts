@@ -226,7 +226,7 @@ describe.each(sides)('$name', (side) => {
     expect(decode).not.toHaveBeenCalled();
   });
 
-  test('that are cut short or have a flipped bit mean what generated code makes of them', () => {
+  test('that are cut short or have a flipped bit mean what generated code makes of them (large)', () => {
     for (const frame of fc.sample(side.any, { seed, numRuns: 300 }).filter(({ length }) => length < 100)) {
       for (let at = 0; at < frame.length; at++) {
         isReadAlike(frame.subarray(0, at));

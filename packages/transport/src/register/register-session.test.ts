@@ -143,7 +143,7 @@ test('a turn of more than a message may hold travels in several frames', async (
   }
 });
 
-test('a client that reads no answers is read no more, until it does', async () => {
+test('a client that reads no answers is read no more, until it does (large)', async () => {
   const raw = opened(new RawCalls(s1.address)).duplex(methods.session);
   await submit({ type: 'write', key: 'free/big', value: Buffer.alloc(1024 * 1024) });
   const asked = s1.commands.length;

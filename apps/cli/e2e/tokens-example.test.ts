@@ -4,9 +4,9 @@ import { createServer, type AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
-import { Workbench } from '../../test/workbench.js';
+import { Workbench } from '../test/workbench.js';
 
-const script = fileURLToPath(new URL('../../../../examples/tokens.sh', import.meta.url));
+const script = fileURLToPath(new URL('../../../examples/tokens.sh', import.meta.url));
 
 let bench: Workbench;
 let ports: number[];

@@ -1,0 +1,54 @@
+name: Checks
+
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      - run: sudo apt-get update # .ci/run unpacks etcd and promtool from the package lists
+      - run: .ci/run
+
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the released commits are built
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - name: Install the programs of the network test and the benchmarks
+        run: |
+          sudo apt-get update
+          sudo apt-get install --yes iproute2 nftables nghttp2-client etcd-server etcd-client
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: npm run test:long
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: schedules
+          path: .nx/schedules
+          include-hidden-files: true
+          if-no-files-found: ignore
