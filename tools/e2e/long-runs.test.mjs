@@ -19,6 +19,13 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 /** V8 lets a heap grow to four times what lives in it before it collects; so it is one and a half times. */
 const thrifty = ['--heap-growing-percent=50'];
 
+/** Frequent checkpoints keep the store's share of memory level, so a short run shows a leak of 100 bytes an operation. */
+const level = { checkpointBytes: 128 << 10, slackMiB: 3.5 };
+const shortRuns = {
+  ledger: { transfers: 96_000, committed: 4000, window: 2000, limits: { snapshotEntries: 10_000 }, ...level },
+  registers: { registers: 5000, passes: 20, ...level },
+};
+
 /** What one process of a run tells, line by line. */
 function play(verb, system, options, flags = []) {
   return linesOf(['--expose-gc', ...flags, program, verb, system, JSON.stringify({ directory, ...options })]);
@@ -37,9 +44,7 @@ function linesOf(args) {
 test(
   'transfers take no more memory the more there are, and who was away goes on from a snapshot',
   () => {
-    const options = isLong
-      ? { transfers: 10_000_000, committed: 200_000 }
-      : { transfers: 48_000, committed: 12_000, window: 2000, limits: { snapshotEntries: 10_000 } };
+    const options = isLong ? { transfers: 10_000_000, committed: 200_000 } : shortRuns.ledger;
     const told = play('run', 'ledger', options);
     // Most need half of it; right after a block what it changed waits for a checkpoint, for longer on a busy machine.
     if (isLong) expect(Math.max(...told.map(({ liveMiB = 0 }) => liveMiB))).toBeLessThan(250);
@@ -49,8 +54,8 @@ test(
     expect(back.missing.from).toBe(1);
     expect(back.missing.to).toBeGreaterThan(0);
     expect(back.missing.to).toBeLessThanOrEqual(height);
-    const [{ startMs }] = play('open', 'ledger', options);
-    if (isLong) expect(startMs).toBeLessThan(10_000);
+    const [{ startCpuMs }] = play('open', 'ledger', options);
+    if (isLong) expect(startCpuMs).toBeLessThan(10_000);
   },
   longestMs,
 );
@@ -58,14 +63,29 @@ test(
 test(
   'registers take no more memory the more often they are written, and are there after a restart',
   () => {
-    const options = isLong ? { registers: 1_000_000, passes: 3 } : { registers: 5000, passes: 3 };
+    const options = isLong ? { registers: 1_000_000, passes: 3 } : shortRuns.registers;
     const written = play('run', 'registers', options, thrifty);
     const [started] = play('open', 'registers', options, thrifty);
     if (!isLong) return;
     for (const { rssMiB } of [...written, started]) expect(rssMiB).toBeLessThan(400);
-    expect(started.startMs).toBeLessThan(5000);
+    expect(started.startCpuMs).toBeLessThan(5000);
   },
   longestMs,
+);
+
+test.each(['ledger', 'registers'])(
+  'the run of the %s fails if a node keeps the commands that it is given',
+  (system) => {
+    const leak = `
+    import { NodeLoop } from '${new URL('../../packages/kernel/dist/index.js', import.meta.url)}';
+    const [{ invoke }, kept] = [NodeLoop.prototype, []];
+    NodeLoop.prototype.invoke = function (command, done) {
+      kept.push(command);
+      invoke.call(this, command, done);
+    };`;
+    const flags = [`--import=data:text/javascript,${encodeURIComponent(leak)}`];
+    expect(() => play('run', system, shortRuns[system], flags)).toThrow(/memory grows from [\d.]+ to [\d.]+ MiB/);
+  },
 );
 
 test(

@@ -8,7 +8,7 @@ export function tell(what, figures = {}) {
   const rss = process.memoryUsage.rss();
   globalThis.gc();
   const { heapUsed, external } = process.memoryUsage();
-  const live = mebibytes(heapUsed + external);
+  const live = mebibytes(10 * (heapUsed + external)) / 10;
   const seconds = Math.round(performance.now()) / 1000;
   const { user, system } = process.cpuUsage();
   const cpuSeconds = Math.round((user + system) / 1e4) / 100;
@@ -26,10 +26,16 @@ function sizeOf(file) {
   return statSync(file, { throwIfNoEntry: false })?.size ?? 0;
 }
 
-/** Throws if the last quarter of these takes more than the second one does: the first is for warming up. */
-export function mustBeFlat(what, live) {
-  const quarter = (n) =>
-    Math.max(...live.slice(Math.floor((n * live.length) / 4), Math.ceil(((n + 1) * live.length) / 4)));
-  const [before, after] = [quarter(1), quarter(3)];
-  if (after > before * 1.2 + 16) throw new Error(`${what}: memory grows from ${before} to ${after} MiB`);
+/**
+ * Throws if memory grows from the second quarter of the samples to the last; the first is for warming up. The peaks
+ * depend on when checkpoints run, so they may differ widely. A leak also raises the lows, which may grow by `slackMiB`.
+ */
+export function mustBeFlat(what, live, slackMiB = Infinity) {
+  const quarter = (n) => live.slice(Math.floor((n * live.length) / 4), Math.ceil(((n + 1) * live.length) / 4));
+  const check = (pick, limit) => {
+    const [before, after] = [pick(...quarter(1)), pick(...quarter(3))];
+    if (after > limit(before)) throw new Error(`${what}: memory grows from ${before} to ${after} MiB`);
+  };
+  check(Math.min, (low) => low + slackMiB);
+  check(Math.max, (peak) => peak * 1.2 + 16);
 }

@@ -17,12 +17,18 @@ const batch = 1000;
 const samples = 24;
 
 /** `transfers`: how many; `committed`: after so many each home makes one that waits for its block. */
-export async function runLedger({ directory, transfers, committed, limits, window }) {
+export async function runLedger({ directory, transfers, committed, limits, window, checkpointBytes, slackMiB }) {
   const network = new MemoryNetwork();
   const start = (self) => {
     const options = { self, members, accounts, genesis: '0'.repeat(64), random, limits, window };
     const definition = ledgerMachine(options);
-    return startNode({ self, definition, directory: `${directory}/${self}`, transport: network.transport(self) });
+    return startNode({
+      self,
+      definition,
+      directory: `${directory}/${self}`,
+      transport: network.transport(self),
+      checkpointBytes,
+    });
   };
   const nodes = { S1: await start('S1'), S2: await start('S2'), S3: await start('S3') };
   await untilAll(nodes, 'are ready', (status) => status.ready);
@@ -55,7 +61,7 @@ export async function runLedger({ directory, transfers, committed, limits, windo
     const { height, logLength } = await statusOf(nodes.S1);
     live.push(tell('transfers', { transfers: done, height, logLength, storeMiB: storeMiB(`${directory}/S1`) }));
   }
-  mustBeFlat('transfers', live);
+  mustBeFlat('transfers', live, slackMiB);
 
   const before = performance.now();
   nodes.S3 = await start('S3');
@@ -93,7 +99,7 @@ export async function openLedger({ directory, window }) {
     transport,
   });
   const { height, logLength } = await statusOf(node);
-  tell('started from its store', { startMs: node.startMs, height, logLength });
+  tell('started from its store', { ...node.start, height, logLength });
   await node.stop();
 }
 

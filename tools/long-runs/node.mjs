@@ -6,16 +6,17 @@ import { LevelStorage } from '@synod/storage';
 /** Uniform in [0, 1). */
 export const random = () => randomInt(2 ** 47) / 2 ** 47;
 
-export async function startNode({ self, definition, directory, transport }) {
-  const began = performance.now();
+export async function startNode({ self, definition, directory, transport, checkpointBytes }) {
+  const [began, usedBefore] = [performance.now(), process.cpuUsage()];
   const identity = { cluster: 'long-run', node: self, format: 'long-run-1' };
-  const storage = await LevelStorage.open({ directory, identity });
+  const storage = await LevelStorage.open({ directory, identity, checkpointBytes });
   const onFatal = (error) => {
     throw error;
   };
   const loop = await NodeLoop.open({ self, definition, storage, transport, clock: systemClock, onFatal });
+  const { user, system } = process.cpuUsage(usedBefore);
   return {
-    startMs: Math.round(performance.now() - began),
+    start: { startMs: Math.round(performance.now() - began), startCpuMs: Math.round((user + system) / 1000) },
     ask: (command) => new Promise((resolve) => loop.invoke(command, resolve)),
     /** Asks `count` times, all at once, and returns when all are answered; `check` sees every answer. */
     askAll: (count, command, check) =>
