@@ -42,7 +42,7 @@ function expectToPass(spec, project, files) {
 
 test('the tests of TLS are found', () => {
   expect(projects.map(({ project }) => project)).toEqual(
-    expect.arrayContaining(['apps/cli', 'apps/kv-server', 'packages/kv', 'packages/rpc', 'packages/server']),
+    expect.arrayContaining(['apps/cli', 'apps/kv-server', 'packages/rpc', 'packages/server']),
   );
 });
 

@@ -38,6 +38,8 @@ export class ForeignClient {
     const [ca, key, cert] = [tls?.ca, tls?.key, tls?.cert].map((pem) => (pem ? Buffer.from(pem) : null));
     this.#client = new Client(address, tls ? credentials.createSsl(ca, key, cert) : credentials.createInsecure(), {
       'grpc.enable_http_proxy': 0,
+      // grpc-js would send the IP address as the TLS server name, which newer versions of Node refuse.
+      ...(tls && { 'grpc.ssl_target_name_override': 'localhost' }),
       'grpc.use_local_subchannel_pool': 1,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 200,
