@@ -1,8 +1,8 @@
 import { Duplex } from 'node:stream';
 
 /**
- * The two ends of a connection in memory, without backpressure. It stands in for `stream.duplexPair`, which Node 21 and
- * Node 22 before 22.6 lack.
+ * The two ends of a connection in memory, without backpressure. It stands in for `stream.duplexPair`, which Node 22
+ * lacks before 22.6.
  */
 export function streamPair(): [Duplex, Duplex] {
   const endTowards = (other: 0 | 1): Duplex =>
