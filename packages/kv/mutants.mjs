@@ -609,6 +609,14 @@ export const mutants = [
     killedBy: watch('periodic progress goes only to idle watchers'),
   },
   {
+    name: 'a progress reply from a server that is behind its watcher',
+    rule: 'a watch gets each change once',
+    file: 'src/server/etcd-services.ts',
+    find: 'request && stream.isAhead',
+    replace: 'request && stream.isEmpty',
+    killedBy: consistency('catches up before it reports progress'),
+  },
+  {
     name: 'a watcher that gets the last revision again',
     rule: 'a watch gets each change once',
     file: 'src/node/watch-stream.ts',
@@ -941,6 +949,14 @@ export const mutants = [
     find: 'return (await this.#revisionIfQueued(signal)) !== undefined;',
     replace: 'return true;',
     killedBy: exclusion('whose key is deleted does not take'),
+  },
+  {
+    name: 'a task that begins after its lease was lost',
+    rule: 'only a contender in the queue holds the lock',
+    file: 'src/client/lock.ts',
+    find: 'isFirst && !contender.signal.aborted',
+    replace: 'isFirst',
+    killedBy: exclusion('before it hears that it is first'),
   },
   {
     name: 'a waiter that stops at a key which is no contender',

@@ -1097,6 +1097,22 @@ export const mutants = [
     killedBy: applying('learns of a throw only once'),
   },
   {
+    name: 'a new block that is applied during the start',
+    rule: 'a first outcome does not depend on how far the start has come',
+    file: 'src/applier.ts',
+    find: "this.#phase === 'live' ? this.#head.height : this.#stored",
+    replace: 'this.#head.height',
+    killedBy: applying('gets no new block until'),
+  },
+  {
+    name: 'a throw on replay that is accepted unasked',
+    rule: 'a replay that throws where the first run returned is refused',
+    file: 'src/replay-check.ts',
+    find: '      if (threw && !this.#acceptsChanges) throw error;\n',
+    replace: '',
+    killedBy: applying('ends the server if a command throws'),
+  },
+  {
     name: 'a replay that has no first outcomes',
     rule: 'a replay that throws where the first run returned is refused',
     file: 'src/replay-check.ts',

@@ -1,10 +1,13 @@
 // What a client's reads, watches and conditional writes may show.
+import { EventEmitter, once } from 'node:events';
+import { Metadata } from '@grpc/grpc-js';
 import { expect, test } from '@jest/globals';
 import { gate, startCluster } from '../../test/cluster.js';
 import type { Kv } from '../api.js';
-import type { Backend, pb } from '../protocol.js';
+import { pb, type Backend } from '../protocol.js';
+import { EtcdServices } from '../server/etcd-services.js';
 import { KvClient } from './kv-client.js';
-import { txnOf } from './requests.js';
+import { keysOf, txnOf } from './requests.js';
 
 test('no kind of read on a server that is cut off misses an earlier write', async () => {
   const { clock, cluster, a, c } = await startCluster();
@@ -69,4 +72,22 @@ test('a watch begins at `fromRevision`, or with the first change after its call'
   mayRead.open();
   await written;
   expect(await clock.advanceUntil(first, 1_000)).toBe(5);
+});
+
+test('a server that is behind its watcher catches up before it reports progress', async () => {
+  const { clock, cluster, a, c } = await startCluster();
+  const etcd = new EtcdServices(c.node, 'http');
+  etcd.close(); // only stops its timer, because it has no streams yet
+  cluster.partition([c.id]);
+  const revision = BigInt(await a.put('k', ''));
+  const call = new EventEmitter();
+  const write = ({ watchId, header }: pb.WatchResponse) => watchId === -1n && call.emit('progress', header!.revision);
+  const watch = etcd.services.find(({ name }) => name.endsWith('Watch'))!.implementation['watch']!;
+  (watch as (call: object) => void)(Object.assign(call, { write, metadata: new Metadata() }));
+  const progress = once(call, 'progress');
+  const value = pb.WatchCreateRequest.create({ ...keysOf('k'), startRevision: revision + 1n });
+  call.emit('data', { requestUnion: { $case: 'createRequest', value } });
+  call.emit('data', { requestUnion: { $case: 'progressRequest', value: {} } });
+  cluster.heal();
+  expect(await clock.advanceUntil(progress)).toEqual([revision]);
 });

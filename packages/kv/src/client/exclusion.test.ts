@@ -137,6 +137,17 @@ describe('a waiter', () => {
     expect(order).toEqual(['c', 'c', 'b', 'b']);
   });
 
+  test('that loses its lease before it hears that it is first queues again', async () => {
+    let attempts = 0;
+    const { clock, a, kv } = await setUp(async (method, send) => {
+      const response = await send();
+      if (method !== 'txn' || ++attempts > 1) return response;
+      await a.node.call('leaseRevoke', { ID: (await a.leases())[0]! }, {});
+      return sleep(clock, 2_000).then(() => response);
+    });
+    expect(await clock.advanceUntil(kv.lock('x', ({ token }) => token, { ttl: 3 }))).toBe(4);
+  });
+
   test('finds the holder behind other keys below the name', async () => {
     const { a, b, release } = await taken();
     await a.put('x/data', '');

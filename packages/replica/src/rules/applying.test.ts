@@ -71,6 +71,15 @@ describe('the state', () => {
     expect(list.words).toEqual(['a', 'b']);
   });
 
+  test('gets no new block until the start has ended', () => {
+    const s = new LoneServer();
+    s.replica.replay(() => {});
+    commit(s, 'a');
+    expect(s.replica.status().index).toBe(0);
+    s.replica.goLive();
+    expect(s.replica.status().index).toBe(1);
+  });
+
   test('gets only the blocks above `after`, and no repeat of an id from those below', () => {
     const { s } = setUp();
     commit(s, 'a#1', 'b', 'c#1 d', 'e');
