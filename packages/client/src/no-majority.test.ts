@@ -1,5 +1,6 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import type { StandNode } from '@synod/transport/testing';
 import { clusters } from '../test/cluster.js';
 import { asked, stands, three } from '../test/stand.js';
@@ -32,8 +33,7 @@ test.each(['server', 'replicas'] as const)(
     }
     expect(asked(node('S3'), 'write')).toBe(1);
     heal();
-    let writer;
-    while (writer !== 'S3') writer = (await register.write('y')).tag[1];
+    await until(async () => (await register.write('y')).tag[1] === 'S3');
   },
 );
 

@@ -2,6 +2,7 @@ import { cpSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ByteWriter } from '@synod/kernel';
+import { until } from '@synod/kernel/testing';
 import { multiKeys, multiRecordCodec, type MultiRecord } from '@synod/paxos/multi';
 import { LevelStorage } from '@synod/storage';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -113,6 +114,6 @@ test('a block that is committed during the start is no replay, and is applied on
 
 test('with diskIo async the log of the server is written all the same', async () => {
   await (await written({ diskIo: 'async' })).stop();
-  while (!(await logOf('S1')).includes('server-stopped'));
+  await until(async () => (await logOf('S1')).includes('server-stopped'));
   expect(await logOf('S1')).toContain('apply threw for a command of block 2');
 });

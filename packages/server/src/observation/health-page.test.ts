@@ -47,7 +47,7 @@ test('the page and the log name the peer that the server waits for', async () =>
   let isReady = false;
   await counters.start('S1', {}, (counter) => (counter.ready = () => Promise.resolve(isReady)));
   const text = async (path: string) => (await get(path)).text();
-  while ((await text('/health')).includes('connecting'));
+  await until(async () => !(await text('/health')).includes('connecting'));
   const address = counters.addressOf('S2');
   const waiting = `waiting for S2 at ${address}: connection refused\n`;
   expect(await text('/health')).toBe(`not ready\n${waiting}`);
