@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import { SynodError } from '@synod/kernel';
 import { checkStateMachine } from '../check-options.js';
-import type { ReplicaOptions } from '../options.js';
+import type { ExactOptions, ReplicaOptions } from '../options.js';
 
 /** One instance of your state machine: the options of `startReplica` that touch its state. */
 export type StateMachine<Command = never, Result = unknown> = Pick<
-  ReplicaOptions<Command, Result>,
+  ExactOptions<Command, Result>,
   'apply' | 'snapshot' | 'restore'
 >;
 
