@@ -37,14 +37,13 @@ async function withLedger(use: (address: string) => Promise<void> = async () => 
 }
 
 test.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('%s during a backup leaves only the old one', async (signal) => {
-  const silent = createServer().listen(0, '127.0.0.1');
+  const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
   try {
     await once(silent, 'listening');
     await bench.write('backup', 'old');
     const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
     const synod = bench.start('backup', '--connect', address, '--out', 'backup', '--timeout', '600');
-    const [socket] = await once(silent, 'connection');
-    socket.on('error', () => {}).resume();
+    await once(silent, 'connection');
     expect(bench.files()).toHaveLength(2);
     expect(await synod.kill(signal)).toEqual({ code: null, signal });
     expect([bench.files(), bench.read('backup')]).toEqual([['backup'], 'old']);

@@ -33,9 +33,9 @@ async function replay(path: string, { step, timeline }: ReplayChoices): Promise<
   const tape = new Tape(system, schedule);
   if (timeline !== undefined) await saveFile('--timeline', timeline, timelineOf(system, schedule, tape));
   if (step) await stepThrough(tape);
-  await (isStandardOutput(timeline) ? writeErr : writeOut)(
-    `${tape.violation?.message ?? `${escapeLine(path)}: no violation in ${tape.length} steps`}\n`,
-  );
+  const line = `${tape.violation?.message ?? `${escapeLine(path)}: no violation in ${tape.length} steps`}\n`;
+  if (isStandardOutput(timeline)) writeErr(line);
+  else await writeOut(line);
   return tape.violation ? exitCodes.failed : exitCodes.done;
 }
 
