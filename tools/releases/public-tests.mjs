@@ -1,8 +1,7 @@
 // Finds the tests of a release that use only its public API, and points their imports at the packages' entry points.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import ts from 'typescript';
-import { testFilesOf } from '../suites.mjs';
 
 /** Modules in these folders support tests. All others are the product. */
 const helperPath = /\/(test|testing|e2e)\//;
@@ -18,7 +17,7 @@ const helperPath = /\/(test|testing|e2e)\//;
  */
 export function extractPublicTests(root, projects) {
   const entries = new Map(projects.flatMap((project) => entryPointsOf(join(root, project))));
-  const tests = projects.flatMap((project) => testFilesOf(root, `${project}/`)).filter((file) => /\.tsx?$/.test(file));
+  const tests = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) => /\.test\.tsx?$/.test(file));
   const program = ts.createProgram([...entries.values(), ...tests.map((file) => join(root, file))], {
     module: ts.ModuleKind.NodeNext,
     jsx: ts.JsxEmit.Preserve,
