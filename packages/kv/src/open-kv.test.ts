@@ -6,7 +6,7 @@ import { freeAddresses } from '@synod/cluster';
 import { openKv, type EmbeddedOptions, type RemoteOptions } from './index.js';
 
 /** The same members, none of which a spread copies. */
-const inherited = <T extends object>(members: T): T => Object.create(members);
+const inherited = <T extends object>(members: T): T => Object.create(members) as T;
 
 test('inherited options count when the store is opened and in its calls, and `tls: false` means no TLS', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-kv-'));

@@ -83,7 +83,9 @@ test('the test cluster reads inherited options too', async () => {
   options.machine = function (this: typeof options) {
     return { apply: () => this.step };
   };
-  const memory = await startTestCluster<{ apply: (command: number) => number }>(Object.create(options));
+  const memory = await startTestCluster<{ apply: (command: number) => number }>(
+    Object.create(options) as typeof options,
+  );
   const result = await memory
     .replica('S1')
     .submit(1)
@@ -146,7 +148,7 @@ test.each(['auto', 'async'] as const)('with diskIo %s calls settle in order, thr
 
 test('code for the types of either release compiles', async () => {
   const place = { cluster: 'words', id: 'S1', dataDirectory: cluster.dataOf('S1') };
-  const apply = (word: string, position: Position): number => position.index ?? position.height;
+  const apply = (word: string, position: Position): number => Number(position.index ?? position.height);
   const joiner: ReplicaOptions<string, number> = { ...place, address: '127.0.0.1:2', join: ['127.0.0.1:1'], apply };
   const founder: ReplicaOptions<string, number> = { ...place, servers: cluster.servers, apply };
   expect(joiner.apply('a', { height: 7, last: true })).toBe(7);

@@ -51,6 +51,11 @@ export interface SubmitOptions extends CallOptions {
   readonly id?: string | undefined;
 }
 
+/** As a method, so that the function may declare its position as either `Position` or `FullPosition`. */
+interface Applying<Command, Result> {
+  apply(command: Command, position: Position): Result;
+}
+
 type Servers = readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];
 
 interface Founders {
@@ -118,7 +123,7 @@ export interface ReplicaOptions<Command, Result>
    * If a command that first returned throws on replay, the start fails (see `acceptChangedOutcomes`). The reverse is
    * only logged, because `apply` may skip commands that a durable state already includes.
    */
-  readonly apply: (command: Command, position: Position) => Result;
+  readonly apply: Applying<Command, Result>['apply'];
   /**
    * Returns the state at the moment of the call, so that the log before it can be deleted. It needs `restore`.
    *

@@ -12,7 +12,7 @@ test('inherited options are read, and `tls` may be a method', () => {
       return this.ca;
     },
   };
-  const { tls, ...others } = usableOptions(Object.create(inherited));
+  const { tls, ...others } = usableOptions(Object.create(inherited) as typeof place);
   expect([others, (tls as () => unknown)()]).toEqual([place, 'pem']);
 });
 

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { SynodError } from '@synod/kernel';
-import type { Position } from '../options.js';
+import type { FullPosition } from '../options.js';
 import { isPromise } from '../snapshot-writer.js';
 import { messageOf } from '../thrown.js';
 import { differences, type Observation } from './contents.js';
@@ -14,7 +14,7 @@ export interface Taken {
 }
 
 interface Entry {
-  readonly position: Position;
+  readonly position: FullPosition;
   /** Returns a new copy each time, because `apply` may change or keep its command. */
   readonly command: () => unknown;
   /** What the first server to apply it showed, and whether that server had restored a snapshot. */
@@ -78,7 +78,7 @@ export class Auditor {
   }
 
   /** Applies a command. If another server saw something else, it returns a function that rejects with the report. */
-  apply(instance: Instance, command: unknown, position: Position): (() => Promise<never>) | undefined {
+  apply(instance: Instance, command: unknown, position: FullPosition): (() => Promise<never>) | undefined {
     const entry = this.#log.get(position.index);
     const copy = entry?.command ?? this.#copier(command);
     const outcome = instance.apply(command, position);

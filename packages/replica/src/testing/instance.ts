@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types';
-import type { Position } from '../options.js';
+import type { FullPosition } from '../options.js';
 import { restoreFrom } from '../replica-node.js';
 import { iteratorOf } from '../snapshot-writer.js';
 import { messageOf } from '../thrown.js';
@@ -37,7 +37,7 @@ export class Instance {
     this.machine = withClockAhead(clockAheadMs, () => create(id));
   }
 
-  apply(command: unknown, position: Position): Outcome {
+  apply(command: unknown, position: FullPosition): Outcome {
     this.index = position.index;
     try {
       return { result: withClockAhead(this.#clockAheadMs, () => this.machine.apply(command, position)) };

@@ -3,7 +3,7 @@ import type { Clock, NodeId } from '@synod/kernel';
 import { drawIndex, faultPlan, nodesUpTo, scheduleFaults, type Fault, type Timed } from '@synod/simulator';
 import type { StateMachine as Hooks } from '../applier.js';
 import { encodeCommand } from '../commands.js';
-import type { Codec, Position } from '../options.js';
+import type { Codec, FullPosition } from '../options.js';
 import { SimulatedCluster } from '../simulation/simulated-cluster.js';
 import { isPromise, iteratorOf } from '../snapshot-writer.js';
 import { Auditor } from './auditor.js';
@@ -115,7 +115,7 @@ export class SimulatedRun {
     const { codec } = this.#options;
     const hooks = {
       ...(codec && { codec }),
-      apply: (command: unknown, position: Position) => this.#apply(instance, command, position),
+      apply: (command: unknown, position: FullPosition) => this.#apply(instance, command, position),
     };
     if (!instance.machine.snapshot) return hooks;
     return {
@@ -132,7 +132,7 @@ export class SimulatedRun {
   }
 
   /** Returns nothing to the replica, which has no caller to pass it to. */
-  #apply(instance: Instance, command: unknown, position: Position): void {
+  #apply(instance: Instance, command: unknown, position: FullPosition): void {
     try {
       const explain = this.#auditor.apply(instance, command, position);
       if (explain) this.#jobs.push(explain);
