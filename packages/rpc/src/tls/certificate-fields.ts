@@ -45,5 +45,5 @@ function attributesOf(name = ''): PeerCertificate['subject'] {
     const earlier = attributes[type];
     attributes[type] = earlier === undefined ? value : [earlier, value].flat();
   }
-  return attributes as unknown as PeerCertificate['subject'];
+  return attributes;
 }
