@@ -55,7 +55,7 @@ test(
     expect(back.missing.to).toBeGreaterThan(0);
     expect(back.missing.to).toBeLessThanOrEqual(height);
     const [{ startCpuMs }] = play('open', 'ledger', options);
-    if (isLong) expect(startCpuMs).toBeLessThan(10_000);
+    if (isLong) expect(startCpuMs).toBeLessThan((back.cpuSeconds * 1000) / 10); // it does not replay the history
   },
   longestMs,
 );
@@ -68,7 +68,7 @@ test(
     const [started] = play('open', 'registers', options, thrifty);
     if (!isLong) return;
     for (const { rssMiB } of [...written, started]) expect(rssMiB).toBeLessThan(400);
-    expect(started.startCpuMs).toBeLessThan(5000);
+    expect(started.startCpuMs).toBeLessThan(written[0].cpuSeconds * 1000); // less than writing them once
   },
   longestMs,
 );
