@@ -133,9 +133,8 @@ export async function tryCommands(bin, env) {
   const folder = mkdtempSync(join(scratch, 'run-'));
   for (const command of commands) expect(await run(join(bin, command), ['--help'], folder, env)).toContain('Usage');
   const play = (/** @type {string[]} */ args) => run(join(bin, 'synod'), args, folder, env);
-  const [result, menu] = await Promise.all([play(['run', '--json']), play(['up', '--plain'])]);
-  expect(JSON.parse(result).sets.length).toBeGreaterThan(0);
-  expect(menu).toMatch(/Set 1\b/);
+  expect(JSON.parse(await play(['run', '--json'])).sets.length).toBeGreaterThan(0);
+  expect(await play(['up', '--plain'])).toMatch(/Set 1\b/);
 }
 
 /**
