@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { TestClock } from '@synod/kernel/testing';
 import { Store, type StoreCommand } from '../../test/store.js';
-import { structuredCodec, type Position } from '../index.js';
+import { structuredCodec, type FullPosition } from '../index.js';
 import { startTestCluster, type TestClusterOptions } from './index.js';
 
 const add = (value: number): StoreCommand => ({ op: 'add', key: 'n', value });
@@ -64,7 +64,7 @@ test('without a majority there is no leader, and a partition outlasts a restart'
 
 test('with a clock, elections, timeouts, joins and the times of commands follow that clock alone', async () => {
   const clock = new TestClock();
-  const machine = () => ({ apply: (_: null, { time }: Position) => time });
+  const machine = () => ({ apply: (_: null, { time }: FullPosition) => time });
   await using cluster = await clock.advanceUntil(startTestCluster({ machine, clock }));
   const leader = await clock.advanceUntil(cluster.leader());
   const first = await leader.submit(null);
