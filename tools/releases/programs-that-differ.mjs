@@ -66,6 +66,11 @@ export const differences = {
       tests: ['a set that fails is the next one again, with the same ids, and its error speaks of those in the file'],
     },
     {
+      file: 'apps/cli/src/tokens-example.test.ts',
+      reason: 'Reworded: "did not answer in 2 s" is now "did not respond within 2 s".',
+      tests: ['the example shows what it says, and leaves nothing behind'],
+    },
+    {
       file: 'packages/client/src/hedging.test.ts',
       reason: 'Reworded: the same refusal or result, in plainer words.',
       tests: ['options that can never work are refused at once'],
