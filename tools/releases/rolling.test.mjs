@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { ids, startCluster, synod } from '../compatibility/cluster.mjs';
@@ -26,7 +25,7 @@ const loads = {
   ledger: {
     async write({ client: { ledger } }, { at, other, n }) {
       const transfer = { id: `load-${n}`, from: accountAt[at], to: accountAt[other], amount: 1n };
-      expect(await ledger.transfer(transfer, { durability: 'committed' })).toMatchObject({ status: 'executed' });
+      expect(await ledger.transfer(transfer, { durability: 'committed' })).toMatchObject({ committed: true });
     },
     async expectWritten({ client: { ledger } }, at, count) {
       const committed = async () => {
@@ -40,10 +39,10 @@ const loads = {
   registers: {
     write: ({ client }, { n }) => client.register('shared').write(String(n)),
     async expectWritten({ client }, at, count) {
-      const { value, tag } = await client.register('shared').read();
-      expect(Buffer.from(value).toString()).toBe(String(count));
-      const isLast = ({ key, cell }) => key === 'shared' && isDeepStrictEqual(cell.tag, tag);
-      await until(async () => (await collect(client.registers.cells(at))).some(isLast), `${at} has the last value`);
+      const text = (cell) => cell?.value && Buffer.from(cell.value).toString();
+      const hasLast = async () => text(await client.registers.inspect(at, 'shared')) === String(count);
+      await until(hasLast, `${at} has the last value`);
+      expect(text(await client.register('shared').read())).toBe(String(count));
     },
   },
   replica: replicaLoad,
