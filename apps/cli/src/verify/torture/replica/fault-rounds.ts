@@ -123,7 +123,10 @@ export class FaultRounds {
   }
 
   async #rage(replicaSets: readonly (readonly NodeId[])[], signal: AbortSignal): Promise<void> {
-    const classes = this.#options.classes.filter((name) => name !== 'disk');
+    const requested = this.#options.classes.filter((name) => name !== 'disk');
+    // Classes that have not occurred yet come first, because a run lasts until it has had them all.
+    const open = openClasses(requested, this.faults);
+    const classes = open.length > 0 ? open : requested;
     if (classes.length === 0) return pause(roundSeconds * 1000, signal);
     await new Nemesis({
       ...{ breakable: this.faulty, classes, replicaSets, signal, seed: this.#nextSeed() },
