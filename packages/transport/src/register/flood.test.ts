@@ -86,13 +86,14 @@ test('clients that read no answers cost a bounded number of bytes; others are se
 });
 
 test('while answers of others are unread, a unary call for a large value is refused, definitely', async () => {
-  const raw = hostile();
-  raw.write(reads(bigKeys(400)));
+  // A gRPC client would read ahead into its own buffer, and make room again.
+  const raw = opened(new RawStreams(s1.address, { takes: 0 }));
+  raw.open(methods.session.path).write(grpcMessage(methods.session.requestSerialize(reads(bigKeys(400)))));
   await until(() => backlog.isUnread);
   const calls = opened(new RegisterConnection(s1.address));
   await expect(calls.read('big/1')).rejects.toMatchObject({ code: 'resource_exhausted', definite: true });
   expect(await calls.read('small')).toMatchObject({ value: undefined });
-  raw.cancel();
+  raw.close();
   await until(isFree);
   expect(await calls.read('big/1')).toMatchObject({ value: Buffer.alloc(valueBytes, 7) });
   await until(isFree);
