@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { MemoryStorage, type Storage, type StorageWrite } from '@synod/kernel';
 import { paxosKeys, type MemberState } from '@synod/paxos';
 import { multiKeys, multiRecordCodec, type MultiRecord } from '@synod/paxos/multi';
@@ -188,7 +188,13 @@ describe('servers that start on old stores', () => {
 
   test('still notice a command that ends differently on replay', async () => {
     await writeOldStore(cluster.dataOf('S1'), 'S1', [...oldRecords('S1', blocks), oldOutcomes(1, [[1, 'too late']])]);
-    await expect(cluster.start('S1')).rejects.toThrow('threw when it was first applied: too late');
+    const apply = () => {
+      throw new Error('not today');
+    };
+    await expect(cluster.start('S1', { apply })).rejects.toThrow('first applied, but threw on replay: not today');
+    const warn = jest.fn();
+    await cluster.start('S1', { logger: { debug() {}, info() {}, warn, error() {} } });
+    expect(JSON.stringify(warn.mock.calls)).toContain('threw when it was first applied: too late');
   });
 
   test('leave the store as it is if the options name other servers', async () => {
