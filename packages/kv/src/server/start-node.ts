@@ -71,7 +71,7 @@ export async function startNode(options: Omit<EmbeddedOptions, 'timeoutMs'>): Pr
   void replica.ended.then(stop);
   port.setServing(replica.status().hasMajority);
   replica.on('majority', ({ hasMajority }) => port.setServing(hasMajority && !stopped));
-  const peerAddress = options.address ?? options.servers!.find((server) => server.id === id)!.address;
+  const peerAddress = options.address ?? options.servers.find((server) => server.id === id)!.address;
   const reachable = port.address.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, () => peerAddress.replace(/:\d+$/, ''));
   node.clientUrl = `${scheme}://${advertiseClient ?? reachable}`;
   replica.log('info', 'client-port-open', `serving etcd's protocol on ${port.address}`, { address: port.address });

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { decode, encode, Store, type StoreCommand } from '../../test/store.js';
-import { structuredCodec, type Position } from '../index.js';
+import { structuredCodec, type FullPosition } from '../index.js';
 import { simulateStateMachine, StateMachineError, type SimulationOptions } from './index.js';
 
 const command = (random: () => number): StoreCommand => ({
@@ -173,7 +173,7 @@ test('a machine without snapshots may use a codec, `position.time`, and change i
       machine() {
         let total = 0n;
         return {
-          apply: (amounts: bigint[], { time }: Position) => (last = [(total += amounts.pop()!), new Date(time)]),
+          apply: (amounts: bigint[], { time }: FullPosition) => (last = [(total += amounts.pop()!), new Date(time)]),
         };
       },
       command: (random) => [BigInt(Math.floor(random() * 10))],
