@@ -10,7 +10,7 @@ const toolSuites = ['seeds', 'releases', 'install', 'newest-node', 'long-runs', 
 export const tiers = {
   quick: ['test'],
   ci: ['compatibility', 'e2e'],
-  long: ['large', 'processes', 'mutants', 'benchmarks', ...toolSuites],
+  long: ['large', 'processes', 'tooling', 'mutants', 'benchmarks', ...toolSuites],
 };
 
 /** Patterns for paths relative to the repository. The first match wins, and the last one matches every path. */
@@ -22,11 +22,14 @@ const rules = [
   { suite: 'test', path: /\/e2e\/smoke\// },
   { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/torture\.)/ },
   { suite: 'processes', path: /^(tools|\w+\/[^/]+)\/e2e\// },
+  { suite: 'tooling', path: /^tools\/(boundaries|check-types|mutation|purity)\./ },
+  { suite: 'tooling', path: /^apps\/cli\/src\/(bench|verify\/(nemesis|record))\// },
   { suite: 'test', path: /^/ },
 ];
 
-/** A test with this in its name, or in that of its `describe`, moves from the suite `test` to the suite `large`. */
+/** A test with this in its name, or in that of its `describe`, moves from the first two tiers to the suite `large`. */
 const largeTag = '(large)';
+const timed = [...tiers.quick, ...tiers.ci];
 
 /**
  * The suite that runs a test file.
@@ -53,7 +56,8 @@ export const projects = [
  */
 export function filesOf(suite, project) {
   if (suite !== 'large') return testFilesIn(project).filter((file) => suiteOf(file) === suite);
-  return filesOf('test', project).filter((file) => readFileSync(join(repository, file), 'utf8').includes(largeTag));
+  const files = timed.flatMap((other) => filesOf(other, project));
+  return files.filter((file) => readFileSync(join(repository, file), 'utf8').includes(largeTag));
 }
 
 /**
@@ -64,7 +68,8 @@ export function filesOf(suite, project) {
  */
 export function namesOf(suite) {
   const tag = largeTag.replaceAll(/[()]/g, '\\$&');
-  return new RegExp({ test: `^(?![^]*${tag})`, large: tag }[suite] ?? '^');
+  if (suite === 'large') return new RegExp(tag);
+  return new RegExp(timed.includes(suite) ? `^(?![^]*${tag})` : '^');
 }
 
 /** @param {string} folder @returns {string[]} */

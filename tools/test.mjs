@@ -19,7 +19,7 @@ if (tier === '--long') {
   runSuites(names.length > 0 ? names : tiers.long);
 } else if (tier === '--ci') {
   Object.assign(totals, readJson(totalsFile) ?? { failures: ['npm test left no totals'] });
-  runTargets(['eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip']);
+  runTargets(['eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'], ['--excludeTaskDependencies']);
   runSuites(tiers.ci);
 } else {
   for (const path of [totalsFile, resultsFolder]) rmSync(path, { recursive: true, force: true });

@@ -74,23 +74,26 @@ test.each(fixtures)('%s opens, holds everything, and takes new writes', async (n
   await continueWith[system](cluster, contents, name);
 });
 
-test.each(fixtures.filter((name) => name.includes('-replaced')))('%s can be verified and recovered', async (name) => {
-  const { system, contents } = described(name);
-  const { files, observe } = systems[system];
-  directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
-  unpack(readFileSync(join(stores, name)), join(directory, 'old'));
-  const before = pack(join(directory, 'old'));
-  const place = { checkout, directory, files };
-  await configure(place);
-  expect(await synod(place, 'verify', 'old/S3')).toMatch(/^old\/S3 is sound/);
-  await synod(place, 'recover', 'old/S1', 'old/S2', 'old/S3', '--config', 'cluster.yaml', '--out', 'data', '--yes');
-  expect(pack(join(directory, 'old')).equals(before)).toBe(true);
+test.each(fixtures.filter((name) => name.includes('-replaced')))(
+  '%s can be verified and recovered (large)',
+  async (name) => {
+    const { system, contents } = described(name);
+    const { files, observe } = systems[system];
+    directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
+    unpack(readFileSync(join(stores, name)), join(directory, 'old'));
+    const before = pack(join(directory, 'old'));
+    const place = { checkout, directory, files };
+    await configure(place);
+    expect(await synod(place, 'verify', 'old/S3')).toMatch(/^old\/S3 is sound/);
+    await synod(place, 'recover', 'old/S1', 'old/S2', 'old/S3', '--config', 'cluster.yaml', '--out', 'data', '--yes');
+    expect(pack(join(directory, 'old')).equals(before)).toBe(true);
 
-  cluster = await startCluster({ checkout, directory, system, files });
-  if (system !== 'ledger') return expect(plain(await observe(cluster))).toMatchObject(contents);
-  const restored = [];
-  for await (const block of cluster.client.ledger.blocks('S3')) restored.push(block);
-  expect(restored.filter(({ change }) => change)).toEqual([]);
-  const transfersIn = (parts) => parts.flatMap(({ entries }) => entries.map(({ owner, value }) => owner + value.id));
-  expect(transfersIn(restored)).toEqual(transfersIn([...contents.blocks, ...Object.values(contents.logs)]));
-});
+    cluster = await startCluster({ checkout, directory, system, files });
+    if (system !== 'ledger') return expect(plain(await observe(cluster))).toMatchObject(contents);
+    const restored = [];
+    for await (const block of cluster.client.ledger.blocks('S3')) restored.push(block);
+    expect(restored.filter(({ change }) => change)).toEqual([]);
+    const transfersIn = (parts) => parts.flatMap(({ entries }) => entries.map(({ owner, value }) => owner + value.id));
+    expect(transfersIn(restored)).toEqual(transfersIn([...contents.blocks, ...Object.values(contents.logs)]));
+  },
+);

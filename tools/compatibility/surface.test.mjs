@@ -46,7 +46,7 @@ describe('the public surface', () => {
     return folder;
   }
 
-  test('survives moves and renames with aliases; what is gone is named, and an update does not drop it', () => {
+  test('survives moves and renames with aliases; what is gone is named, and an update does not drop it (large)', () => {
     const report = join(workspace({}), 'surface.txt');
     const check = (folder, ...more) => surface('--checkout', folder, '--report', report, ...more);
     const released = checkout(

@@ -85,7 +85,7 @@ test('that a write begins with a short question does not make its value travel t
 });
 
 test.each(['write', 'read'] as const)(
-  'values are sent once on a link that is full of them, and every %s is answered',
+  'values are sent once on a link that is full of them, and every %s is answered (large)',
   (type) => {
     const simulation = start({ transitMs });
     const value = Buffer.alloc(65_536);
@@ -106,7 +106,7 @@ test.each(['write', 'read'] as const)(
   },
 );
 
-test('a node that has missed many large values reads them all, by and by', () => {
+test('a node that has missed many large values reads them all, by and by (large)', () => {
   const simulation = start({ transitMs });
   simulation.crash('S3');
   const left = new Set(Array.from({ length: 40 }, (_, i) => `${i}`));

@@ -69,7 +69,7 @@ describe('shrinking', () => {
 const violationTrace = sound.start(sound.plan(1)).simulation.trace;
 
 describe('many seeds', () => {
-  test('of a sound system are counted together', () => {
+  test('of a sound system are counted together (large)', () => {
     const coverage = simulate(sound, { from: 1, to: 12, forMs: 30_000 });
     expect(coverage).toMatchObject({ seeds: 12 });
     expect(coverage.simulatedMs).toBeGreaterThan(12 * 30_000);
@@ -80,7 +80,7 @@ describe('many seeds', () => {
     expect(() => simulate(mistaken, { from: 2, to: 5 })).toThrow(/"operations": \[\n {4}\{[^\n]*\}\n {2}\]/);
   });
 
-  test('that never saw a fault, crash point, message or answer fail, and say which', () => {
+  test('that never saw a fault, crash point, message or answer fail, and say which (large)', () => {
     const deaf = { ...sound, messages: [...sound.messages, 'shout'], answers: [...sound.answers, 'refused'] };
     expect(() => simulate(deaf, { from: 1, to: 12 })).toThrow(
       'not covered by seeds 1 to 12: message shout, answer refused',

@@ -67,7 +67,7 @@ test('synod cluster moves a cluster of replicas from one server to another', asy
   expect(await membersAt(b)).toMatchObject([{ id: 'S2', role: 'voter', state: 'up' }]);
 });
 
-test('synod cluster replace replaces a replica that joined, and the founder', async () => {
+test('synod cluster replace replaces a replica that joined, and the founder (large)', async () => {
   const founder = await start('S1', { servers: [{ id: 'S1', address: a }] });
   await founder.submit(1);
   await startVoter('S2', b);

@@ -41,7 +41,7 @@ test('a schedule that goes well ends with 0', async () => {
 });
 
 describe('step by step', () => {
-  test('goes forwards and backwards, by how many one likes, and ends where the run ends', () => {
+  test('goes forwards and backwards, by how many one likes, and ends where the run ends (large)', () => {
     const { frames } = step('', 'n 3', 'p 2', '1', 'G', 'q');
     const numbers = frames.map((frame) => Number(/^── (\d+) of/.exec(frame)![1]));
     const length = Number(/of (\d+)/.exec(frames[0]!)![1]);
@@ -49,7 +49,7 @@ describe('step by step', () => {
     expect(frames[4]).toBe(frames[0]);
   });
 
-  test('jumps to the next operation, fault or answer, and back', () => {
+  test('jumps to the next operation, fault or answer, and back (large)', () => {
     const { frames } = step('f', 'f', 'f', 'b 2', 'f 99', 'q');
     expect(frames[0]).toMatch(/ S3 +fault +/);
     expect(frames[1]).toMatch(/ S1 +invoke +/);
@@ -59,7 +59,7 @@ describe('step by step', () => {
     expect(frames[5]).toMatch(/^── (\d+) of \1,/);
   });
 
-  test('shows what happened, the nodes with their disks, and the messages on their way', () => {
+  test('shows what happened, the nodes with their disks, and the messages on their way (large)', () => {
     const { frames } = step(...Array<string>(60).fill('n'));
     const written = frames.find((frame) => /S1 +send +S2 +\{"type":"write"/.test(frame))!;
     expect(written).toMatch(/^ {2}S1 {2}up +any = S1#1 \(1 S1\)$/m);
@@ -67,7 +67,7 @@ describe('step by step', () => {
     expect(written).toMatch(/^ {2}S1 → S2 at \d+\.\d{3}: write$/m);
   });
 
-  test('says what can be said', () => {
+  test('says what can be said (large)', () => {
     expect(step('jump', 'q').stderr).toContain('n/→ next, p/← previous');
   });
 });

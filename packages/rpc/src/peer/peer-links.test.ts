@@ -22,7 +22,7 @@ describe('sending', () => {
     expect(encoded).toBe(1);
   });
 
-  test('a message of 50 MiB arrives', async () => {
+  test('a message of 50 MiB arrives (large)', async () => {
     const [S1, S2] = await start(['S1', 'S2']);
     const message = 'x'.repeat(50 << 20);
     S1!.send([

@@ -206,7 +206,7 @@ describe.each(sides)('$name', (side) => {
     if (!isDeepStrictEqual(found, expected)) expect({ bytes, found }).toStrictEqual({ bytes, found: expected });
   };
 
-  test('are the same bytes as those of generated code', () => {
+  test('are the same bytes as those of generated code (large)', () => {
     fc.assert(
       fc.property(side.written, ({ expected, found }) => {
         expect(found.equals(expected)).toBe(true);
