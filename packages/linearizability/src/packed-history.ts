@@ -49,7 +49,9 @@ export class PackedHistory {
     demandValid(history);
     const words = new Words();
     const packed = new PackedHistory(words);
-    packed.#list = matters ? history.filter(matters) : history;
+    // On anything but a cas, `mismatch` is a field of the caller's own.
+    const list = history.map((it) => (it.mismatch && it.f !== 'cas' ? { ...it, mismatch: undefined } : it));
+    packed.#list = matters ? list.filter(matters) : list;
     for (const { process, f, key, value, expected, outcome, mismatch, start, end, tag } of packed.#list) {
       const counter = f === 'cas' ? words.of(expected!) : (tag?.[0] ?? 0);
       const writer = words.of(tag?.[1] ?? null);

@@ -89,3 +89,13 @@ test('a history that was read is not looked at again', () => {
   expect(checkHistory(history).verdict).toBe('linearizable');
   expect(() => checkHistory([...history])).toThrow('history[0].start: -1 is not a whole number');
 });
+
+test.each([true, 'a note'])("a caller's own field mismatch: %j on a read or a write is ignored", (mismatch) => {
+  const read = { ...write, process: 1, f: 'read', start: 30, end: 40 };
+  const verdictOf = (value: string) =>
+    checkHistory([
+      { ...write, mismatch },
+      { ...read, value, mismatch },
+    ] as History).verdict;
+  expect([verdictOf('a'), verdictOf('b')]).toEqual(['linearizable', 'violated']);
+});

@@ -49,9 +49,10 @@ function demandOperation(operation: unknown, i: number): void {
   demand(outcome === 'ok' || outcome === 'fail' || outcome === 'info', i, 'outcome', outcome, 'ok, fail, info');
   if (f === 'append') demand(typeof value === 'string', i, 'value', value, 'text');
   if (f === 'cas') demand(isValue(expected), i, 'expected', expected, valueForms);
-  if (mismatch !== undefined) demand(typeof mismatch === 'boolean', i, 'mismatch', mismatch, 'true or false');
-  if (mismatch && (f !== 'cas' || outcome !== 'fail'))
-    throw refused(i, '.mismatch: is only allowed on a cas that failed');
+  if (f === 'cas' && mismatch !== undefined) {
+    demand(typeof mismatch === 'boolean', i, 'mismatch', mismatch, 'true or false');
+    if (mismatch && outcome !== 'fail') throw refused(i, '.mismatch: is only allowed on a cas that failed');
+  }
   demand(isWhole(start), i, 'start', start, wholeForms);
   if (outcome !== 'info') {
     demand(isWhole(end), i, 'end', end, wholeForms);
