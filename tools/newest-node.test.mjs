@@ -1,22 +1,22 @@
 // Runs the tests of TLS and certificates on other versions of Node, whose TLS code and OpenSSL differ.
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { condaPrograms, hasMicromamba } from './conda.mjs';
 import { repository } from './shipped.mjs';
-import { testFilesOf } from './suites.mjs';
+import { projects as allProjects, testFilesIn } from './suites.mjs';
 
 const timeoutMs = 20 * 60_000;
 
 /** Each project's test files that make certificates, with the test CA or with `synod certs` and `synod init`. */
-const projects = ['apps', 'packages']
-  .flatMap((group) => readdirSync(join(repository, group)).map((name) => `${group}/${name}`))
+const projects = allProjects
+  .filter((project) => project !== 'tools')
   .map((project) => ({
     project,
-    files: testFilesOf(join(repository, project)).filter((file) =>
-      /\bTestCa\b|\bwriteCertificates?\b|'(certs|init)'/.test(readFileSync(join(repository, project, file), 'utf8')),
-    ),
+    files: testFilesIn(project)
+      .map((file) => join(repository, file))
+      .filter((file) => /\bTestCa\b|\bwriteCertificates?\b|'(certs|init)'/.test(readFileSync(file, 'utf8'))),
   }))
   .filter(({ files }) => files.length > 0);
 
@@ -28,11 +28,9 @@ const projects = ['apps', 'packages']
 function expectToPass(spec, project, files) {
   const bin = condaPrograms(spec);
   const args = [join(repository, 'tools', 'jest.mjs'), '--runInBand', '--runTestsByPath', ...files];
-  // With Nx's variables, the launcher would run a whole suite and overwrite its results.
-  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('NX_'));
   const { status, stderr } = spawnSync(join(bin, 'node'), args, {
     cwd: join(repository, project),
-    env: { ...Object.fromEntries(inherited), PATH: `${bin}${delimiter}${process.env.PATH}` },
+    env: { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}` },
     encoding: 'utf8',
     timeout: timeoutMs,
   });

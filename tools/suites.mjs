@@ -72,8 +72,13 @@ export function namesOf(suite) {
   return new RegExp(timed.includes(suite) ? `^(?![^]*${tag})` : '^');
 }
 
-/** @param {string} folder @returns {string[]} */
-function testFilesIn(folder) {
+/**
+ * All test files below a folder. Both are relative to the repository.
+ *
+ * @param {string} folder
+ * @returns {string[]}
+ */
+export function testFilesIn(folder) {
   return readdirSync(join(repository, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`;
     if (!entry.isDirectory()) return /\.test\.(tsx?|mjs)$/.test(path) ? [path] : [];
