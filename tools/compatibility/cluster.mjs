@@ -108,8 +108,7 @@ export async function startCluster(options) {
   });
   const cluster = {
     client,
-    /** The address of S1. */
-    address: members[0]?.address ?? '',
+    addressOf: (/** @type {string} */ id) => members.find((member) => member.id === id)?.address ?? '',
     /**
      * Calls a method of a server in its process; one call at a time for each process.
      *
@@ -144,7 +143,7 @@ export async function startCluster(options) {
     const groups = separate ? servers.map((server) => [server]) : [servers.toReversed()];
     await Promise.all(groups.map((group) => launch(checkout, group)));
     if (replace && replacedAt)
-      await synod(options, 'cluster', 'replace', 'S3', replacedAt, '--connect', cluster.address);
+      await synod(options, 'cluster', 'replace', 'S3', replacedAt, '--connect', cluster.addressOf('S1'));
     await untilReady();
     return cluster;
   } catch (error) {

@@ -39,7 +39,7 @@ for (const [i, [system, { files, write, observe }]] of Object.entries(systems).e
       await write(cluster, phases[1]);
       const file = join(target, `${system}-${history}`);
       if (history === 'restored') {
-        await synod(options, 'backup', '--connect', cluster.address, '--out', `${file}.backup`);
+        await synod(options, 'backup', '--connect', cluster.addressOf('S1'), '--out', `${file}.backup`);
         await cluster.kill();
         rmSync(join(directory, 'data'), { recursive: true });
         await restore(options, `${file}.backup`);

@@ -17,9 +17,12 @@ export function buildRelease(commit) {
   mkdirSync(folder, { recursive: true });
   const archive = execFileSync('git', ['archive', commit], { cwd: repository, maxBuffer: 2 ** 28 });
   execFileSync('tar', ['-x'], { cwd: folder, input: archive });
-  // The npm and Nx that run this test name today's checkout in their variables.
-  const inherited = Object.entries(process.env).filter(([name]) => !/^(NX_|npm_config_local_prefix$)/.test(name));
-  const env = { ...Object.fromEntries(inherited), NODE_EXTRA_CA_CERTS: process.env['CA_CERTS_FOR_NPM'] };
+  // The npm that runs this test names today's checkout as its prefix.
+  const env = {
+    ...process.env,
+    npm_config_local_prefix: undefined,
+    NODE_EXTRA_CA_CERTS: process.env['CA_CERTS_FOR_NPM'],
+  };
   const npm = (/** @type {string[]} */ ...args) => execFileSync('npm', args, { cwd: folder, env, stdio: 'pipe' });
   npm('ci', '--prefer-offline');
   npm('run', 'codegen', '--workspaces', '--if-present');

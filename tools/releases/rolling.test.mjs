@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
-import { ids, startCluster, synod } from '../compatibility/cluster.mjs';
+import { ids, load as importFrom, startCluster, synod } from '../compatibility/cluster.mjs';
 import { collect, phases, systems } from '../compatibility/systems.mjs';
 import { repository } from '../shipped.mjs';
 import { buildRelease } from './build.mjs';
@@ -37,7 +37,12 @@ const loads = {
     },
   },
   registers: {
-    write: ({ client }, { n }) => client.register('shared').write(String(n)),
+    // The client would choose the server, and a write in flight at the one that stops has an unknown outcome.
+    async write({ addressOf }, { at, n, checkout }) {
+      const { RegisterConnection } = await importFrom(checkout, 'transport/client');
+      const connection = new RegisterConnection(addressOf(at));
+      await connection.write('shared', Buffer.from(String(n))).finally(() => connection.close());
+    },
     async expectWritten({ client }, at, count) {
       const text = (cell) => cell?.value && Buffer.from(cell.value).toString();
       const hasLast = async () => text(await client.registers.inspect(at, 'shared')) === String(count);
@@ -86,7 +91,7 @@ describe.each(releases)('from %s', (release) => {
         async function load() {
           while (!isBack) {
             const [at, other] = count % 2 === 0 ? others : others.toReversed();
-            await write(cluster, { at, other, n: ++count });
+            await write(cluster, { at, other, n: ++count, checkout });
           }
         }
         const whileDown = () => {
@@ -94,7 +99,7 @@ describe.each(releases)('from %s', (release) => {
           return until(() => count > target, `${writesWhileDown} writes succeed without ${id}`);
         };
         await Promise.all([load(), cluster.restart(id, build, whileDown).finally(() => (isBack = true))]);
-        await write(cluster, { at: id, other: others[0], n: ++count });
+        await write(cluster, { at: id, other: others[0], n: ++count, checkout });
         for (const at of ids) await expectWritten(cluster, at, count);
       }
 
