@@ -48,8 +48,11 @@ function runTargets(targets, options = []) {
   const exitCode = nx('--outputStyle=static-failures-only', 'inherit');
 
   const tasks = Object.values(readJson(planFile)?.tasks.tasks ?? {});
-  const planned = tasks.filter(({ target }) => target.target !== 'longest-test'); // it does nothing
   const statuses = new Map((readJson(runFile)?.tasks ?? []).map(({ taskId, status }) => [taskId, status]));
+  // The plan lists dependencies even if they are excluded, and `longest-test` does nothing.
+  const planned = tasks.filter(
+    ({ id, target: { target } }) => target !== 'longest-test' && (targets.includes(target) || statuses.has(id)),
+  );
   for (const { id, target } of planned) {
     const status = statuses.get(id);
     if (status === undefined) totals.failures.push(`${id} did not run`);
