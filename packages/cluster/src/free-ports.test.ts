@@ -12,3 +12,9 @@ test('ports are different, below those of outgoing connections, and can be liste
   expect((server.address() as AddressInfo).port).toBe(ports[0]);
   await new Promise((resolve) => server.close(resolve));
 });
+
+// Without reservations, these calls would share about 16 ports.
+(process.platform === 'linux' ? test : test.skip)('two calls never return the same port (needs Linux)', async () => {
+  const ports = (await Promise.all([freePorts(600), freePorts(600)])).flat();
+  expect(new Set(ports).size).toBe(1200);
+});
