@@ -26,8 +26,11 @@ export interface NodeState {
   readonly disk: readonly string[];
 }
 
-/** A system that takes part, and how many lines its start left in the trace. */
-type Started<O> = RunningSystem<O> & { readonly linesBefore: number };
+/** A system that is ready, and how many lines its start left in the trace. */
+interface Started<O> {
+  readonly system: RunningSystem<O>;
+  readonly linesBefore: number;
+}
 
 const landmarkKinds: ReadonlySet<TraceKind> = new Set([
   'invoke',
@@ -63,10 +66,10 @@ export class Tape<O> {
     this.#schedule = schedule;
     let last: SimulationControls | undefined;
     let seen: number | undefined;
-    this.violation = this.#run((simulation, system) => {
+    this.violation = this.#run((simulation, { linesBefore }) => {
       last = simulation;
       const { total } = simulation.trace;
-      seen ??= system.linesBefore;
+      seen ??= linesBefore;
       if (total === seen) return;
       this.#marks.push({ events: simulation.events, lines: total - seen });
       seen = total;
@@ -89,7 +92,7 @@ export class Tape<O> {
     const number = Math.min(Math.max(1, wanted), this.length);
     const { events, lines } = this.#marks[number - 1]!;
     let frame: Frame | undefined;
-    this.#run((simulation, system) => {
+    this.#run((simulation, { system }) => {
       if (simulation.events < events) return;
       frame = {
         number,
@@ -104,13 +107,14 @@ export class Tape<O> {
   }
 
   /** Runs it again; looks from the moment on at which the system takes part. */
-  #run(look: (simulation: SimulationControls, system: Started<O>) => void): Violation | undefined {
+  #run(look: (simulation: SimulationControls, started: Started<O>) => void): Violation | undefined {
     let running: Started<O> | undefined;
     const system: System<O> = {
       ...this.#system,
       start: (schedule, probe) => {
         const started = this.#system.start(schedule, probe);
-        return (running = { ...started, linesBefore: started.simulation.trace.total });
+        running = { system: started, linesBefore: started.simulation.trace.total };
+        return started;
       },
     };
     try {

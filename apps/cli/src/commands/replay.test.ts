@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { replicaSystem } from '@synod/replica/simulation';
 import { writeSchedule, type Schedule } from '@synod/simulator';
 import { exitCodes } from '../exit-codes.js';
 import { runMain } from '../../test/run-main.js';
@@ -38,6 +39,17 @@ function step(...lines: readonly string[]): { frames: string[]; stderr: string }
 test('a schedule that goes well ends with 0', async () => {
   const { code, stdout } = await runMain('replay', file);
   expect([code, stdout]).toEqual([exitCodes.done, expect.stringMatching(/trace\.json: no violation in \d+ steps\n$/)]);
+});
+
+test("a replica's schedule is replayed too", async () => {
+  const path = join(folder, 'replica.json');
+  const planned = replicaSystem.plan(1);
+  const operations = planned.operations.slice(0, 20);
+  await writeFile(path, writeSchedule({ ...planned, faults: [], operations, forMs: Math.ceil(operations.at(-1)!.at) }));
+  expect(await runMain('replay', path)).toMatchObject({
+    code: exitCodes.done,
+    stdout: expect.stringContaining('no violation'),
+  });
 });
 
 describe('step by step', () => {
