@@ -1,6 +1,7 @@
-import { invariant, SynodError, type NodeId, type Observer } from '@synod/kernel';
+import { invariant, quorumSize, SynodError, type NodeId, type Observer } from '@synod/kernel';
 import { Simulation, type DiskImage, type SimulationOptions } from '@synod/simulator';
 import { registerMachine } from '../machine.js';
+import { copiesNeeded } from '../membership/copies-needed.js';
 import type { RegisterOptions, Replication } from '../options.js';
 import type { ReadResult, RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
 import { registerKeys, registerRecordCodec, type RegisterRecord } from '../replica/records.js';
@@ -290,17 +291,36 @@ export class RegisterCluster {
     return answer!;
   }
 
-  /** After healing every node takes part, every write and every read succeeds. */
+  /** Two lost disks wait for each other, so the operator replaces one, unless too few disks are left for that. */
+  #heal(): void {
+    for (;;) {
+      const giveUpAt = this.simulation.now + 8_000;
+      const lost = (): NodeId[] => this.nodes.filter((node) => this.isRecovering(node));
+      const isOver = (): boolean => lost().length === 0 || (lost().length > 1 && this.simulation.now > giveUpAt);
+      this.simulation.runUntil(() => !this.#moves.underWay && isOver(), {
+        within: 10_000,
+        goal: 'that every node is ready',
+      });
+      const [first, ...others] = lost();
+      const canCopy = ({ replicas }: Replication): boolean =>
+        replicas.filter((node) => !this.isRecovering(node)).length >= copiesNeeded(replicas.length);
+      if (first === undefined || ![...this.#replication.values()].every(canCopy)) return;
+      const by = this.nodes.filter((node) => !others.includes(node));
+      this.#moves.begin(first, 'gone', by, () => this.#count({ type: 'replaced' }));
+      this.#checker.forget(this.#moves.placeOf(first));
+    }
+  }
+
+  /** After healing every node takes part, and every write and read succeeds. Without enough disks, each majority does. */
   settle(): void {
     // A disk that was superseded while it was linked is not refused: its peers only ignore it.
     for (const ms of [0, 2000]) this.simulation.after(ms, () => this.nodes.forEach((node) => this.#giveUp(node)));
-    this.simulation.runUntil(() => !this.#moves.underWay && !this.nodes.some((node) => this.isRecovering(node)), {
-      within: 10_000,
-      goal: 'that every node is ready',
-    });
+    this.#heal();
     this.#moves.endFormer();
     for (const key of this.keys) {
-      const { writer, replicas } = this.#replication.get(key)!;
+      const { writer, replicas: all } = this.#replication.get(key)!;
+      const replicas = all.filter((node) => !this.isRecovering(node));
+      if (replicas.length < quorumSize(all.length) || (writer !== 'any' && !replicas.includes(writer))) continue;
       const written = this.ask(writer === 'any' ? replicas[0]! : writer, key, 'write');
       invariant(written.type === 'written', `${key} can be written after healing: ${show(written)}`);
       for (const node of replicas) {

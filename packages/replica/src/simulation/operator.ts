@@ -1,5 +1,5 @@
 import { quorumSize, SynodError, type NodeId, type Random } from '@synod/kernel';
-import { memberOf, type Change, type Member } from '@synod/paxos/multi';
+import { isMajority, memberOf, type Change, type Member } from '@synod/paxos/multi';
 import { drawIndex, forgetfulFaults, type Fault } from '@synod/simulator';
 import type { SimulatedCluster, Start } from './simulated-cluster.js';
 
@@ -21,6 +21,8 @@ export class Operator {
   readonly #changing = new Map<NodeId, Change>();
   readonly #starts = new Map<NodeId, Start>();
   readonly #started: Set<NodeId>;
+  /** Replacements that have started, and whose disk is not known yet. */
+  #starting = 0;
 
   constructor(cluster: SimulatedCluster<string, number>, count: (answer: string) => void) {
     this.#cluster = cluster;
@@ -30,7 +32,7 @@ export class Operator {
   }
 
   get isIdle(): boolean {
-    return this.#changing.size === 0;
+    return this.#changing.size === 0 && this.#starting === 0;
   }
 
   /** The members that run on their own, whole disks. */
@@ -81,9 +83,11 @@ export class Operator {
     this.#start(address, 'replacement');
     const ask = (): void => {
       const disk = this.#cluster.stored(address, 'identity')?.disk;
-      if (disk === undefined) simulation.after(50, ask);
-      else this.#change({ type: 'replace', id, address, disk }, 'replaced');
+      if (disk === undefined) return simulation.after(50, ask);
+      this.#starting--;
+      this.#change({ type: 'replace', id, address, disk }, 'replaced');
     };
+    this.#starting++;
     ask();
     return true;
   }
@@ -95,6 +99,10 @@ export class Operator {
     const { node } = fault;
     const others = [...this.#started].filter((other) => other !== node);
     if (others.some((other) => this.#isOutdated(other)) || !this.#isSettled || !this.#keepsMajority(node)) return false;
+    // An outdated disk that is a majority by itself serves until a peer that it does not know reaches it.
+    const wasSoleVoter = 'forMs' in fault && simulation.now - fault.forMs <= this.#cluster.soleVoterAt(node);
+    if (fault.kind === 'lying-fsync' ? wasSoleVoter : simulation.disk(node).cut && this.#isSoleVoter(node))
+      return false;
     // Nothing is promised where a peer does not remember what a disk has lost.
     const areWhole = others.every((other) => !simulation.disk(other).swapped && !simulation.disk(other).damaged);
     if (fault.kind === 'lying-fsync') return areWhole && simulation.isRollbackDetected(node, fault.kept, others);
@@ -115,6 +123,11 @@ export class Operator {
     const { simulation } = this.#cluster;
     const { cut, swapped } = simulation.disk(node);
     return cut && (swapped || simulation.isUp(node) || simulation.isCrashed(node));
+  }
+
+  #isSoleVoter(node: NodeId): boolean {
+    const log = this.#cluster.simulation.disk(node).damaged ? undefined : this.#cluster.stored(node, 'log');
+    return log !== undefined && isMajority(log.head.config.members, (id) => id === node);
   }
 
   #mayWipe(node: NodeId): boolean {

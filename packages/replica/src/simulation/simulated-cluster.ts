@@ -1,6 +1,6 @@
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
 import { sameBallot, type Ballot } from '@synod/paxos';
-import { firstHead, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
+import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type { Head, Member, MultiOptions, MultiOutput, MultiProtocol, MultiRecord, Tuning } from '@synod/paxos/multi';
 import { Simulation, type SimulationOptions } from '@synod/simulator';
 import type { StateMachine } from '../applier.js';
@@ -31,6 +31,7 @@ export class SimulatedCluster<Command, Result> {
   head: Head;
   readonly #options: SimulatedClusterOptions<Command>;
   readonly #replicas = new Map<NodeId, ReplicaNode<Command, Result>>();
+  readonly #soleVoterAt = new Map<NodeId, number>();
   readonly #chosen = new Map<number, Ballot>();
 
   constructor(options: SimulatedClusterOptions<Command>) {
@@ -42,7 +43,9 @@ export class SimulatedCluster<Command, Result> {
       definition: (node, random, clock) => this.#define(node, random, clock),
       observer: (node) => ({
         released: (output, input) => {
-          this.#committed((output as MultiOutput).head);
+          const { head } = output as MultiOutput;
+          this.#committed(head);
+          if (isMajority(head.config.members, (id) => id === node)) this.#soleVoterAt.set(node, this.simulation.now);
           this.#replicas.get(node)!.released(output, input);
         },
       }),
@@ -54,10 +57,16 @@ export class SimulatedCluster<Command, Result> {
     });
   }
 
-  /** Starts the founders, and runs until each has a leader. */
+  /** When a node was last the only voter, by its own log. */
+  soleVoterAt(node: NodeId): number {
+    return this.#soleVoterAt.get(node) ?? -Infinity;
+  }
+
+  /** Starts the founders, and runs until each has a leader and has stored its admission. */
   start(): void {
     this.simulation.start(this.founders);
-    const isLed = (node: NodeId): boolean => this.replica(node)!.status().leader !== undefined;
+    const isLed = (node: NodeId): boolean =>
+      this.replica(node)!.status().leader !== undefined && this.stored(node, 'identity')?.since !== undefined;
     this.simulation.runUntil(() => this.founders.every(isLed), { within: 30_000, goal: 'a first leader' });
   }
 
