@@ -38,6 +38,17 @@ tests:
             exp_annotations: { summary: S2 does not respond to S1 }
   - interval: 1m
     input_series:
+      - { series: 'synod_other_history_peers{server="S1"}', values: 0 0 1 0x30 }
+      - { series: 'synod_other_history_peers{server="S2"}', values: 0x30 }
+    alert_rule_test:
+      - { alertname: SynodOtherHistory, eval_time: 1m }
+      - alertname: SynodOtherHistory
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: S1 }
+            exp_annotations: { summary: S1 has met a server of another history of its cluster }
+  - interval: 1m
+    input_series:
       - { series: 'synod_lag_blocks{server="S1"}', values: 500x30 }
       - { series: 'synod_lag_blocks{server="S2"}', values: 100x30 }
     alert_rule_test:

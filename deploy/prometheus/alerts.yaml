@@ -17,6 +17,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.server }} has no majority and cannot serve'
+      - alert: SynodOtherHistory
+        expr: max_over_time(synod_other_history_peers[2m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.server }} has met a server of another history of its cluster'
       - alert: SynodPeerNotResponding
         expr: last_over_time(synod_peer_responding[2m]) == 0 or changes(synod_peer_responding[15m]) > 4
         for: 5m

@@ -69,7 +69,7 @@ export const mutants = [
     name: 'a stop that forgets what was heard of peers',
     rule: 'what was heard of a disk is durable after a stop in order',
     file: 'src/loop.ts',
-    find: "    if (this.#state === 'stopping' && this.#detector.hasNews && this.#writeMemory()) return;\n",
+    find: "    if (this.#state === 'stopping' && this.#peerDisks.hasNews && this.#writeMemory()) return;\n",
     replace: '',
     killedBy: { file: loopRollback, test: 'a node that stops in order writes what it heard first' },
   },

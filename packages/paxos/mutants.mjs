@@ -565,7 +565,7 @@ export const mutants = [
     name: 'a replaced disk that starts again',
     rule: 'an old server that learns of it stops for good',
     file: 'src/consensus.ts',
-    find: '    this.#registration.recovered();',
+    find: '    this.#registration.recovered(this.height > 0);',
     replace: '',
     killedBy: { file: scenarios, test: '20-replaced' },
   },

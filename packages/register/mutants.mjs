@@ -336,8 +336,8 @@ export const mutants = [
     name: 'a new disk that nobody accepted',
     rule: 'takes no part before the operator says so',
     file: 'src/machine.ts',
-    find: "(isNew ? 'waiting' : 'member')",
-    replace: "(isNew ? 'member' : 'member')",
+    find: "return isReplacement ? 'waiting' : 'member'",
+    replace: "return 'member'",
     killedBy: { file: scenarios, test: '13-new-disk' },
   },
   {
@@ -448,8 +448,8 @@ export const mutants = [
     name: 'a loss that a restart forgets',
     rule: 'A node that starts empty … answers no quorum question',
     file: 'src/machine.ts',
-    find: 'node?.standing ?? (',
-    replace: '(',
+    find: 'recordOfNode(records)?.standing;',
+    replace: 'undefined;',
     killedBy: { file: scenarios, test: '09-lost-disk' },
   },
   {

@@ -9,9 +9,67 @@ const voting = (test) => ({ file: 'src/rules/voting.test.ts', test });
 const members = (test) => ({ file: 'src/rules/members.test.ts', test });
 const compaction = (test) => ({ file: 'src/rules/compaction.test.ts', test });
 const applying = (test) => ({ file: 'src/rules/applying.test.ts', test });
+const lifecycle = (test) => ({ file: 'src/rules/lifecycle.test.ts', test });
+const erring = { file: 'src/lifecycle-simulation.test.ts', test: 'no history loses a word' };
 const options = (test) => ({ file: 'src/options.test.ts', test });
 
 export const mutants = [
+  {
+    name: 'histories that are not told apart',
+    rule: 'two histories refuse each other',
+    file: '../kernel/src/disk/history.ts',
+    find: '!a.some((disk) => b.includes(disk))',
+    replace: 'false',
+    killedBy: erring,
+  },
+  {
+    name: 'a vote before the state is restored',
+    rule: 'a vote comes after the state is applied',
+    file: multi('machine'),
+    find: 'this.#election.isVoter || !lacksState',
+    replace: 'true',
+    killedBy: lifecycle('only when its state is restored'),
+  },
+  {
+    name: 'a moved founder that is taken for a new disk',
+    rule: 'a submit is applied once',
+    file: multi('reconfiguration'),
+    find: "change.type === 'replace' && Array.isArray(outcome)",
+    replace: 'false',
+    killedBy: lifecycle('keeps its place in the log'),
+  },
+  {
+    name: 'batches that are sent again after a second admission',
+    rule: 'a submit is applied once',
+    file: multi('requests'),
+    find: 'this.#appends.splice(0))',
+    replace: '[])',
+    killedBy: lifecycle('does not send a command again'),
+  },
+  {
+    name: 'a slow peer that holds back the whole log',
+    rule: 'what a peer can make a server keep has a bound',
+    file: multi('snapshots'),
+    find: 'Math.max(has, floor)',
+    replace: 'has',
+    killedBy: lifecycle('that a slow peer can hold back'),
+  },
+  {
+    name: 'a foreign state that a restart forgets',
+    rule: 'a state that does not match the log never serves',
+    file: 'src/provenance.ts',
+    find: 'after === this.#note.foreignAfter',
+    replace: 'false',
+    killedBy: lifecycle('is found out without a call'),
+  },
+  {
+    name: 'old commands that the new version applies',
+    rule: 'each command is applied by its own version',
+    file: 'src/provenance.ts',
+    find: 'this.#readers.get(tag);',
+    replace: '[...this.#readers.values()].at(-1);',
+    killedBy: lifecycle('commands that name no version'),
+  },
   {
     name: 'an acceptor that forgets its promise',
     rule: 'P1a: no vote below a promised ballot',
@@ -152,8 +210,8 @@ export const mutants = [
     name: 'a snapshot without the ids',
     rule: 'an id is applied once, across snapshots',
     file: 'src/applier.ts',
-    find: 'prelude: this.#results.save(),',
-    replace: 'prelude: new Results().save(),',
+    find: 'prelude: this.#results.save(tagOf(this.#machine.version)),',
+    replace: 'prelude: new Results().save(null),',
     killedBy: snapshots('an id is remembered across a snapshot'),
   },
   {
@@ -880,7 +938,7 @@ export const mutants = [
     name: 'a founder that votes before it is recorded',
     rule: "a lost disk's promises are not forgotten",
     file: multi('machine'),
-    find: '    if (identity.isNew) return;\n',
+    find: '    if (!identity.takes(message)) return;\n',
     replace: '',
     killedBy: members('takes no part until a majority'),
   },
@@ -1174,8 +1232,8 @@ export const mutants = [
     name: 'a cancelled change that is sent',
     rule: 'a definite failure has no effect',
     file: 'src/submissions.ts',
-    find: 'else if (this.#calls.isOpen(call)) then!();',
-    replace: 'else then?.();',
+    find: 'if (this.#calls.isOpen(call)) then!();',
+    replace: 'then?.();',
     killedBy: applying('a cancelled change is definite only'),
   },
   {
@@ -1190,8 +1248,8 @@ export const mutants = [
     name: 'a lost result that is called a refusal',
     rule: 'unknown outcomes are said to be so',
     file: 'src/results.ts',
-    find: '{ definite: false }',
-    replace: '{ definite: true }',
+    find: "'unavailable', message, { definite: false }",
+    replace: "'unavailable', message",
     killedBy: applying('whose result is lost'),
   },
   {
@@ -1213,9 +1271,9 @@ export const mutants = [
   {
     name: 'a state of another log that is read',
     rule: 'a state that is ahead of the log is refused',
-    file: 'src/applier.ts',
-    find: 'if (height >= this.#after) return undefined;',
-    replace: 'if (height >= 0) return undefined;',
+    file: 'src/provenance.ts',
+    find: 'height >= this.#after) return false;',
+    replace: 'height >= 0) return false;',
     killedBy: applying('claims more blocks than the log has'),
   },
 
@@ -1256,8 +1314,8 @@ export const mutants = [
     name: 'a restore without the ids',
     rule: 'an id is applied once, across snapshots',
     file: 'src/applier.ts',
-    find: '    this.#results.load(Buffer.concat([...read(0, reserved)]));\n',
-    replace: '',
+    find: 'this.#results.load(Buffer',
+    replace: 'new Results().load(Buffer',
     killedBy: applying('brings back the state and the ids'),
   },
   {
@@ -1303,7 +1361,7 @@ export const mutants = [
   {
     name: 'a restore that is still reading when commands go on',
     rule: 'commands follow the restored state',
-    file: 'src/replica-node.ts',
+    file: 'src/restore-from.ts',
     find: 'if (isReading) throw',
     replace: 'if (isReading && !restore) throw',
     killedBy: options('does not wait for its own read'),

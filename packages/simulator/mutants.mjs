@@ -48,7 +48,7 @@ export const mutants = [
     name: 'a refusal that is forgotten',
     rule: 'a disk that was refused is not used again, whoever is there',
     file: '../kernel/src/loop.ts',
-    find: 'this.#detector.condemn(reason);',
+    find: 'detector.condemn(reason);',
     replace: '',
     killedBy: { file: lostWrites, test: 'the node knows it from then on' },
   },

@@ -283,3 +283,54 @@ test.each([
   },
   180_000,
 );
+
+const startWords = async (id: string, directory: string, options: Partial<ReplicaOptions<string, void>> = {}) =>
+  keep(await startReplica({ cluster: 'c', servers, id, dataDirectory: at(directory, id), apply() {}, ...options }));
+
+async function foundIn(directory: string) {
+  const [first] = await Promise.all(ids.map((id) => startWords(id, directory)));
+  await first!.submit('word');
+  for (const replica of running) await (replica as typeof first)!.sync();
+  await stopAll();
+}
+
+test('empty servers beside a restored one are refused, and the cluster forms once they are restored too', async () => {
+  await configure();
+  await foundIn('data');
+  const ran = await runMain('recover', at('data', 'S1'), '--config', at('cluster.yaml'), '--out', at('out'), '--yes');
+  expect(ran).toMatchObject({ code: 0 });
+  const restored = await startWords('S1', 'out');
+  for (const id of ['S2', 'S3']) {
+    const end = await startWords(id, 'empty').then(
+      ({ ended }) => ended,
+      (error: Error) => error,
+    );
+    expect(end).toMatchObject({ code: 'disk_lost', message: expect.stringContaining(`restore that backup for ${id}`) });
+    await running.splice(1)[0]?.stop();
+  }
+  await Promise.all(['S2', 'S3'].map((id) => startWords(id, 'out')));
+  await restored.sync();
+  expect(restored.status().index).toBe(1);
+});
+
+test('directories of two histories are not recovered together', async () => {
+  await configure();
+  for (const directory of ['one', 'two']) await foundIn(directory);
+  const survivors = [at('one', 'S1'), at('two', 'S2')];
+  const ran = await runMain('recover', ...survivors, '--config', at('cluster.yaml'), '--out', at('out'), '--yes');
+  expect(ran.stderr).toContain('S1 and S2 belong to different histories');
+});
+
+test("a founder's new address is recorded, unless its disk is of another history", async () => {
+  for (const directory of ['one', 'two']) await foundIn(directory);
+  const [first] = await Promise.all(['S1', 'S2'].map((id) => startWords(id, 'one')));
+  const moved = { servers: undefined, address: spare, join: [servers[0]!.address] };
+  const replace = () => runMain('cluster', 'replace', 'S3', spare, '--connect', servers[0]!.address);
+  const stranger = await startWords('S3', 'two', moved);
+  expect((await replace()).stderr).toContain('S3 belongs to another history');
+  await stranger.stop();
+  await (await startWords('S3', 'one', moved)).sync();
+  expect(await replace()).toMatchObject({ code: 0, stdout: expect.stringContaining(`S3 is at ${spare}, on disk`) });
+  await first!.sync();
+  expect(first!.status().members[2]!.address).toBe(spare);
+});

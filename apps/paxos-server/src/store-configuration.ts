@@ -15,6 +15,7 @@ export function storeConfiguration(cluster: Cluster): StoreConfiguration {
     },
     whenDamaged:
       'Replace the server: start it with an empty data directory and --replacement, then run `synod cluster replace`. ' +
+      'Keep this directory until then. ' +
       'If a majority of the disks is lost, use `synod recover` or `synod restore`.',
   };
 }

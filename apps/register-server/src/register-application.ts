@@ -134,7 +134,7 @@ function storeConfiguration({ servers }: RegisterConfig): StoreConfiguration {
     configuration: servers.map(({ id }) => id).join('\n'),
     difference: () => undefined,
     whenDamaged:
-      'Remove the data directory and start the node again: it copies its registers from its peers, which must all be running. ' +
+      'Move the data directory aside and start the node again: it copies its registers from its peers, which must all be running. ' +
       'If one is lost too, use `synod cluster replace`; if a majority is, `synod recover` or `synod restore`.',
   };
 }

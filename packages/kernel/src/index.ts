@@ -13,6 +13,7 @@ export { NodeLoop, type NodeLoopOptions } from './loop.js';
 export {
   Effects,
   type Admission,
+  type ClusterView,
   type Completion,
   type Input,
   type Machine,
@@ -28,6 +29,7 @@ export { MemoryNetwork } from './memory/network.js';
 export { MemoryStorage } from './memory/storage.js';
 export type {
   Clock,
+  HistoryClaim,
   KeyRange,
   MachineBuilder,
   MachineDefinition,
@@ -74,6 +76,7 @@ export { texts } from './encoding/texts.js';
 export { readOptions, type GivenOptions } from './input/read-options.js';
 export { unknownOptionCheck, type OptionNames } from './input/unknown-options.js';
 export { isOneByte, writeVarint } from './encoding/varint.js';
+export { historyRecord } from './disk/history.js';
 export { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';
 
 // Deprecated names.

@@ -3,9 +3,19 @@ import { SynodError } from './errors.js';
 import { GroupEncoder } from './encoding/group-encoder.js';
 import { invariant } from './invariant.js';
 import type { Machine, NodeId, OperationId, Outgoing, Protocol, Time, Input } from './machine.js';
-import type { Clock, Failpoints, MachineDefinition, Observer, Stepped, Storage, Transport } from './ports.js';
+import type {
+  Clock,
+  Failpoints,
+  MachineDefinition,
+  Observer,
+  Stepped,
+  Storage,
+  StorageWrite,
+  Transport,
+} from './ports.js';
 import { NumberedMap } from './collections/numbered-map.js';
 import type { PassingMap } from './collections/passing-map.js';
+import { History } from './disk/history.js';
 import { PeerDisks } from './disk/peer-disks.js';
 import { fromNothing, Recovery } from './recovery.js';
 import { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';
@@ -93,6 +103,7 @@ export class NodeLoop<P extends Protocol> {
   /** What a peer has not heard of it can not miss. One alarm tells all that changes before it rings. */
   readonly #announcement: Alarm;
   readonly #peerDisks: PeerDisks;
+  readonly #history: History | undefined;
 
   /**
    * The number of the last write of the machine, which is what peers hear. Writes that only remember peers are left out, or two
@@ -119,8 +130,8 @@ export class NodeLoop<P extends Protocol> {
   /**
    * Recovers the machine from storage and starts it.
    *
-   * @throws {@link SynodError} `corrupt` if the stored data is damaged, or `disk_cut` if a peer has refused this disk
-   *   before.
+   * @throws {@link SynodError} `corrupt` if the stored data is damaged, or `disk_cut` or `disk_lost` if a peer has
+   *   refused this disk before.
    */
   static async open<P extends Protocol>(options: NodeLoopOptions<P>): Promise<NodeLoop<P>> {
     const recovery = new Recovery(options);
@@ -154,24 +165,40 @@ export class NodeLoop<P extends Protocol> {
     this.#unwritten = recovery.unwritten;
     this.#machine = recovery.machine();
     const [detector, machine] = [this.#detector, this.#machine];
-    this.#peerDisks = new PeerDisks({ ...options, detector, machine, write: () => this.#writeMemory() });
+    const view = machine.clusterView?.bind(machine);
+    const onChange = (): void => {
+      this.#peerDisks.rememberSoon();
+      this.#transport.restate?.();
+    };
+    const onStop = (error: SynodError): void => this.#condemn(error);
+    const history = (this.#history = view && new History({ ...options, detector, machine, view, onChange, onStop }));
+    this.#peerDisks = new PeerDisks({ ...options, detector, history, machine, write: () => this.#writeMemory() });
+    this.#peerDisks.rememberSoon();
     this.#transport.start({
+      history,
       get standing() {
         const { admission } = machine;
         return admission ? { ...detector.standing, admission } : detector.standing;
       },
       greet: (peer, standing) => this.#peerDisks.greet(peer, standing),
       heard: (peer, number) => this.#peerDisks.heard(peer, number),
-      refused: (reason) => this.#refused(reason),
+      refused: (reason) => {
+        detector.condemn(reason);
+        this.#condemn(new SynodError('disk_cut', reason));
+      },
       deliver: (from, message) => {
         if (this.#state !== 'running') return;
         this.#observer?.received?.(from, message, this.#clock.now());
         const disk = this.#peerDisks.claimOf(from);
-        this.#take(disk === undefined ? { kind: 'deliver', from, message } : { kind: 'deliver', from, message, disk });
+        const input: Input<P> =
+          disk === undefined ? { kind: 'deliver', from, message } : { kind: 'deliver', from, message, disk };
+        history?.arrived(from, input);
+        this.#take(input);
       },
       link: (peer, up) => {
         if (this.#state !== 'running') return;
         if (up) this.#announceSoon();
+        this.#peerDisks.link(peer, up);
         this.#take({ kind: 'link', peer, up });
       },
     });
@@ -245,7 +272,10 @@ export class NodeLoop<P extends Protocol> {
     this.#wakeDue = false;
     const now = this.#clock.now();
     try {
-      for (const input of inputs) this.#step(input, now);
+      for (const input of inputs) {
+        if (this.#history?.isWatching) this.#history.guard(input, () => this.#step(input, now));
+        else this.#step(input, now);
+      }
       if (this.#machine.hasGathered) this.#step({ kind: 'turn' }, now);
       this.#armWake();
       this.#writeGroup();
@@ -284,7 +314,7 @@ export class NodeLoop<P extends Protocol> {
     this.#unwritten.clear();
     const puts = batch.length;
     const started = (this.#writingSince = this.#clock.now());
-    this.#peerDisks.addTo(batch);
+    this.#peerDisks.addTo(batch, true);
     this.#storage.write(batch, (error) => {
       if (this.#state === 'stopped') return;
       if (error) return this.#fail(error);
@@ -337,7 +367,7 @@ export class NodeLoop<P extends Protocol> {
     if (this.#underWay) return false;
     this.#underWay = true;
     this.#writingSince = this.#clock.now();
-    this.#storage.write(this.#peerDisks.addTo([]), (error) => {
+    this.#storage.write(this.#peerDisks.addTo([], false), (error) => {
       if (this.#state === 'stopped') return;
       if (error) return this.#fail(error);
       this.#underWay = false;
@@ -346,12 +376,13 @@ export class NodeLoop<P extends Protocol> {
     return true;
   }
 
-  /** What the disk lost was confirmed once: nothing that stands on it may be said. The next start shall know at once. */
-  #refused(reason: string): void {
+  /** Peers have refused this disk, so nothing more may be released. The reason is stored for the next start. */
+  #condemn(error: SynodError): void {
     if (this.#state === 'stopped') return;
-    this.#detector.condemn(reason);
-    this.#storage.write([{ key: rollbackDetectorKey, value: this.#detector.record() }], () => {});
-    this.#fail(new SynodError('disk_cut', reason));
+    const batch: StorageWrite[] = [{ key: rollbackDetectorKey, value: this.#detector.record() }];
+    this.#history?.addTo(batch, false);
+    this.#storage.write(batch, () => {});
+    this.#fail(error);
   }
 
   #cancelAlarms(): void {
@@ -363,7 +394,7 @@ export class NodeLoop<P extends Protocol> {
   #endIfIdle(): void {
     if (this.#state === 'running') return;
     if (this.#state === 'stopping' && (this.#turnScheduled || this.#underWay)) return;
-    if (this.#state === 'stopping' && this.#detector.hasNews && this.#writeMemory()) return;
+    if (this.#state === 'stopping' && this.#peerDisks.hasNews && this.#writeMemory()) return;
     this.#state = 'stopped';
     for (const resolve of this.#stopped.splice(0)) resolve();
   }

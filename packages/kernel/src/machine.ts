@@ -17,6 +17,19 @@ export interface Admission {
   readonly by: readonly NodeId[];
 }
 
+/** What a machine knows about its cluster. The loop needs it to keep the histories of a cluster name apart. */
+export interface ClusterView {
+  /**
+   * What this disk is. An `empty founder` would vote once its peers have recorded it, and an `empty joiner` only after a
+   * change of membership. A `sole founder` has founded its cluster alone, and nobody has joined it.
+   */
+  readonly role: 'empty founder' | 'empty joiner' | 'sole founder' | 'voter' | 'other';
+  readonly members: readonly NodeId[];
+  readonly voters: readonly NodeId[];
+  /** The founders of which this node knows no disk, so that it would record the first one that it meets. */
+  readonly vacant: readonly NodeId[];
+}
+
 /** Milliseconds on the node's monotonic clock. Only differences are meaningful. */
 export type Time = number;
 
@@ -128,6 +141,13 @@ export interface Machine<P extends Protocol> {
   readonly admission?: Admission | undefined;
   /** Whether this node has admitted another disk of `peer` after the one with this identity. The loop then refuses the link. */
   isSuperseded?(peer: NodeId, identity: string): boolean;
+  /**
+   * Whether this disk belongs to one history of its cluster: it was admitted, or has taken data from a peer. From then on
+   * the loop passes on no message of another history. It needs `clusterView`.
+   */
+  readonly hasHistory?: boolean;
+  /** What it knows about its cluster, and which peers have recorded this disk as a founder's. */
+  clusterView?(): ClusterView & { readonly admittedBy: readonly NodeId[] };
 }
 
 /** Of all outputs that have no effects of a kind; nothing is ever added to it. Frozen, it would be slower to go through. */

@@ -1,5 +1,5 @@
 import type { ByteWriter } from './encoding/bytes.js';
-import type { Machine, NodeId, Outgoing, Output, Input, Protocol, Put, Time } from './machine.js';
+import type { ClusterView, Machine, NodeId, Outgoing, Output, Input, Protocol, Put, Time } from './machine.js';
 import type { DiskEpoch, DiskState } from './disk/disk-state.js';
 
 /**
@@ -52,10 +52,33 @@ export interface RecordCodec<R> {
   decode(key: string, bytes: Uint8Array): R;
 }
 
+/** What a node says about its history. A peer of an earlier release names no founding and has no view. */
+export interface HistoryClaim {
+  /** The name of its disk, as in {@link DiskEpoch}. */
+  readonly disk: string;
+  /** The id of the backup that its cluster was restored from, if it was. */
+  readonly generation: string | undefined;
+  /** The disks that name its founding, in order. Empty while it belongs to none. */
+  readonly founding: readonly string[];
+  readonly view?: ClusterView | undefined;
+}
+
+/** Decides whether a peer belongs to the same history. A transport asks it before anything else that a peer says counts. */
+export interface HistoryGate {
+  /** This node's claim. Read it for every connection, and after {@link Transport.restate}. */
+  readonly claim: HistoryClaim;
+  /** Returns why a peer is refused, or undefined. The refusal must not stop that peer. */
+  judge(peer: NodeId, claim: HistoryClaim): string | undefined;
+  /** The peer's next messages come with this claim, which `judge` has passed. */
+  accept(peer: NodeId, claim: HistoryClaim): void;
+}
+
 /** The callbacks through which a {@link Transport} notifies and queries its node. */
 export interface TransportEvents<M> {
   /** The disk state to send in each handshake. Read it for every connection, because `admission` changes. */
   readonly standing: DiskState;
+  /** Undefined if the machine has no `clusterView`. */
+  readonly history?: HistoryGate | undefined;
   /**
    * A peer requests a link. Until its process is accepted, none of its messages may be delivered, although messages
    * from an earlier process of that peer still may.
@@ -94,6 +117,8 @@ export interface Transport<M> {
    * `held` is true, incoming messages wait or are dropped. A transport without this method keeps delivering.
    */
   hold?(held: boolean): void;
+  /** The claim of `TransportEvents.history` has changed. Each peer must get it before any later message. */
+  restate?(): void;
 }
 
 /** Time and scheduling. The loop uses no timers directly, so that a simulator can control them. */

@@ -2,6 +2,7 @@ import { SynodError } from './errors.js';
 import { PassingMap } from './collections/passing-map.js';
 import type { Machine, Protocol } from './machine.js';
 import type { Clock, MachineBuilder, MachineDefinition, RecordCodec, RecordReader, Storage } from './ports.js';
+import { historyRecord } from './disk/history.js';
 import { rollbackDetectorKey } from './disk/rollback-detector.js';
 
 /** What a {@link Recovery} needs. */
@@ -30,7 +31,8 @@ export class Recovery<P extends Protocol> implements RecordReader<P['record']> {
 
   /** Receives one stored entry of the range `definition.live`, in key order. Throws `SynodError` `corrupt`. */
   take(key: string, bytes: Uint8Array): void {
-    if (key !== rollbackDetectorKey) this.#builder.add(key, this.#codec.decode(key, bytes));
+    if (key !== rollbackDetectorKey && key !== historyRecord.key)
+      this.#builder.add(key, this.#codec.decode(key, bytes));
   }
 
   /** Returns the machine. Call it once, after the last entry. */

@@ -21,7 +21,15 @@ export interface RemoteOptions {
 /** Runs one server of the store in this process. It has the options of `startReplica`, except for the state machine's. */
 export interface EmbeddedOptions extends Omit<
   ReplicaOptions<never, never>,
-  'apply' | 'snapshot' | 'restore' | 'codec' | 'version' | 'after' | 'acceptChangedOutcomes' | 'patienceMs'
+  | 'apply'
+  | 'snapshot'
+  | 'restore'
+  | 'codec'
+  | 'version'
+  | 'earlierVersions'
+  | 'after'
+  | 'acceptChangedOutcomes'
+  | 'patienceMs'
 > {
   /** `host:port` at which this server also speaks etcd's protocol to other programs. */
   readonly client?: string | undefined;

@@ -114,6 +114,14 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     return this;
   }
 
+  get hasHistory(): boolean {
+    return this.#consensus.hasHistory;
+  }
+
+  clusterView(): ReturnType<Consensus<Transfer>['clusterView']> {
+    return this.#consensus.clusterView();
+  }
+
   get wakeAt(): Time {
     return Math.min(
       this.#consensus.wakeAt,

@@ -50,6 +50,7 @@ export class Consensus<T> {
   readonly #linked = new Set<NodeId>();
   readonly #responsiveness: PeerResponsiveness;
   readonly #lasting: Lasting<T>;
+  #recoveredHeight = 0;
   #statusAt: Time;
   /** Of the step that runs. */
   #now: Time;
@@ -105,7 +106,8 @@ export class Consensus<T> {
    * `replaced` if the chain on this disk says that it is another's turn.
    */
   recovered(): void {
-    this.#registration.recovered();
+    this.#recoveredHeight = this.height;
+    this.#registration.recovered(this.height > 0);
     this.#learner.tell([...this.#membership.all()]);
   }
 
@@ -161,6 +163,16 @@ export class Consensus<T> {
 
   get catchingUp(): boolean {
     return this.#catchUp.running;
+  }
+
+  /** See `Machine.hasHistory`. A replacement follows the chain before it is admitted. */
+  get hasHistory(): boolean {
+    return this.#registration.wasAdmitted || this.height > this.#recoveredHeight;
+  }
+
+  /** See `Machine.clusterView`. */
+  clusterView(): ReturnType<DiskRegistration<T>['view']> {
+    return this.#registration.view();
   }
 
   get log(): LocalLog<T> {

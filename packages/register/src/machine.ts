@@ -27,7 +27,8 @@ import type { KeyCommand, RegisterCommand, RegisterProtocol, RegisterStatus } fr
 import { Questions } from './coordinator/questions.js';
 import { Reach } from './coordinator/reach.js';
 import { Reader } from './coordinator/reader.js';
-import { liveKeys, nameInKey, registerRecordCodec, type NodeRecord, type RegisterRecord } from './replica/records.js';
+import { liveKeys, nameInKey, registerRecordCodec } from './replica/records.js';
+import type { MemberState, NodeRecord, RegisterRecord } from './replica/records.js';
 import { Registers } from './replica/registers.js';
 import { Replica } from './replica/replica.js';
 import type { ReplicaSet } from './replica-set.js';
@@ -89,7 +90,6 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     this.#incarnation = newIncarnation(random);
     this.#onConfirmed = onConfirmed;
     const node = recordOfNode(records);
-    const isNew = node === undefined && options.replacement;
     this.#registers = registers;
     this.#questions = new Questions(self, this.#incarnation, this.#limits);
     const nextNumber = (): number => ++this.#requests;
@@ -97,7 +97,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       ...options,
       incarnation: this.#incarnation,
       identity: node?.identity ?? this.#incarnation,
-      standing: node?.standing ?? (isNew ? 'waiting' : 'member'),
+      standing: stateAtStart(records, registers.size > 0, options.replacement),
       limits: this.#limits,
       timing: this.#timing,
       registers: this.#registers,
@@ -129,6 +129,14 @@ class RegisterMachine implements Machine<RegisterProtocol> {
 
   isSuperseded(peer: NodeId, identity: string): boolean {
     return this.#membership.isSuperseded(peer, identity);
+  }
+
+  get hasHistory(): boolean {
+    return this.#membership.hasHistory;
+  }
+
+  clusterView(): ReturnType<Membership['view']> {
+    return this.#membership.view();
   }
 
   get wakeAt(): Time | undefined {
@@ -300,4 +308,12 @@ function isOfQuorum({ type }: RegisterMessage): boolean {
 function recordOfNode(records: readonly StoredRecord[]): NodeRecord | undefined {
   for (const [, record] of records) if (record.kind === 'node') return record;
   return undefined;
+}
+
+/** A disk that has never taken part is what its options say. */
+function stateAtStart(records: readonly StoredRecord[], hasCells: boolean, isReplacement = false): MemberState {
+  const stored = recordOfNode(records)?.standing;
+  if (stored && records.some(([, { kind }]) => kind === 'known' || kind === 'replacement')) return stored;
+  if (stored === undefined || stored === 'waiting') return isReplacement ? 'waiting' : 'member';
+  return isReplacement && !hasCells ? 'waiting' : stored;
 }

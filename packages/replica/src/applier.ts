@@ -1,12 +1,13 @@
 import { invariant, SynodError } from '@synod/kernel';
 import type { Batch, Block, Head, Manifest } from '@synod/paxos/multi';
 import type { Call } from './calls.js';
-import { unpackBatch } from './commands.js';
-import type { ExactOptions, FullPosition } from './options.js';
+import { unpackBatch, type Decoded } from './commands.js';
+import type { ExactOptions } from './options.js';
 import type { Ports } from './ports.js';
+import { Provenance, tagOf, type Reader } from './provenance.js';
 import { ReplayCheck } from './replay-check.js';
-import { Results, type Outcome } from './results.js';
-import { isPromise, SnapshotWriter } from './snapshot-writer.js';
+import { applyCommand, Results, type Outcome } from './results.js';
+import { SnapshotWriter } from './snapshot-writer.js';
 import type { Progress, Submission } from './submissions.js';
 import { messageOf, Thrown } from './thrown.js';
 
@@ -20,8 +21,9 @@ const leastLogBytes = 4 << 20;
 /** The application's state machine, as the applier drives it. */
 export interface StateMachine<Command> extends Pick<
   ExactOptions<Command, unknown>,
-  'apply' | 'snapshot' | 'snapshotEvery' | 'codec' | 'after' | 'acceptChangedOutcomes'
+  'apply' | 'snapshot' | 'snapshotEvery' | 'codec' | 'version' | 'after' | 'acceptChangedOutcomes'
 > {
+  readonly earlierVersions?: readonly (Reader<Command> & Pick<StateMachine<Command>, 'version'>)[] | undefined;
   /** Replaces the state. `done` gets a failure, if there is one. */
   readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
   /** The size of a snapshot's chunks. Default 512 KiB. */
@@ -34,6 +36,8 @@ export interface ApplierEvents {
   settle(call: Call, outcome: Outcome): void;
   /** The state cannot follow the log any further. */
   fail(error: Error): void;
+  /** The state belongs to another log. Nothing more is applied, and every call must fail with this error. */
+  refuse(error: SynodError): void;
 }
 
 /** Keeps the state in step with the log: applies each committed block once and in order, and takes and restores snapshots. */
@@ -47,8 +51,11 @@ export class Applier<Command> implements Progress {
   readonly #after: number;
   readonly #results = new Results();
   readonly #check: ReplayCheck;
+  readonly #provenance: Provenance<Command>;
   /** The blocks up to this height were on disk at the start. */
   readonly #stored: number;
+  /** This server founds the cluster with this start, so there were no other blocks. */
+  readonly #isFounding: boolean;
   /** The head that is durable, and may be applied. */
   #head: Head;
   /** `replaying`: only what was on disk. `live`: everything. */
@@ -71,8 +78,15 @@ export class Applier<Command> implements Progress {
     this.#events = events;
     this.#after = machine.after ?? 0;
     this.#check = new ReplayCheck(log, new Thrown(ports), machine.acceptChangedOutcomes ?? false);
+    this.#provenance = new Provenance(ports, machine);
     this.#head = log.head;
     this.#stored = log.head.height;
+    this.#isFounding = ports.context.identity.isNew;
+  }
+
+  /** Why the state that the application brought must not be used. */
+  get mismatch(): SynodError | undefined {
+    return this.#provenance.mismatch;
   }
 
   /** Restores the snapshot and applies the blocks that were on disk. */
@@ -86,6 +100,11 @@ export class Applier<Command> implements Progress {
   /** Applies new blocks from now on. A first outcome must not depend on what the program sets up after the start. */
   goLive(): void {
     if (this.#phase === 'replaying') this.#phase = 'live';
+    if (this.#isFounding) this.checkHeight(this.#stored);
+    else if (this.#after > this.#stored) {
+      // The sooner it asks, the less can another log have grown past the state.
+      this.#ports.invoke({ type: 'sync' }, (result) => result.type === 'done' && this.checkHeight(result.height));
+    }
     this.#run();
   }
 
@@ -108,10 +127,10 @@ export class Applier<Command> implements Progress {
     return this.#results.get(id);
   }
 
-  beyond(height: number): Error | undefined {
-    if (height >= this.#after) return undefined;
-    const message = `after: the state claims to include block ${this.#after}, but the log ends at block ${height}: the state does not belong to this log`;
-    return new SynodError('config', message, { definite: false });
+  checkHeight(height: number): void {
+    if (!this.#provenance.refutes(height)) return;
+    this.end();
+    this.#events.refuse(this.mismatch!);
   }
 
   /** The last block whose calls have all been answered. */
@@ -162,7 +181,8 @@ export class Applier<Command> implements Progress {
   #applyBlock(block: Block): void {
     const { height, time } = block;
     const [results, isIncluded] = [this.#results, height <= this.#after];
-    const batches = block.batches.map((batch) => ({ batch, ...unpackBatch(batch, this.#machine.codec) }));
+    const batches = block.batches.map((batch) => ({ batch, ...unpackBatch<Command>(batch) }));
+    const readers = isIncluded ? [] : batches.map((batch) => this.#readerOf(batch, height));
     const repeats = new Set<number>();
     let count = 0;
     for (const { batch, ids } of batches) {
@@ -179,7 +199,8 @@ export class Applier<Command> implements Progress {
     };
     this.#check.begin(height, height <= this.#stored && !isIncluded);
     let place = 0;
-    for (const { batch, ids, command } of isIncluded ? [] : batches) {
+    for (const [i, reader] of readers.entries()) {
+      const { batch, ids, command } = batches[i]!;
       const submissions = this.#events.submissionsOf(batch, height);
       for (let at = 0; at < batch.count; at++, place++) {
         const [id, call] = [ids[at], submissions?.[at]!.call];
@@ -188,7 +209,7 @@ export class Applier<Command> implements Progress {
           continue;
         }
         const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
-        const outcome = this.#applyCommand(command, at, position);
+        const outcome = applyCommand(reader, command, at, position);
         this.#check.check(place, outcome);
         if (id !== undefined) results.set(id, outcome);
         if (call && outcome.threw) hasRejection = true;
@@ -216,17 +237,10 @@ export class Applier<Command> implements Progress {
     });
   }
 
-  #applyCommand(command: (at: number) => Command, at: number, position: FullPosition): Outcome {
-    try {
-      const { apply } = this.#machine;
-      const value = apply(command(at), position);
-      if (!isPromise(value)) return { threw: false, value };
-      value.then(undefined, () => {}); // unhandled, a rejection would end every server, at every start
-      const message = '`apply` returned a promise: it must be done when it returns';
-      throw new SynodError('invalid_argument', message, { definite: false });
-    } catch (error) {
-      return { threw: true, value: error };
-    }
+  #readerOf({ version, needsCodec }: Decoded<Command>, height: number): Reader<Command> {
+    const reader = this.#provenance.reader(version, () => `block ${height}`);
+    if (reader.codec || !needsCodec) return reader;
+    throw new SynodError('config', 'codec: is missing, but the log holds commands that a codec has encoded');
   }
 
   #isSnapshotDue(): boolean {
@@ -244,7 +258,7 @@ export class Applier<Command> implements Progress {
     this.#writer = new SnapshotWriter(this.#ports, {
       snapshot: this.#machine.snapshot!,
       head: this.#head,
-      prelude: this.#results.save(),
+      prelude: this.#results.save(tagOf(this.#machine.version)),
       chunkBytes: this.#machine.chunkBytes ?? 512 << 10,
       onRead: () => this.#ports.clock.soon(this.#resume),
       onEnd: () => {
@@ -257,14 +271,7 @@ export class Applier<Command> implements Progress {
 
   #restore({ id, head, chunks, reserved }: Manifest): void {
     const { snapshots } = this.#ports.context;
-    const { restore } = this.#machine;
     const isIncluded = head.height <= this.#after;
-    if (!restore && !isIncluded) {
-      throw new SynodError(
-        'config',
-        `restore: is missing, but a snapshot has replaced the log up to block ${head.height}`,
-      );
-    }
     function* read(from: number, to: number): Generator<Uint8Array> {
       for (let index = from; index < to; index++) {
         const chunk = snapshots.chunk(id, index);
@@ -273,7 +280,14 @@ export class Applier<Command> implements Progress {
       }
     }
     this.#writer?.cancel();
-    this.#results.load(Buffer.concat([...read(0, reserved)]));
+    const version = this.#results.load(Buffer.concat([...read(0, reserved)]));
+    const { restore } = isIncluded
+      ? {}
+      : this.#provenance.reader(version, () => `the snapshot of block ${head.height}`);
+    if (!restore && !isIncluded) {
+      const message = `restore: is missing, but a snapshot has replaced the log up to block ${head.height}`;
+      throw new SynodError('config', message);
+    }
     this.#isPaused = this.#isRestoring = true;
     snapshots.pin(id);
     const done = (failure?: { error: unknown }): void => {

@@ -93,6 +93,15 @@ export class Calls {
     this.#refusal = refusal;
   }
 
+  /** Fails all open and later calls with one error. */
+  refuse(error: SynodError): void {
+    this.close(error);
+    for (const call of this.#open) {
+      this.settle(call, { threw: true, value: error });
+      call.onGiveUp?.();
+    }
+  }
+
   /** Ends all open calls. */
   end(reason: string, cause: Error | undefined): void {
     for (const call of this.#open) this.#giveUp(call, 'unavailable', reason, cause);

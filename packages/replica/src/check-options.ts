@@ -27,6 +27,7 @@ const knownOptions: OptionNames<Options & RunOptions> = {
   snapshotEvery: true,
   codec: true,
   version: true,
+  earlierVersions: true,
   after: true,
   acceptChangedOutcomes: true,
   replacement: true,
@@ -55,6 +56,10 @@ const laterOptions = {
     ['encode', 'decode'].every((name) => isFunction((codec as Record<string, unknown> | null)?.[name])),
   ),
   version: must('be a string or a number', (value) => ['string', 'number'].includes(typeof value)),
+  earlierVersions: must(
+    'be a list of { version, apply }',
+    (list) => Array.isArray(list) && list.every((item: Partial<Options> | null) => isFunction(item?.apply)),
+  ),
   acceptChangedOutcomes: aBoolean,
   quorumTimeoutMs: aTimeout,
   // Without `servers`, these two are certainly meant for the replica, and `joiner` checks them.

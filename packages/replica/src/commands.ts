@@ -23,6 +23,9 @@ export const structuredCodec = {
   decode: <T>(bytes: Uint8Array): T => deserialize(bytes) as T,
 };
 
+/** The application's `version` as text, or null if it has none. */
+export type VersionTag = string | null;
+
 /** A command on its way into a batch: JSON, or the bytes of a codec. */
 export interface Encoded {
   readonly data: string | Uint8Array;
@@ -31,10 +34,14 @@ export interface Encoded {
 
 /** The commands of a batch. */
 export interface Decoded<Command> {
+  /** The version that submitted them. Undefined if an earlier release did. */
+  readonly version: VersionTag | undefined;
   /** The ids, by the place of their command. */
   readonly ids: readonly (string | undefined)[];
+  /** Whether a codec has encoded them. JSON is read whatever the codec is, so an existing log can get one. */
+  readonly needsCodec: boolean;
   /** Decodes one command. Throws what the codec throws. */
-  readonly command: (place: number) => Command;
+  readonly command: (place: number, codec: Codec<Command> | undefined) => Command;
 }
 
 /** Throws `SynodError` `invalid_argument` if the command cannot be encoded or is too large. */
@@ -70,9 +77,12 @@ function withinLimit<T>(data: T, bytes: number): T {
 
 /**
  * Packs commands that are all JSON or all bytes: the number of ids, each with its place; whether they are JSON; and
- * then one JSON array, or the bytes of each command.
+ * then one JSON array, or the bytes of each command. The version comes last, where earlier releases ignore it.
  */
-export function packBatch(commands: readonly Encoded[]): Pick<Batch, 'count' | 'hasIds' | 'data'> {
+export function packBatch(
+  commands: readonly Encoded[],
+  version?: VersionTag,
+): Pick<Batch, 'count' | 'hasIds' | 'data'> {
   const writer = new ByteWriter();
   const ids = commands.reduce((sum, { id }) => (id === undefined ? sum : sum + 1), 0);
   writer.number(ids);
@@ -81,19 +91,18 @@ export function packBatch(commands: readonly Encoded[]): Pick<Batch, 'count' | '
   writer.boolean(isJson);
   if (isJson) writer.text(`[${commands.map(({ data }) => data).join(',')}]`);
   else for (const { data } of commands) writer.bytes(data as Uint8Array);
+  if (version !== undefined) writer.boolean(version !== null).text(version ?? '');
   return { count: commands.length, hasIds: ids > 0, data: writer.finish() };
 }
 
-/** JSON is read whatever the codec is, so an existing log can get one. Throws `SynodError` `config` if one is missing. */
-export function unpackBatch<Command>({ count, data }: Batch, codec: Codec<Command> | undefined): Decoded<Command> {
+export function unpackBatch<Command>({ count, data }: Batch): Decoded<Command> {
   const reader = new ByteReader(data);
   const ids: (string | undefined)[] = [];
   for (let left = reader.number(); left > 0; left--) ids[reader.number()] = reader.text();
-  if (reader.boolean()) {
-    const commands = JSON.parse(reader.text()) as Command[];
-    return { ids, command: (place) => commands[place]! };
-  }
-  if (!codec) throw new SynodError('config', 'codec: is missing, but the log holds commands that a codec has encoded');
-  const encoded = Array.from({ length: count }, () => reader.bytes());
-  return { ids, command: (place) => codec.decode(encoded[place]!) };
+  const commands = reader.boolean() ? (JSON.parse(reader.text()) as Command[]) : undefined;
+  const encoded = Array.from({ length: commands ? 0 : count }, () => reader.bytes());
+  const version = !reader.hasMore ? undefined : reader.boolean() ? reader.text() : null;
+  const command: Decoded<Command>['command'] = (place, codec) =>
+    commands ? commands[place]! : codec!.decode(encoded[place]!);
+  return { ids, version, needsCodec: !commands, command };
 }

@@ -1,12 +1,14 @@
 import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
 import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
-import { replicaService, RequestGate, systemRandom, type Application, type Instruments } from '@synod/server/embed';
+import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@synod/server/embed';
+import type { Application, Instruments } from '@synod/server/embed';
 import type { CheckedOptions } from './check-options.js';
 import { fromReplica1 } from './migration.js';
 import type { ExactOptions } from './options.js';
 import { progressOf } from './progress.js';
-import { ReplicaNode, restoreFrom } from './replica-node.js';
+import { ReplicaNode } from './replica-node.js';
 import type { Replica } from './replica.js';
+import { restoreFrom } from './restore-from.js';
 
 const format = 'replica-2';
 /** So many of the last events are searched for why peers refuse this server. */
@@ -39,12 +41,22 @@ export function logApplication<Command, Result>(
       random: systemRandom,
       wallClock: Date.now,
     },
-    machine: { ...options, restore: restoreFrom(options.restore) },
+    machine: {
+      ...options,
+      restore: restoreFrom(options.restore),
+      earlierVersions: options.earlierVersions?.map((earlier) => ({
+        version: earlier.version,
+        codec: earlier.codec,
+        apply: earlier.apply.bind(earlier),
+        restore: restoreFrom(earlier.restore?.bind(earlier)),
+      })),
+    },
     quorumTimeoutMs,
     clock: systemClock,
     invoke: (command, done) => door.pass(command, done),
     report: (level, kind, message, fields) => events.add(level, kind, message, fields),
     onFatal: owner.onFatal,
+    startError: ({ code, message }) => new DataDirectoryError(code, message),
     onMembership(config, { identity, since }) {
       members.setDisk({ identity, since: since ?? 0, waits: replacement === true && since === undefined });
       link(config, members);
@@ -80,6 +92,7 @@ export function logApplication<Command, Result>(
       }),
       whenDamaged:
         'Remove the server (`synod cluster remove`) and start it with `join` and an empty data directory. ' +
+        'Keep this one until the server is back. ' +
         'If a majority of the disks is lost, use `synod recover` or `synod restore`.',
     },
     definition: node.definition,

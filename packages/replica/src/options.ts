@@ -143,9 +143,22 @@ export interface ReplicaOptions<Command, Result>
   readonly snapshotEvery?: number;
   /** Encodes commands. Default: JSON. `structuredCodec` keeps bytes, BigInt, Date, Map and Set. */
   readonly codec?: Codec<Command>;
-  /** The version of `apply` and of the snapshot format. Servers with different versions refuse each other. */
+  /**
+   * The version of `apply` and of the snapshot format. Every command and snapshot records it. Servers with different
+   * versions refuse each other, and a server ends if it would have to read data of a version that it lacks.
+   */
   readonly version?: string | number;
-  /** The height that your saved state already includes. Blocks up to it are not applied again. Default 0. */
+  /**
+   * The functions of the versions whose commands or snapshots may still be stored, oldest first. They work on the
+   * current state. `restore` and `codec` default to the current ones.
+   */
+  readonly earlierVersions?: readonly (Pick<ReplicaOptions<Command, unknown>, 'apply' | 'restore' | 'codec'> & {
+    readonly version: string | number | undefined;
+  })[];
+  /**
+   * The height that your saved state already includes. Blocks up to it are not applied again. If the cluster's log is
+   * found to be shorter, the start or every call fails with `config`. Default 0.
+   */
   readonly after?: number;
   /**
    * Allows commands to end differently on replay (return or throw) than they first did, and records the new outcomes.
@@ -184,6 +197,7 @@ export type GivenReplicaOptions<Command, Result> = GivenRunOptions<
   | 'snapshotEvery'
   | 'codec'
   | 'version'
+  | 'earlierVersions'
   | 'acceptChangedOutcomes'
   | 'quorumTimeoutMs'
 >;

@@ -7,7 +7,7 @@ const maxReadyLag = 100;
 
 /** What a replica reports to its server's probes and metrics. */
 export function progressOf(
-  node: Pick<ReplicaNode<never, never>, 'status' | 'counts'>,
+  node: Pick<ReplicaNode<never, never>, 'status' | 'counts' | 'mismatch'>,
   responds: (member: NodeId) => boolean,
 ): Progress {
   const { id, leader, hasMajority, members, height, lag, snapshot } = node.status();
@@ -17,7 +17,8 @@ export function progressOf(
   return {
     // A follower may hear a leader that does not hear it.
     hasMajority: hasMajority && (leader === undefined || responds(leader)),
-    problem: lag > maxReadyLag ? `${id} is catching up: it is ${lag} blocks behind` : undefined,
+    problem:
+      node.mismatch?.message ?? (lag > maxReadyLag ? `${id} is catching up: it is ${lag} blocks behind` : undefined),
     height,
     lag,
     rounds,

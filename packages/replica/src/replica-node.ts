@@ -1,12 +1,13 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isText, SynodError, type Input, type MachineDefinition, type Output, type Time } from '@synod/kernel';
 import { isMajority, multiPaxos } from '@synod/paxos/multi';
 import type { Change, Config, Head, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
 import { Applier, type StateMachine } from './applier.js';
 import { Calls, type CallListener } from './calls.js';
 import { encodeCommand } from './commands.js';
-import type { CallOptions, ReplicaOptions, SubmitOptions } from './options.js';
+import type { CallOptions, SubmitOptions } from './options.js';
 import type { Ports, Settle } from './ports.js';
+import { overridden } from './overridden.js';
+import { tagOf } from './provenance.js';
 import type { ReplicaEvents, ReplicaStatus } from './status.js';
 import { Submissions } from './submissions.js';
 
@@ -27,6 +28,8 @@ export interface ReplicaNodeOptions<Command> extends Pick<Ports, 'clock' | 'repo
   ) => void;
   /** Why peers refuse this server, beside what the machine knows. */
   readonly refusals?: () => string[];
+  /** Turns a refusal of the application's state into the error that the recovery throws. */
+  readonly startError?: (error: SynodError) => Error;
   /** Called when a `submit` ends. */
   readonly onSubmitted?: CallListener;
 }
@@ -60,12 +63,18 @@ export class ReplicaNode<Command, Result> {
   constructor(options: ReplicaNodeOptions<Command>) {
     this.#options = options;
     this.#calls = new Calls(options.clock, options.quorumTimeoutMs, () => this.#whyNotReady());
-    this.definition = multiPaxos(options.log, (log) => this.#recovered(log));
+    const applied = (): number => (this.mismatch ? 0 : this.#applier.height);
+    this.definition = multiPaxos({ ...options.log, applied }, (log) => this.#recovered(log));
   }
 
   /** Whether the cluster has admitted this disk. */
   get isAdmitted(): boolean {
     return this.#log.context.identity.since !== undefined;
+  }
+
+  /** Why the state that the application brought must not be used. */
+  get mismatch(): SynodError | undefined {
+    return this.#applier.mismatch;
   }
 
   get quorumTimeoutMs(): number {
@@ -191,8 +200,12 @@ export class ReplicaNode<Command, Result> {
       submissionsOf: (batch, height) => this.#submissions.take(batch, height),
       settle: (call, outcome) => this.#calls.settle(call, outcome),
       fail: onFatal,
+      refuse: (error) => this.#calls.refuse(error),
     });
-    this.#submissions = new Submissions(this.#ports, this.#calls, this.#applier, () => log.route !== undefined);
+    if (this.mismatch) throw this.#options.startError?.(this.mismatch) ?? this.mismatch;
+    const hasLeader = (): boolean => log.route !== undefined;
+    this.#submissions = new Submissions(this.#ports, this.#calls, this.#applier, hasLeader, tagOf(machine.version));
+    for (const message of overridden(context)) report('warn', 'option-overridden', message);
     const { disk: identity, since } = context.identity;
     this.#seen = { route: undefined, config: this.#config, since, status: this.status() };
     this.#options.onMembership?.(this.#config, { identity, since });
@@ -257,7 +270,8 @@ export class ReplicaNode<Command, Result> {
 
   #whyNotReady(): string | undefined {
     if (this.isAdmitted) return undefined;
-    const { self, replacement, join } = this.#options.log;
+    const { self, join } = this.#options.log;
+    const replacement = !join && !this.#log.context.identity.isNew;
     const refusals = [...this.#log.context.identity.refusals.values(), ...(this.#options.refusals?.() ?? [])];
     const advice = replacement
       ? 'accept it with `synod cluster replace`'
@@ -267,35 +281,6 @@ export class ReplicaNode<Command, Result> {
       : `${self} has not registered with a majority of its peers yet: ${advice}`;
     return [problem, ...refusals].join('; ');
   }
-}
-
-/**
- * Adapts an application's `restore` to the applier. It begins in a later turn, so that a read after a `sync` that
- * has just resolved sees a whole state. The event loop also gets a turn before each chunk.
- */
-export function restoreFrom(restore: ReplicaOptions<never, never>['restore']): StateMachine<never>['restore'] {
-  if (!restore) return undefined;
-  return (chunks, done) => {
-    let isReading = false;
-    async function* data(): AsyncGenerator<Uint8Array> {
-      for (const chunk of chunks) {
-        isReading = true;
-        await nextTurn();
-        isReading = false;
-        yield chunk;
-      }
-    }
-    nextTurn()
-      .then(async () => {
-        await restore(data());
-        // Commands would be applied to the old state, and then be overwritten.
-        if (isReading) throw new Error('it returned while it was still reading: return or await its promise');
-      })
-      .then(
-        () => done(),
-        (error: unknown) => done({ error }),
-      );
-  };
 }
 
 function describeMembers({ members }: ReplicaStatus): string {

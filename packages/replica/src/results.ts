@@ -1,6 +1,9 @@
 import { isNativeError } from 'node:util/types';
-import { deserialize, serialize } from 'node:v8';
+import { DefaultDeserializer, DefaultSerializer, deserialize, serialize } from 'node:v8';
 import { Fifo, SynodError } from '@synod/kernel';
+import type { Decoded, VersionTag } from './commands.js';
+import type { ExactOptions, FullPosition } from './options.js';
+import { isPromise } from './snapshot-writer.js';
 
 /** How many ids are remembered. Every server must forget the same ones, so this is not an option. */
 const window = 100_000;
@@ -9,6 +12,24 @@ const window = 100_000;
 export interface Outcome {
   readonly threw: boolean;
   readonly value: unknown;
+}
+
+/** Decodes and applies one command of a batch. */
+export function applyCommand<Command>(
+  { apply, codec }: Pick<ExactOptions<Command, unknown>, 'apply' | 'codec'>,
+  command: Decoded<Command>['command'],
+  at: number,
+  position: FullPosition,
+): Outcome {
+  try {
+    const value = apply(command(at, codec), position);
+    if (!isPromise(value)) return { threw: false, value };
+    value.then(undefined, () => {}); // unhandled, a rejection would end every server, at every start
+    const message = '`apply` returned a promise: it must be done when it returns';
+    throw new SynodError('invalid_argument', message, { definite: false });
+  } catch (error) {
+    return { threw: true, value: error };
+  }
 }
 
 /**
@@ -53,14 +74,26 @@ export class Results {
     while (this.#ids.length > window) this.#stored.delete(this.#ids.shift()!);
   }
 
-  save(): Uint8Array {
-    return serialize(this.#stored);
+  /** The library's part of a snapshot. The application's version comes last, where earlier releases ignore it. */
+  save(version: VersionTag): Uint8Array {
+    const serializer = new DefaultSerializer();
+    serializer.writeHeader();
+    for (const value of [this.#stored, version]) serializer.writeValue(value);
+    return serializer.releaseBuffer();
   }
 
-  load(saved: Uint8Array): void {
-    this.#stored = deserialize(saved) as Map<string, Stored>;
+  /** Returns the version of the snapshot, or undefined if an earlier release took it. */
+  load(saved: Uint8Array): VersionTag | undefined {
+    const deserializer = new DefaultDeserializer(saved);
+    deserializer.readHeader();
+    this.#stored = deserializer.readValue() as Map<string, Stored>;
     this.#ids = new Fifo();
     for (const id of this.#stored.keys()) this.#ids.push(id);
+    try {
+      return deserializer.readValue() as VersionTag;
+    } catch {
+      return undefined; // nothing follows
+    }
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Batch, Change } from '@synod/paxos/multi';
 import type { Call, Calls } from './calls.js';
-import { packBatch, type Encoded } from './commands.js';
+import { packBatch, type Encoded, type VersionTag } from './commands.js';
 import type { Ports } from './ports.js';
 import type { Outcome } from './results.js';
 
@@ -18,8 +18,8 @@ export interface Progress {
   when(height: number, done: () => void): void;
   /** The outcome of a command that a snapshot includes. */
   skipped(id: string | undefined): Outcome;
-  /** An error, if the state claims to hold more than a log of this height. */
-  beyond(height: number): Error | undefined;
+  /** The whole log had this height. If the state claims to hold more, all calls fail. */
+  checkHeight(height: number): void;
 }
 
 /**
@@ -31,6 +31,7 @@ export class Submissions {
   readonly #calls: Calls;
   readonly #progress: Progress;
   readonly #hasLeader: () => boolean;
+  readonly #version: VersionTag;
   #queue: Submission[] = [];
   /** How many calls in the queue have ended. */
   #givenUp = 0;
@@ -41,7 +42,8 @@ export class Submissions {
   #isSyncing = false;
   #isScheduled = false;
 
-  constructor(ports: Ports, calls: Calls, progress: Progress, hasLeader: () => boolean) {
+  constructor(ports: Ports, calls: Calls, progress: Progress, hasLeader: () => boolean, version: VersionTag) {
+    this.#version = version;
     this.#ports = ports;
     this.#calls = calls;
     this.#progress = progress;
@@ -126,18 +128,16 @@ export class Submissions {
     }
     this.#sent.set(ticket, submissions);
     this.#bytesInFlight += bytes;
-    this.#ports.invoke({ type: 'append', ticket, ...packBatch(submissions) }, (result) => {
+    this.#ports.invoke({ type: 'append', ticket, ...packBatch(submissions, this.#version) }, (result) => {
       this.#bytesInFlight -= bytes;
       this.wake();
-      if (result.type === 'error') return;
-      this.#progress.when(result.height, () => {
-        // The applier has not met the batch, so it came in a snapshot.
-        if (!this.#sent.delete(ticket)) return;
-        const error = this.#progress.beyond(result.height - 1);
-        for (const { call, id } of submissions) {
-          this.#calls.settle(call, error ? { threw: true, value: error } : this.#progress.skipped(id));
-        }
-      });
+      const settle = (outcome: (id: string | undefined) => Outcome): void => {
+        if (this.#sent.delete(ticket)) for (const { call, id } of submissions) this.#calls.settle(call, outcome(id));
+      };
+      if (result.type === 'error') return settle(() => ({ threw: true, value: result.error }));
+      this.#progress.checkHeight(result.height - 1);
+      // If the applier has not met the batch by then, it came in a snapshot.
+      this.#progress.when(result.height, () => settle((id) => this.#progress.skipped(id)));
     });
   }
 
@@ -150,12 +150,9 @@ export class Submissions {
       const waiting = covered.map((call) => [call, this.#syncs.get(call)] as const);
       for (const call of covered) this.#syncs.delete(call);
       this.wake();
-      const error = this.#progress.beyond(result.height);
+      this.#progress.checkHeight(result.height);
       this.#progress.when(result.height, () => {
-        for (const [call, then] of waiting) {
-          if (error) this.#calls.settle(call, { threw: true, value: error });
-          else if (this.#calls.isOpen(call)) then!();
-        }
+        for (const [call, then] of waiting) if (this.#calls.isOpen(call)) then!();
       });
     });
   }

@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/kernel';
+import { historyRecord, SynodError } from '@synod/kernel';
 import type { BackupPage, Generation, PeerLinks } from '@synod/rpc/server';
 import type { LevelStorage } from '@synod/storage';
 import type { Application } from './application.js';
@@ -44,11 +44,21 @@ export class Backups<P extends ServedProtocol> {
     }
     await backup.barrier?.();
     const replicaSets = backup.replicaSets.map((servers) => ({ servers: [...servers] }));
-    const store = { cluster, server, format, fingerprint: this.#generation.appendTo(fingerprint), replicaSets };
+    const { founding } = this.#links.health.history;
+    const store = {
+      cluster,
+      server,
+      format,
+      fingerprint: this.#generation.appendTo(fingerprint),
+      replicaSets,
+      founding,
+    };
     yield { store, records: [] };
     let records: BackupPage['records'] = [];
     let bytes = 0;
     for await (const [key, value] of storage.scan({ from: fromKey, to: '\x7f' })) {
+      // A restore founds a new history, and earlier releases could not read the record.
+      if (key === historyRecord.key) continue;
       records.push({ key, value });
       bytes += key.length + value.length;
       if (bytes < pageBytes) continue;
@@ -60,7 +70,7 @@ export class Backups<P extends ServedProtocol> {
     yield { store: undefined, records };
   }
 
-  /** An empty disk cannot know that its cluster was restored, so it takes the generation of its peers. */
+  /** An empty disk cannot know that its cluster was restored, so it takes the generation of peers of earlier releases. */
   async #adopt(generation: string, storage: LevelStorage): Promise<void> {
     if (!(await this.#application.backup?.isEmpty()) || this.#generation.id !== undefined) return;
     // Writes are ordered, so this one is durable before anything that the new peers send. The next write reports a failure.

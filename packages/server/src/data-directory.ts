@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { RollbackDetector, rollbackDetectorKey, SynodError, type Storage } from '@synod/kernel';
+import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type Storage } from '@synod/kernel';
 import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
 import { ensureWritable } from './writable.js';
 
@@ -13,7 +13,7 @@ export const logIn = (directory: string): string => join(directory, 'server.log'
 /** The configuration that the store was made with, outside the keys of the machine. */
 export const configurationKey = 'server/configuration';
 /** Names the backup that the cluster was restored from. Absent if it never was. */
-export const generationKey = 'server/generation';
+export const generationKey = historyRecord.generationKey;
 
 /** What a store was made with, and may not change: servers that began otherwise can not agree any more. */
 export interface StoreConfiguration {
@@ -99,6 +99,7 @@ export async function openStore(
 
 /** What a machine says that can not go on, as it is configured or at all, from what the store holds. */
 export function refusedByStore(error: unknown, directory: string, made: StoreConfiguration): unknown {
+  if (error instanceof DataDirectoryError && error.code === 'config') return error;
   if (!(error instanceof SynodError) || error.code !== 'config') return toldDamage(error, directory, made);
   const message = `the store in ${storeIn(directory)} was created with a different configuration: ${error.message}`;
   return new DataDirectoryError(error.code, message, { cause: error });

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterServer } from '@synod/cluster';
-import { NodeLoop, SynodError, systemClock } from '@synod/kernel';
+import { historyRecord, NodeLoop, SynodError, systemClock } from '@synod/kernel';
 import type { LevelStorage } from '@synod/storage';
 import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
 import type { Build } from './application.js';
@@ -19,6 +19,8 @@ import { warnOfPlainText } from './tls.js';
 
 /** How long a start waits for peers that do not answer. */
 const judgedWithinMs = 1_000;
+/** How long a server that another history has stopped waits at its next start, for that one's servers to dial it again. */
+const outvotedWaitMs = 3_000;
 /** How often a server that does not take part yet looks whether it does. */
 const readyStepMs = 250;
 
@@ -76,6 +78,7 @@ async function open<P extends ServedProtocol>(
   );
   assembly.backups.open(storage);
   links.hold(true);
+  const wasOutvoted = historyRecord.decode(storage.get(historyRecord.key)).stop !== '';
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
   const discovery =
     application.dynamic &&
@@ -87,6 +90,7 @@ async function open<P extends ServedProtocol>(
   events.writeTo(log, options.logger);
   // A peer may remember what the disk has lost. Whoever can be asked is asked before this server votes or serves.
   await Promise.race([links.tried(), server.ended, sleep(judgedWithinMs, undefined, { ref: false })]);
+  if (wasOutvoted) await Promise.race([server.ended, sleep(outvotedWaitMs, undefined, { ref: false })]);
   if (server.failed) return server;
   links.hold(false);
   application.door.open(loop);

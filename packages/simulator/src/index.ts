@@ -13,6 +13,8 @@ export { execute, violationOf, type Evidence } from './execute.js';
 export { drawCounts, faultPlan, type FaultPlan } from './fault-plan.js';
 export { faultKinds, forgetfulFaults, type DiskStart, type Fault, type FaultKind, type Timed } from './fault.js';
 export { runUnderFaults, scheduleFaults, type AllowFault } from './run-under-faults.js';
+export { lifecycleSystem } from './lifecycle/lifecycle-system.js';
+export type { LifecycleSubject } from './lifecycle/subject.js';
 export type { Flight, NetworkConditions } from './network.js';
 export { crashPoints, type CrashPoint } from './crash-point.js';
 export { drawFrom, drawIndex, seededRandom, type Range } from './random.js';

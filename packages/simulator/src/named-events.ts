@@ -4,6 +4,7 @@ import type { SimulatedDisk } from './disk.js';
 
 /** What the network tells a node, in the names that its machine knows. */
 export class NamedEvents<M> implements TransportEvents<M> {
+  readonly history: TransportEvents<M>['history'];
   readonly #node: NodeId;
   readonly #directory: Directory;
   readonly #disk: SimulatedDisk;
@@ -25,6 +26,14 @@ export class NamedEvents<M> implements TransportEvents<M> {
     this.#node = node;
     this.#directory = directory;
     this.#events = events;
+    const { history } = events;
+    this.history = history && {
+      get claim() {
+        return history.claim;
+      },
+      judge: (peer, claim) => history.judge(directory.nameOf(peer), claim),
+      accept: (peer, claim) => history.accept(directory.nameOf(peer), claim),
+    };
   }
 
   get standing(): DiskState {

@@ -4,6 +4,7 @@ import {
   type Outgoing,
   type Random,
   type DiskState,
+  type HistoryClaim,
   type Time,
   type TransportEvents,
 } from '@synod/kernel';
@@ -34,6 +35,9 @@ export const defaultNetwork: NetworkConditions = {
   detectionMs: [1, 20],
 };
 
+/** How soon a node asks again for a link that was refused because of its history. */
+const redialMs = 1_000;
+
 /** A message on its way. */
 export interface Flight<M = unknown> {
   readonly from: NodeId;
@@ -45,6 +49,7 @@ export interface Flight<M = unknown> {
 /** What goes with all that one process sends. */
 interface Sender {
   readonly standing: DiskState;
+  readonly claim: HistoryClaim | undefined;
   /** How many writes its disk held. */
   readonly number: number;
 }
@@ -72,6 +77,8 @@ interface Endpoint<M> {
   readonly welcomed: Map<NodeId, bigint>;
   /** The highest number that each peer was sent over the present connection. */
   readonly numbers: Map<NodeId, number>;
+  /** The peers that it is about to ask again. */
+  readonly redials: Set<NodeId>;
 }
 
 /**
@@ -113,7 +120,8 @@ export class SimulatedNetwork<M> {
   }
 
   join(node: NodeId, process: Process, events: TransportEvents<M>): void {
-    this.#endpoints.set(node, { process, events, told: new Map(), welcomed: new Map(), numbers: new Map() });
+    const endpoint = { process, events, told: new Map(), welcomed: new Map(), numbers: new Map() };
+    this.#endpoints.set(node, { ...endpoint, redials: new Set() });
     for (const peer of this.#peers(node)) this.#review(node, peer);
   }
 
@@ -127,7 +135,7 @@ export class SimulatedNetwork<M> {
 
   send(from: NodeId, messages: readonly Outgoing<M>[], number: number): void {
     const { events, numbers } = this.#endpoint(from);
-    const sender = { standing: events.standing, number };
+    const sender = { standing: events.standing, claim: events.history?.claim, number };
     for (const { to, message } of messages) {
       this.#recorder.event('send', from, to, message);
       const direction = this.#directions.get(from)?.get(to);
@@ -148,7 +156,7 @@ export class SimulatedNetwork<M> {
   /** Tells the number to those who are connected and were sent none as high. It may be lost, as messages are. */
   announce(from: NodeId, number: number): void {
     const { events, told, numbers } = this.#endpoint(from);
-    const sender = { standing: events.standing, number };
+    const sender = { standing: events.standing, claim: events.history?.claim, number };
     for (const to of told.keys()) {
       if ((numbers.get(to) ?? events.standing.recovered) >= number) continue;
       numbers.set(to, number);
@@ -158,6 +166,16 @@ export class SimulatedNetwork<M> {
       this.#timeline.schedule(arrival, () => {
         const endpoint = this.#endpoints.get(to);
         if (!direction.cut) endpoint?.process.run(() => this.#hear(endpoint, from, to, sender));
+      });
+    }
+  }
+
+  /** A node's claim of a history has changed, so both ends of each of its links judge each other again. */
+  restate(node: NodeId): void {
+    for (const peer of this.#endpoint(node).told.keys()) {
+      this.#timeline.schedule(this.#timeline.now + this.conditions.delayMs[0], () => {
+        this.#tell(peer, node);
+        this.#tell(node, peer);
       });
     }
   }
@@ -198,13 +216,26 @@ export class SimulatedNetwork<M> {
    * Whether what an incarnation of `from` has sent may be delivered: an incarnation that the receiver welcomes, or, of those before it,
    * one that it once did.
    */
-  #hear({ events, welcomed }: Endpoint<M>, from: NodeId, to: NodeId, { standing, number }: Sender): boolean {
+  #hear({ events, welcomed }: Endpoint<M>, from: NodeId, to: NodeId, sender: Sender): boolean {
+    const { standing, claim, number } = sender;
     const { judged, welcomed: ever } = this.#direction(from, to);
     const { incarnation } = standing;
+    if (!this.#sharesHistory(to, from, claim)) return false;
     if (incarnation < judged) return ever.has(incarnation);
     if (welcomed.get(from) !== incarnation && !this.#welcomes(to, from, standing)) return false;
     events.heard(from, number);
     return true;
+  }
+
+  /** The receiver judges the claim that comes with a handshake or a message. That may stop it. */
+  #sharesHistory(node: NodeId, peer: NodeId, claim: HistoryClaim | undefined): boolean {
+    const endpoint = this.#endpoints.get(node);
+    const history = endpoint?.events.history;
+    if (!history || !claim) return endpoint !== undefined;
+    const reason = history.judge(peer, claim);
+    if (reason === undefined) history.accept(peer, claim);
+    else this.#recorder.incident('refuse', node, peer, reason);
+    return reason === undefined;
   }
 
   /** The receiver judges an incarnation of the sender; one that is refused is told so. */
@@ -244,7 +275,8 @@ export class SimulatedNetwork<M> {
     if (!endpoint) return;
     const { process, events, told } = endpoint;
     const known = told.get(peer);
-    const connection = this.#connection(node, peer);
+    const reached = this.#connection(node, peer);
+    const connection = reached !== undefined && this.#areOfOneHistory(node, peer) ? reached : undefined;
     if (known === connection) return;
     if (known !== undefined) process.run(() => events.link(peer, false));
     told.delete(peer);
@@ -252,6 +284,20 @@ export class SimulatedNetwork<M> {
     if (connection === undefined || !this.#areWelcome(node, peer)) return;
     told.set(peer, connection);
     process.run(() => events.link(peer, true));
+  }
+
+  #areOfOneHistory(node: NodeId, peer: NodeId): boolean {
+    const { redials, events } = this.#endpoint(node);
+    const [ours, theirs] = [events.history?.claim, this.#endpoint(peer).events.history?.claim];
+    const verdicts = [this.#sharesHistory(node, peer, theirs), this.#sharesHistory(peer, node, ours)];
+    if (verdicts.every(Boolean)) return true;
+    if (redials.has(peer)) return false;
+    redials.add(peer);
+    this.#timeline.schedule(this.#timeline.now + redialMs, () => {
+      redials.delete(peer);
+      if (this.#endpoints.get(node)?.redials === redials) this.#tell(node, peer);
+    });
+    return false;
   }
 
   /** Both ends have judged each other. */

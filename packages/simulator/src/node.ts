@@ -95,6 +95,7 @@ export class SimulatedNode<P extends Protocol> {
           },
           send: (messages, number) => process.alive && network.send(this.id, this.#addressed(messages), number),
           announce: (number) => process.alive && network.announce(this.id, number),
+          restate: () => process.alive && network.restate(this.id),
         },
         clock: process,
         observer: this.#observer(),

@@ -89,7 +89,10 @@ async function* recordsOf(log: Log): AsyncGenerator<[string, MultiRecord]> {
     yield [key, record];
   }
   if (next <= last) throw corrupt(`block ${next} of ${last} is missing`);
-  for await (const entry of recordsIn(image, 'note/', codec)) if (entry[0] >= multiKeys.note(first)) yield entry;
+  for await (const entry of recordsIn(image, 'note/', codec)) {
+    // The note of block 0 is about the whole store.
+    if (entry[0] >= multiKeys.note(first) || entry[0] === multiKeys.note(0)) yield entry;
+  }
   if (!current) return;
   const hash = createHash('sha256');
   for await (const [key, record] of recordsIn(image, multiKeys.chunk(current.id, 0).replace(/0+$/, ''), codec)) {

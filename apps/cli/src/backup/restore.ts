@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ByteWriter, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
+import { ByteWriter, historyRecord, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { LevelStorage, syncPath } from '@synod/storage';
 import { makeDirectory, remove, undoOnFailure, type Undo } from '../files/undo.js';
@@ -55,6 +55,15 @@ export async function recover(
   return readDisks(survivors, async (disks) => {
     const origins = disks.map(({ cluster, format, generation }) => JSON.stringify([cluster, format, generation]));
     if (new Set(origins).size > 1) throw new SynodError('config', 'the directories belong to different clusters');
+    for (const { server, founding } of disks) {
+      const other = disks.find((disk) => historyRecord.differ(founding, disk.founding));
+      if (!other) continue;
+      const advice = 'name only those of one, and keep the others';
+      throw new SynodError(
+        'config',
+        `${server} and ${other.server} belong to different histories of the cluster: ${advice}`,
+      );
+    }
     if (new Set(disks.map(({ server }) => server)).size < disks.length) {
       throw new SynodError('config', 'two of the directories belong to the same server: name only the newer one');
     }
@@ -68,7 +77,7 @@ export async function recover(
       return writeBackup(
         join(out, backupName),
         async (add) => {
-          for (const disk of disks) await add(disk, disk.scan(allKeys));
+          for (const disk of disks) await add(disk, recordsOf(disk));
         },
         async (backup) => {
           const cluster = await plan(backup.images, configFile);
@@ -88,6 +97,11 @@ export async function recover(
       );
     });
   });
+}
+
+/** A backup holds no history, because a restore founds a new one. */
+async function* recordsOf(disk: Image): ReturnType<Image['scan']> {
+  for await (const record of disk.scan(allKeys)) if (record[0] !== historyRecord.key) yield record;
 }
 
 async function plan(images: readonly Image[], configFile: string): Promise<NewCluster<unknown>> {

@@ -1,6 +1,7 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { paxosKeys } from '@synod/paxos';
 import type { BackupPage, ServerConnection, StoreDescription } from '@synod/transport/client';
+import { areOfOtherHistories } from '../cluster/other-history.js';
 import { reachServer } from '../commands/target.js';
 import { writeBackup, type AddImage } from './backup-file.js';
 import { checkBackup, type BackupReport } from './verify.js';
@@ -79,6 +80,9 @@ class Copier {
       if (!store) throw new SynodError('internal', 'it did not describe its store');
       if (store.fingerprint !== (this.#first ??= store).fingerprint) {
         throw new SynodError('refused', `it has another configuration or generation than ${this.#first.server}`);
+      }
+      if (areOfOtherHistories(store, this.#first)) {
+        throw new SynodError('refused', `it belongs to another history of the cluster than ${this.#first.server}`);
       }
       this.#isCopying = true;
       await add(store, this.#records(pages));

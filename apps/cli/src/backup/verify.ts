@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { RollbackDetector, rollbackDetectorKey, SynodError, type NodeId } from '@synod/kernel';
+import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type NodeId } from '@synod/kernel';
 import { fromReplica1 } from '@synod/replica/migration';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { Inspection, isLocked } from '@synod/storage';
@@ -25,6 +25,8 @@ export type BackupReport = Report & Pick<Backup, 'id' | 'time'>;
 /** The store in a data directory. */
 interface Disk extends Image {
   readonly generation: string | undefined;
+  /** The disks that name its founding. Empty in a store of an earlier release. */
+  readonly founding: readonly string[];
 }
 
 /** Checks a backup file or a data directory, and changes nothing. Rejects with `SynodError` `corrupt` if it is damaged. */
@@ -44,6 +46,7 @@ export async function checkImages(images: readonly Image[], mayLackHistory: bool
   for (const image of images) {
     for await (const [key, bytes] of image.scan(allKeys)) {
       if (key === rollbackDetectorKey) new RollbackDetector({ disk: '', incarnation: 0n, recovered: 0 }, bytes);
+      else if (key === historyRecord.key) historyRecord.decode(bytes);
       else if (key !== configurationKey && key !== generationKey) system.codec.decode(key, bytes);
     }
   }
@@ -87,7 +90,8 @@ async function diskOf(store: Inspection): Promise<Disk> {
     const bytes = store.get(key);
     return bytes && new TextDecoder().decode(bytes);
   });
-  const disk = { cluster, server, format, generation, scan: store.scan.bind(store) };
+  const { founding } = historyRecord.decode(store.get(historyRecord.key));
+  const disk = { cluster, server, format, generation, founding, scan: store.scan.bind(store) };
   // An unfinished upgrade names the old format too.
   if (!format.includes('replica-1')) return disk;
   const founders = configuration.split(' ').map((id) => ({ id, address: '' }));

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { ServerConnection, type NodeDescription, type Replaced } from '@synod/transport/client';
 import type { ReplaceAnswer } from '../commands/answers/replace-answer.js';
+import { areOfOtherHistories } from './other-history.js';
 
 /** Between two rounds of asking. */
 const pauseMs = 500;
@@ -31,11 +32,21 @@ export async function replaceServer({ server, address, ask, timeoutMs }: Replace
   const end = performance.now() + timeoutMs;
   const left = (): number => Math.max(1, end - performance.now());
   const next = await describe(address, left());
-  refuseOther(next, server, address);
+  const status = await statusOf(address);
+  refuseOther(next, server, address, status.founding !== undefined);
   const others = next.servers.filter((other) => other.id !== server && other.address !== address);
   const asked = ask ?? others.map((other) => other.address);
   if (asked.length === 0) {
     throw new SynodError('invalid_argument', `${address}: ${server} knows no other server; name one with --connect`);
+  }
+  const statuses = status.founding === undefined ? [] : await Promise.all(asked.map(statusOf));
+  const stranger = asked.find((_, i) => areOfOtherHistories(status, statuses[i] ?? {}));
+  if (stranger !== undefined) {
+    const advice = 'Mount the data directory that it had in that cluster, or start a replacement on a new one';
+    throw new SynodError(
+      'invalid_argument',
+      `${address}: ${server} belongs to another history than ${stranger}. ${advice}`,
+    );
   }
   if (next.waits) await refuseAlive(next, address, asked);
   const by = await untilReplaced(asked, { server, disk: next.disk, address }, left);
@@ -48,7 +59,12 @@ function describe(address: string, timeoutMs: number): Promise<NodeDescription> 
   return within(address, ({ node }) => node.describe({ timeoutMs }));
 }
 
-function refuseOther(next: NodeDescription, server: string, address: string): void {
+/** Empty if the server does not answer, or is of a release that reports no status. */
+function statusOf(address: string): Promise<{ readonly founding?: string | undefined }> {
+  return within(address, ({ node }) => node.status({ timeoutMs: waitLimitMs })).catch(() => ({}));
+}
+
+function refuseOther(next: NodeDescription, server: string, address: string, hasHistory: boolean): void {
   const { server: id, servers, disk, cluster, waits, since } = next;
   const wrong = (what: string) => new SynodError('invalid_argument', `${address}: ${what}`);
   const names = servers.map((one) => one.id);
@@ -56,8 +72,10 @@ function refuseOther(next: NodeDescription, server: string, address: string): vo
     throw wrong(`cluster ${cluster} has no server ${server}; expected one of ${names.join(', ')}`);
   if (id !== server) throw wrong(`is ${id} of cluster ${cluster}, not ${server}: start the new server as ${server}`);
   if (disk === '') throw wrong(`servers of this kind cannot be replaced`);
-  if (waits || since > 0) return;
-  const option = next.services.includes('synod.replica.v1.ReplicaService') ? '`replacement: true`' : '--replacement';
+  const isReplica = next.services.includes('synod.replica.v1.ReplicaService');
+  // A replica's founder may have moved with its disk.
+  if (waits || since > 0 || (isReplica && hasHistory)) return;
+  const option = isReplica ? '`replacement: true`' : '--replacement';
   throw wrong(`${id} was not started as a replacement; start it on an empty data directory, with ${option}`);
 }
 

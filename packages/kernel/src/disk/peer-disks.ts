@@ -2,15 +2,19 @@ import { Alarm } from '../alarm.js';
 import type { Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, StorageWrite } from '../ports.js';
 import type { DiskState } from './disk-state.js';
+import type { History } from './history.js';
 import { rollbackDetectorKey, type RollbackDetector } from './rollback-detector.js';
 
 /** What was heard of a peer's disk gets a write of its own if no other write has included it after this time. */
 const rememberMs = 100;
+/** How many peers are remembered that are neither members nor linked. One may be a member that this node has yet to learn of. */
+const strangersRemembered = 4;
 
 interface PeerDisksOptions {
   readonly self: NodeId;
   readonly detector: RollbackDetector;
-  readonly machine: Pick<Machine<Protocol>, 'isSuperseded'>;
+  readonly history: History | undefined;
+  readonly machine: Pick<Machine<Protocol>, 'isSuperseded' | 'clusterView'>;
   readonly clock: Clock;
   /** Starts a write for what was heard. Returns false if it cannot, because another one is in flight. */
   readonly write: () => boolean;
@@ -21,6 +25,8 @@ export class PeerDisks {
   readonly #options: PeerDisksOptions;
   readonly #reminder: Alarm;
   readonly #claims = new Map<NodeId, string | undefined>();
+  /** The peers whose links are up. */
+  readonly #linked = new Set<NodeId>();
   /** When the oldest thing was heard that no write has included. */
   #heardAt: Time | undefined;
   #stopped = false;
@@ -40,8 +46,18 @@ export class PeerDisks {
     const remembered = detector.greet(peer, standing);
     if (remembered !== undefined) return `${self} remembers ${remembered}`;
     this.#claims.set(peer, claim);
-    this.#rememberSoon();
+    this.#forgetStrangers();
     return undefined;
+  }
+
+  link(peer: NodeId, up: boolean): void {
+    if (up) this.#linked.add(peer);
+    else if (this.#linked.delete(peer)) this.#forgetStrangers();
+  }
+
+  /** Whether something is not stored yet. */
+  get hasNews(): boolean {
+    return this.#options.detector.hasNews || this.#options.history?.hasNews === true;
   }
 
   /** The identity under which a peer claimed, in its last hello, that this node has admitted its disk. */
@@ -51,13 +67,14 @@ export class PeerDisks {
 
   heard(peer: NodeId, number: number): void {
     this.#options.detector.heard(peer, number);
-    this.#rememberSoon();
+    this.rememberSoon();
   }
 
   /** Every write includes what was heard, so that this is durable before anything that rests on it. */
-  addTo(batch: StorageWrite[]): StorageWrite[] {
+  addTo(batch: StorageWrite[], hasSteps: boolean): StorageWrite[] {
     const value = this.#options.detector.recordWith();
     if (value !== undefined) batch.push({ key: rollbackDetectorKey, value });
+    this.#options.history?.addTo(batch, hasSteps);
     this.#heardAt = undefined;
     return batch;
   }
@@ -68,11 +85,24 @@ export class PeerDisks {
     this.#reminder.set(undefined);
   }
 
-  #rememberSoon(): void {
-    const { detector, clock } = this.#options;
-    if (this.#heardAt !== undefined || !detector.hasNews || this.#stopped) return;
+  /** Sees to it that the news are written soon, if there are any. */
+  rememberSoon(): void {
+    const { clock } = this.#options;
+    if (this.#heardAt !== undefined || !this.hasNews || this.#stopped) return;
     this.#heardAt = clock.now();
     if (!this.#reminder.isSet) this.#reminder.set(this.#heardAt + rememberMs);
+  }
+
+  #forgetStrangers(): void {
+    const { detector, history, machine } = this.#options;
+    const members = machine.clusterView?.().members ?? [];
+    const strangers = detector.peers.filter((peer) => !members.includes(peer) && !this.#linked.has(peer));
+    for (const peer of members.length === 0 ? [] : strangers.slice(0, -strangersRemembered)) {
+      detector.forget(peer);
+      history?.forget(peer);
+      this.#claims.delete(peer);
+    }
+    this.rememberSoon();
   }
 
   #remind(): void {

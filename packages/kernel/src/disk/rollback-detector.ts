@@ -68,6 +68,7 @@ export class RollbackDetector {
     }
     const others = disks.filter((one) => one !== known);
     if (others.length >= disksRemembered) others.sort((a, b) => b.number - a.number).pop();
+    this.#peers.delete(peer); // so that the peers stand in the order of their last welcome
     this.#peers.set(peer, [...others, known]);
     this.#present.set(peer, { known, incarnation });
     if (recovered > known.number) this.#learn(known, writer, recovered);
@@ -78,6 +79,23 @@ export class RollbackDetector {
   heard(peer: NodeId, number: number): void {
     const present = this.#present.get(peer);
     if (present && number > present.known.number) this.#learn(present.known, present.incarnation, number);
+  }
+
+  /** The peers that it remembers, the one that was welcomed last at the end. */
+  get peers(): NodeId[] {
+    return [...this.#peers.keys()];
+  }
+
+  /** The names of the remembered disks of one peer, or of all. The one that was welcomed last is at the end. */
+  disksOf(peer?: NodeId): string[] {
+    const disks = peer === undefined ? [...this.#peers.values()].flat() : (this.#peers.get(peer) ?? []);
+    return disks.map(({ disk }) => disk);
+  }
+
+  /** Forgets the disks of a peer that has left the cluster. */
+  forget(peer: NodeId): void {
+    this.#present.delete(peer);
+    if (this.#peers.delete(peer)) this.#news = true;
   }
 
   /** This node's own disk must not be used any more. */

@@ -5,3 +5,4 @@
  * @packageDocumentation
  */
 export { ledgerSystem, type LedgerOperation } from './ledger-system.js';
+export { ledgerLifecycle } from './ledger-lifecycle.js';

@@ -1,4 +1,4 @@
-import { quorumSize, SynodError, type NodeId, type Random } from '@synod/kernel';
+import { quorumSize, SynodError, type ClusterView, type NodeId, type Random } from '@synod/kernel';
 import { noBallot } from '../ballot.js';
 import type { Change } from '../block.js';
 import type { Member } from './member.js';
@@ -54,8 +54,10 @@ export class DiskRegistration<T> {
   }
 
   /** Everything is recovered. Throws `SynodError` `replaced` if the chain on this disk says that it is another's turn. */
-  recovered(): void {
+  recovered(hasBlocks = true): void {
     if (this.replaced) throw this.replaced;
+    // A replacement that holds nothing is what its options say, like an empty disk.
+    if (this.#state === 'replacement' && !this.#isReplacement && !hasBlocks) this.#state = undefined;
   }
 
   /** 16 hexadecimal digits. */
@@ -71,6 +73,19 @@ export class DiskRegistration<T> {
   /** A replacement that no block has named yet: it follows the chain, in which its own entries are another disk's. */
   get waits(): boolean {
     return this.#state === 'replacement' || (this.#isReplacement && this.#state !== 'established');
+  }
+
+  /** Whether it has taken part. */
+  get wasAdmitted(): boolean {
+    return this.#state === 'established';
+  }
+
+  /** See `Machine.clusterView`. */
+  view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
+    const members = [this.#self, ...this.#others];
+    const role = this.wasAdmitted ? 'voter' : this.waits ? 'empty joiner' : 'empty founder';
+    const vacant = this.since > 0 ? [] : this.#others.filter((id) => !this.#known.has(id) && !this.#membership.get(id));
+    return { role, members, voters: members, vacant, admittedBy: [...this.#acquainted] };
   }
 
   get own(): OwnDisk {
@@ -106,7 +121,7 @@ export class DiskRegistration<T> {
     throw new SynodError(
       'replaced',
       `${this.#self} was assigned its disk (${this.#identity}) again in block ${own.height}: another disk may have taken ` +
-        'its place in between, so this one can no longer be used. Replace it with an empty one.',
+        'its place in between, so this one can no longer be used. Replace the server, with a new data directory.',
     );
   }
 
@@ -151,8 +166,9 @@ export class DiskRegistration<T> {
   introduced(from: NodeId, message: Introduce, effects: PaxosEffects<T>): void {
     const member = this.#membership.get(from);
     let identity = member?.disk ?? this.#known.get(from);
-    // This disk has never taken part, and what it met first may have been an empty one too: it must not stop the real one.
-    const isOverruled = !member && message.established && this.#state === 'new' && identity !== message.identity;
+    // A disk that did not found the cluster may have met an empty one first. That must not stop the real one.
+    const isLate = this.#state === 'new' || this.since > 0;
+    const isOverruled = !member && message.established && isLate && identity !== message.identity;
     if (identity === undefined || isOverruled) {
       // A replacement does not know whom the disk before it knew: it can not vouch for one that has never taken part.
       if (this.since > 0 && !message.established) return;

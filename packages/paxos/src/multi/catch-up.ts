@@ -1,13 +1,11 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { Context } from './context.js';
-import type { Block, Manifest } from './model.js';
+import { sizeOf, type Block, type Manifest } from './model.js';
 import type { Body } from './protocol.js';
 import type { Draft } from './snapshots.js';
 
 /** How often a chunk is asked for before the download is given up. */
 const pullAttempts = 8;
-/** What a block counts for beside its commands, in bytes. */
-const blockOverhead = 512;
 
 interface Download {
   readonly from: NodeId;
@@ -78,7 +76,7 @@ export class CatchUp {
     for (let height = from, bytes = 0; height <= log.head.height && bytes < tuning.blockBytes; height++) {
       const block = log.block(height);
       blocks.push(block);
-      bytes += block.batches.reduce((sum, { data }) => sum + data.length, blockOverhead);
+      bytes += sizeOf(block);
     }
     this.#context.send(to, { type: 'blocks', blocks });
   }
@@ -104,6 +102,7 @@ export class CatchUp {
     const { log } = this.#context;
     const before = log.head;
     for (const block of blocks) if (block.height === log.head.height + 1) log.commit(block);
+    this.#context.identity.hasFetched ||= log.head !== before;
     // A repeated answer must not start a second chain of requests.
     const isAnswer = log.head !== before || blocks.length === 0;
     if (isAnswer && this.#request?.to === from && !this.#download) this.#request = undefined;
@@ -121,6 +120,7 @@ export class CatchUp {
     const download = this.#download;
     if (download?.from !== from || id !== download.manifest.id || index !== download.draft.chunks) return;
     this.#context.snapshots.add(download.draft, data);
+    this.#context.identity.hasFetched = true;
     download.attempts = 0;
     this.#pull(download);
   }

@@ -2,6 +2,8 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import { memberOf, type Config, type Member } from './model.js';
 import type { Change } from './protocol.js';
 
+const maxMembers = 1_000;
+
 /** What a new disk asks of the leader. */
 export interface Join {
   readonly type: 'join';
@@ -35,6 +37,9 @@ export function membersAfter(config: Config, change: Change | Join, since: numbe
     return member!.address === address ? undefined : set({ address });
   }
   const role = change.learner ? 'learner' : 'joining';
+  if (!member && others.length >= maxMembers) {
+    return new SynodError('resource_exhausted', `a cluster has at most ${maxMembers} members: remove some first`);
+  }
   if (!member) return [...others, { id, address, role, disk: disk ?? '', since, replaces: false }];
   if (change.type === 'join') {
     return isAwaited(member) ? set({ disk, since, role: change.learner ? role : member.role }) : undefined;

@@ -1,10 +1,13 @@
 import type { NodeId, OperationId, RecordReader, SynodError, Time } from '@synod/kernel';
 import { Identity } from './identity.js';
 import { Log } from './log.js';
+import { memberOf, type Config } from './model.js';
 import { defaultTuning, type Body, type MultiOptions, type Tuning } from './protocol.js';
 import type { MultiRecord } from './records.js';
 import { Snapshots } from './snapshots.js';
 import { MultiOutput, type Peer, type Step } from './step.js';
+
+const maxFormerDisks = 1_000;
 
 /** What the parts of one server share: its durable state, what it knows of its peers, and the current step. */
 export class Context implements Step {
@@ -44,6 +47,20 @@ export class Context implements Step {
     const { disk, since } = this.identity;
     const { height, ballot } = this.log.head;
     this.effects.toAll(typeof to === 'string' ? [to] : to, { ...body, sender: { disk, since, height, ballot } });
+  }
+
+  /** The log's membership has changed from `before`. */
+  membersChanged(before: Config): void {
+    const { formerDisks, peers } = this;
+    const { config } = this.log.head;
+    for (const { id, disk } of before.members) {
+      if (memberOf(config, id)?.disk !== disk) formerDisks.add(disk);
+      if (formerDisks.size > maxFormerDisks) formerDisks.delete(formerDisks.values().next().value!);
+    }
+    // What was heard from one disk must not be taken for its successor's.
+    for (const id of peers.keys()) {
+      if (memberOf(config, id)?.since !== memberOf(before, id)?.since) peers.delete(id);
+    }
   }
 
   /** Completes an operation. */

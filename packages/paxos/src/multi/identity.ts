@@ -1,4 +1,4 @@
-import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
+import { quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/kernel';
 import { newIdentity } from '../membership/disk-registration.js';
 import type { Log } from './log.js';
 import { memberOf, type Config, type Member } from './model.js';
@@ -7,6 +7,8 @@ import { multiKeys, type MultiRecord } from './records.js';
 import type { Step } from './step.js';
 
 type Context = Step & { readonly log: Log };
+
+const keepData = 'Keep this one until the server is back';
 
 /**
  * What the sender of a message is, by this server's log. Only a `member` can vote. `newer`: it was admitted after the
@@ -22,13 +24,15 @@ export type Trust = 'member' | 'newer' | 'unadmitted' | 'former';
 export class Identity {
   readonly disk: string;
   /** The ids of the founders. Empty on a disk that a block must admit. */
-  readonly founders: string;
+  founders: string;
   /** Counts the starts on this disk. */
   readonly session: number;
   /** See {@link Member.since}. Undefined while this disk is not admitted. */
   since: number | undefined;
   /** The newest membership that a peer has reported. The log may not have reached it yet. */
   reported: Config | undefined;
+  /** Whether this process has stored blocks or chunks of a peer. */
+  hasFetched = false;
   /** Why peers do not record this disk. */
   readonly refusals = new Map<NodeId, string>();
   readonly #context: Context;
@@ -45,8 +49,10 @@ export class Identity {
     this.since = stored?.since;
     this.#end = stored?.end;
     const wanted = replacement ? '' : founders.map(({ id }) => id).join(' ');
-    // A disk that has never taken part may still become a replacement, or join.
-    this.founders = stored && (stored.since !== undefined || wanted !== '') ? stored.founders : wanted;
+    // A disk that has never taken part follows its options, except that a founding cannot begin with a peer's log.
+    const keepsRole =
+      stored?.since !== undefined || (wanted !== '' && (stored?.founders !== '' || holdsPeersLog(context)));
+    this.founders = stored && keepsRole ? stored.founders : wanted;
   }
 
   recoverPeer({ id, disk }: MultiRecord<'peer'>): void {
@@ -72,10 +78,44 @@ export class Identity {
     return this.since === undefined && this.founders !== '';
   }
 
+  /** See `Machine.hasHistory`. A replacement fetches the log before it is admitted. */
+  get hasHistory(): boolean {
+    return this.since !== undefined || this.hasFetched;
+  }
+
+  /** The newest membership that this server knows of. */
+  get config(): Config {
+    const { config } = this.#context.log.head;
+    return this.reported && this.reported.height > config.height ? this.reported : config;
+  }
+
+  /** See `Machine.clusterView`. */
+  view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
+    const { members } = this.config;
+    const ids = (holds: (member: Member) => boolean): NodeId[] => members.filter(holds).map(({ id }) => id);
+    return {
+      role: this.#role,
+      members: ids(() => true),
+      voters: ids(({ role }) => role === 'voter'),
+      vacant: ids(({ id, disk, since }) => this.founders !== '' && since === 0 && disk === '' && !this.#known.has(id)),
+      admittedBy: [...this.#acquainted],
+    };
+  }
+
   /** This server in a membership, if that includes this disk. */
   selfIn(config: Config): Member | undefined {
     const member = memberOf(config, this.#context.self);
     return member && isOn(member, this) ? member : undefined;
+  }
+
+  /**
+   * Whether it handles a message about the log. A disk that asks to join waits for a leader's answer, so that a
+   * lone disk of another history cannot fill it.
+   */
+  takes({ type }: Message): boolean {
+    if (this.since !== undefined) return true;
+    if (this.isNew || this.#context.options.join) return false;
+    return type !== 'prepare' && type !== 'accept';
   }
 
   trust(from: NodeId, sender: Sender): Trust {
@@ -147,7 +187,7 @@ export class Identity {
       if (memberOf(config, self)) throw new SynodError('disk_lost', this.#lost(from));
       throw new SynodError(
         'removed',
-        `${self} is not a member of the cluster. To add it, start it with \`join\` and an empty data directory`,
+        `${self} is not a member of the cluster. To add it, start it with \`join\` and an empty data directory. ${keepData}`,
       );
     }
     if (config.height > (this.reported?.height ?? 0)) this.reported = config;
@@ -159,6 +199,8 @@ export class Identity {
     const own = this.selfIn(config);
     if (own) {
       if (own.since <= (this.since ?? 0)) return;
+      // It does not know which disks the founder of its name has recorded.
+      if (this.isNew) this.founders = '';
       this.since = own.since;
       return this.#save();
     }
@@ -168,13 +210,19 @@ export class Identity {
     this.#context.send(this.#context.self, { type: 'echo', at: 0 }); // the server stops when this is durable
   }
 
+  get #role(): ClusterView['role'] {
+    if (!this.hasHistory) return this.isNew ? 'empty founder' : 'empty joiner';
+    if (this.config.height === 0 && this.founders === this.#context.self) return 'sole founder';
+    return this.selfIn(this.config)?.role === 'voter' && this.since !== undefined ? 'voter' : 'other';
+  }
+
   #endBy(config: Config): MultiRecord<'identity'>['end'] {
     const { self } = this.#context;
     const next = memberOf(config, self);
     if (next?.since === 0) return { code: 'disk_lost', reason: this.#lost('the cluster') };
     if (!next?.replaces) {
       const advice = 'To add it again, start it with `join` and an empty data directory';
-      return { code: 'removed', reason: `${self} was removed from the cluster. ${advice}` };
+      return { code: 'removed', reason: `${self} was removed from the cluster. ${advice}. ${keepData}` };
     }
     const reason = `${self} was replaced in block ${next.since} by disk ${next.disk} at ${next.address}`;
     return { code: 'replaced', reason: `${reason}: this disk (${this.disk}) is no longer a member` };
@@ -198,4 +246,10 @@ export class Identity {
 /** Whether a member runs on this disk. A founder that no block has named runs on the one that the founders admitted. */
 function isOn(member: Member, { disk, since }: Pick<Sender, 'disk' | 'since'>): boolean {
   return member.disk === disk || (member.disk === '' && member.since === 0 && since === 0);
+}
+
+/** Whether a disk that is not admitted holds blocks from a peer. Those of a restored founder come with the founders' list. */
+function holdsPeersLog({ reader }: Step): boolean {
+  const head = (reader.get(multiKeys.log) as MultiRecord<'log'> | undefined)?.head;
+  return head !== undefined && head.height > 0 && (head.config.height > 0 || head.config.members.length === 0);
 }

@@ -2,7 +2,7 @@ import type { NodeId, Time } from '@synod/kernel';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { Context } from './context.js';
 import { isMajority, isSettled, memberOf, type Batch, type Block, type Config, type Member } from './model.js';
-import type { Body } from './protocol.js';
+import type { Body, Message } from './protocol.js';
 import { Reconfiguration } from './reconfiguration.js';
 
 /** Followers without a batch in a block hear of its commit this much later, unless the next block comes first. */
@@ -89,14 +89,16 @@ export class Leader {
     if (isMajority(this.config.members, (id) => proposal.votes.has(id))) this.#commit(proposal.block);
   }
 
-  acknowledged(from: NodeId, { ballot, round, delayMs }: Body<'ack'>): void {
+  acknowledged(from: NodeId, { ballot, round, delayMs, sender }: Message<'ack'>): void {
     if (!sameBallot(ballot, this.ballot) || round < (this.#followers.get(from)?.round ?? 0)) return;
+    this.reconfiguration.setFit(from, delayMs !== undefined && sender.height >= this.config.height);
     this.#followers.set(from, { at: this.#context.now, round, delayMs });
     this.#answerReads();
   }
 
   linkDown(peer: NodeId): void {
     this.#followers.delete(peer);
+    this.reconfiguration.setFit(peer, false);
   }
 
   /** The head has moved: by this leader's commit, or by a block that a peer had. */

@@ -1,12 +1,14 @@
 import { invariant } from '@synod/kernel';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
-import { advance, firstHead, type Block, type Head } from './model.js';
+import { advance, firstHead, sizeOf, type Block, type Head } from './model.js';
 import type { MultiOptions, Vote } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
 import type { Step } from './step.js';
 
 /** How many of the last blocks stay in memory. */
 const cached = 8;
+/** Sizes are tracked for runs of blocks of about this many bytes. */
+const runBytes = 64 << 10;
 
 /**
  * The committed blocks, and the acceptor for the height after them. A server votes only for that one height, so it
@@ -24,6 +26,10 @@ export class Log {
   readonly #context: Step;
   readonly #recent: (Block | undefined)[] = [];
   readonly #notes = new Map<number, string | undefined>();
+  /** The recent runs of committed blocks, their size together, and the height below them. */
+  readonly #runs: { last: number; bytes: number }[] = [];
+  #bytes = 0;
+  #floor = 0;
   /** `later`: with the next write or flush. `now`: in this step. */
   #write: 'later' | 'now' | undefined;
 
@@ -75,6 +81,21 @@ export class Log {
     this.#recent[block.height % cached] = block;
     this.head = advance(this.head, block);
     this.accepted = undefined;
+    if ((this.#runs.at(-1)?.bytes ?? runBytes) >= runBytes) this.#runs.push({ last: 0, bytes: 0 });
+    const [run, bytes] = [this.#runs.at(-1)!, sizeOf(block)];
+    run.last = block.height;
+    run.bytes += bytes;
+    this.#bytes += bytes;
+  }
+
+  /** The height after which this process has committed at most so many bytes. It never falls. */
+  heightWithin(bytes: number): number {
+    while (this.#bytes > bytes) {
+      const run = this.#runs.shift()!;
+      this.#bytes -= run.bytes;
+      this.#floor = run.last;
+    }
+    return this.#floor;
   }
 
   /** Moves the head to that of an installed snapshot. */

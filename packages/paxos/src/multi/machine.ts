@@ -4,7 +4,7 @@ import { CatchUp } from './catch-up.js';
 import { Context } from './context.js';
 import { Election, type Route } from './election.js';
 import { multiRecordCodec } from './encoding.js';
-import { isMajority, isSettled, memberOf, type Head } from './model.js';
+import { isMajority, isSettled, type Head } from './model.js';
 import type { Body, Message, MultiOptions, MultiProtocol, Sender } from './protocol.js';
 import { multiKeys } from './records.js';
 import { Requests } from './requests.js';
@@ -77,6 +77,14 @@ export class MultiPaxos implements Machine<MultiProtocol> {
 
   get hasGathered(): boolean {
     return this.#election.leader?.hasWork === true && !this.context.identity.end;
+  }
+
+  get hasHistory(): boolean {
+    return this.context.identity.hasHistory;
+  }
+
+  clusterView(): ReturnType<Context['identity']['view']> {
+    return this.context.identity.view();
   }
 
   get wakeAt(): Time | undefined {
@@ -199,7 +207,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
       identity.told(from, message.config);
       return identity.end && this.#requests.settleChanges(message.config, true);
     }
-    if (identity.isNew) return;
+    if (!identity.takes(message)) return;
     const { head } = log;
     this.#hear(from, sender);
     if (log.head !== head) {
@@ -275,9 +283,11 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   }
 
   #acknowledge(to: NodeId, { ballot, round }: Body<'heartbeat'>): void {
-    const { self, linked, log, delayMs } = this.context;
-    const isConnected = isMajority(log.head.config.members, (id) => id === self || linked.has(id));
-    const canLead = isConnected && !this.#election.retired;
+    const { self, linked, log, snapshots, options, delayMs } = this.context;
+    const { config } = log.head;
+    const isConnected = isMajority(config.members, (id) => id === self || linked.has(id));
+    const lacksState = (options.applied?.() ?? Infinity) < Math.max(config.height, snapshots.first - 1);
+    const canLead = isConnected && !this.#election.retired && (this.#election.isVoter || !lacksState);
     this.context.send(to, { type: 'ack', ballot, round, delayMs: canLead ? Math.round(delayMs) : undefined });
   }
 
@@ -306,17 +316,9 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   }
 
   #advanced(): void {
-    const { log, identity, peers, formerDisks } = this.context;
+    const { log, identity } = this.context;
     const { head } = log;
-    if (head.config !== this.#head.config) {
-      for (const { id, disk } of this.#head.config.members) {
-        if (memberOf(head.config, id)?.disk !== disk) formerDisks.add(disk);
-      }
-      // What was heard from one disk must not be taken for its successor's.
-      for (const id of peers.keys()) {
-        if (memberOf(head.config, id)?.since !== memberOf(this.#head.config, id)?.since) peers.delete(id);
-      }
-    }
+    if (head.config !== this.#head.config) this.context.membersChanged(this.#head.config);
     this.#head = head;
     identity.review(head.config, isSettled(head));
     this.#requests.advanced();

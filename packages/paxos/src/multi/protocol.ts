@@ -40,7 +40,7 @@ interface Bodies {
   accepted: { ballot: Ballot; height: number };
   nack: { promised: Ballot };
   heartbeat: { ballot: Ballot; round: number };
-  /** The sender has promised no higher ballot. `delayMs`: how slowly it responds; undefined if it cannot lead. */
+  /** The sender has promised no higher ballot. `delayMs`: how slowly it responds; undefined if it is unfit to lead. */
   ack: { ballot: Ballot; round: number; delayMs: number | undefined };
   /** The leader has stepped down and asks the recipient to prepare at once. */
   takeover: { ballot: Ballot };
@@ -106,6 +106,8 @@ export interface Tuning {
   readonly blockBytes: number;
   /** How many blocks before a snapshot are kept, so that a server which is slightly behind does not need it. */
   readonly keptBlocks: number;
+  /** For a peer that is further behind, the log is kept up to this size or twice that of the snapshot. Default 64 MiB. */
+  readonly keptBytes?: number;
 }
 
 export const defaultTuning: Tuning = { heartbeatMs: 100, electionMs: 600, blockBytes: 2 << 20, keptBlocks: 16 };
@@ -121,5 +123,7 @@ export interface MultiOptions {
   readonly random: Random;
   /** Unix time in milliseconds. It is only stamped on blocks; no decision depends on it. */
   readonly wallClock: () => number;
+  /** The last block that the application's state includes. A server gets its vote only when that has caught up. */
+  readonly applied?: (() => number) | undefined;
   readonly tuning?: Partial<Tuning> | undefined;
 }

@@ -5,6 +5,9 @@ import type { Context } from './context.js';
 import { isMajority, memberOf, type Member } from './model.js';
 import type { Body, Message } from './protocol.js';
 
+/** The bound of `Reconfiguration.#refusals`. */
+const maxRefusals = 1_000;
+
 /** A leader's decisions about the membership: requested changes, servers that ask to join, and their promotion. */
 export class Reconfiguration {
   /** The height that was committed one to two ticks ago. A server that has reached it has caught up. */
@@ -16,6 +19,8 @@ export class Reconfiguration {
   readonly #since: Time;
   /** A copy of a refused request may arrive later, and must be refused too. */
   readonly #refusals = new Map<string, SynodError>();
+  /** The members whose last acknowledgement said that their state includes the current membership's block. */
+  readonly #fit = new Set<NodeId>();
   #requests: { readonly from: NodeId; readonly message: Body<'change'> }[] = [];
   #join: Join | undefined;
   #promotion: NodeId | undefined;
@@ -46,12 +51,17 @@ export class Reconfiguration {
     else this.#join = { type: 'join', id, address, disk, learner };
   }
 
+  setFit(id: NodeId, isFit: boolean): void {
+    if (isFit) this.#fit.add(id);
+    else this.#fit.delete(id);
+  }
+
   tick(): void {
     const { log, peers } = this.#context;
     this.recentHeight = this.#heightAtTick;
     this.#heightAtTick = log.head.height;
     this.#promotion = log.head.config.members.find(({ id, role, since }) => {
-      if (role !== 'joining' || !this.#context.isLive(id)) return false;
+      if (role !== 'joining' || !this.#fit.has(id) || !this.#context.isLive(id)) return false;
       return peers.get(id)!.height >= Math.max(since, this.recentHeight);
     })?.id;
   }
@@ -81,6 +91,11 @@ export class Reconfiguration {
     const { config, height } = context.log.head;
     const key = `${id} ${origin}`;
     let outcome = this.#refusals.get(key) ?? membersAfter(config, change, height + 1);
+    if (change.type === 'replace' && Array.isArray(outcome)) {
+      // A founder that has moved keeps its disk, which no block may have named yet.
+      const members = this.#withFounderDisks(config.members);
+      outcome = membersAfter({ ...config, members }, change, height + 1) ?? members;
+    }
     if (!(outcome instanceof SynodError)) {
       // A replacement cannot connect before it is admitted.
       const isLive = (server: NodeId): boolean =>
@@ -92,6 +107,7 @@ export class Reconfiguration {
       outcome = new SynodError('no_quorum', reason);
     }
     this.#refusals.set(key, outcome);
+    if (this.#refusals.size > maxRefusals) this.#refusals.delete(this.#refusals.keys().next().value!);
     const { code, message: reason } = outcome;
     this.declined.push({ to: from, message: { type: 'declined', origin, id, ballot: this.#ballot, code, reason } });
     return undefined;

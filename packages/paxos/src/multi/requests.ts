@@ -34,10 +34,13 @@ export class Requests {
   /** The route over which all that is pending was sent, and when an append last made progress. */
   #route: Route | undefined;
   #progressAt: Time = 0;
+  /** The admission of this disk under which the pending appends were sent. */
+  #since: number | undefined;
 
   constructor(context: Context, election: Election) {
     this.#context = context;
     this.#election = election;
+    this.#since = context.identity.since;
     this.#lastId = Math.floor(context.options.random() * 2 ** 48);
   }
 
@@ -125,6 +128,7 @@ export class Requests {
 
   /** Sends everything again if the leader has changed. */
   review(): void {
+    this.#checkAdmission();
     if (this.route === this.#route) return;
     this.#route = this.route;
     this.#syncs = this.#syncs.filter(({ isLocal }) => isLocal);
@@ -141,8 +145,19 @@ export class Requests {
     for (const at of this.#appends.keys()) this.#sendAppend(at);
   }
 
+  /** If this disk is admitted a second time, the log forgets its batches, and would take one again. */
+  #checkAdmission(): void {
+    const { self, identity } = this.#context;
+    if (identity.since === this.#since) return;
+    for (const { operation } of this.#since === undefined ? [] : this.#appends.splice(0)) {
+      const message = `${self} was admitted again before it learned of the commit; the outcome is unknown`;
+      this.#context.fail(operation, new SynodError('unavailable', message, { definite: false }));
+    }
+    this.#since = identity.since;
+  }
+
   #sendAppend(at: number): void {
-    const { since } = this.#context.identity;
+    const since = this.#since;
     const previous = this.#appends[at - 1]?.batch.sequence ?? 0;
     if (since !== undefined) this.#toLeader({ type: 'forward', batch: this.#appends[at]!.batch, since, previous });
   }

@@ -9,6 +9,7 @@ type Context = Step & { readonly log: Log };
 
 /** How many blocks or chunks one tick deletes. */
 const sweptPerTick = 2_000;
+const defaultKeptBytes = 64 << 20;
 
 /** A snapshot that is being taken or received. */
 export class Draft {
@@ -123,14 +124,16 @@ export class Snapshots {
     this.#save();
   }
 
-  /** Gives up the blocks before the snapshot, except those that a live peer still needs. */
+  /** Gives up the blocks before the snapshot, except those that a live peer still needs, within a bound. */
   #trim(): void {
     const context = this.#context;
+    const { keptBytes = defaultKeptBytes } = context.tuning;
+    const floor = context.log.heightWithin(Math.max(keptBytes, 2 * (this.current?.bytes ?? 0)));
     let last = (this.current?.head.height ?? 0) - context.tuning.keptBlocks;
     if (last < this.first) return;
     for (const [id, { height, offered }] of context.peers) {
       const has = Math.max(height, offered);
-      if (context.isLive(id) && has >= this.first - 1) last = Math.min(last, has);
+      if (context.isLive(id) && has >= this.first - 1) last = Math.min(last, Math.max(has, floor));
     }
     if (last < this.first) return;
     const from = this.first;

@@ -137,6 +137,8 @@ export class DiskRegistration {
       this.#superseded.add(known);
       effects.put(registerKeys.superseded(known), { kind: 'peer', identity: known });
     }
+    // The disk that knew this one under that name may have been another, which never introduced itself.
+    if (known === undefined && this.#knownTo.has(from)) this.#renewed.add(from);
     if (known === undefined || known === replaces) this.learn(from, identity, effects);
     effects.to(from, { type: 'acquainted', identity: this.#peers.get(from)! });
   }

@@ -1,4 +1,5 @@
-import { SynodError, type Admission, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { quorumSize, SynodError } from '@synod/kernel';
+import type { Admission, ClusterView, Effects, NodeId, OperationId, Time } from '@synod/kernel';
 import { DiskRegistration } from './disk-registration.js';
 import { copiesNeeded } from './copies-needed.js';
 import { Configuration, initialConfigId, type ConfigId, type Replacement } from './configuration.js';
@@ -110,6 +111,23 @@ export class Membership {
     return { identity: this.#identity, by: this.registration.knownTo };
   }
 
+  /** See `Machine.hasHistory`. Replica sets need not overlap, so a founder must be known to a majority of all nodes. */
+  get hasHistory(): boolean {
+    if (this.#configuration.replacements.length > 0) return true;
+    if (this.#state !== 'member') return this.#state === 'lost' && this.#registers.size > 0;
+    const needed = this.#registers.size > 0 ? quorumSize(this.#others.length + 1) - 1 : this.#others.length;
+    return this.registration.knownTo.length >= needed;
+  }
+
+  /** See `Machine.clusterView`. */
+  view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
+    const members = [this.#self, ...this.#others];
+    const empty = this.#state === 'waiting' ? 'empty joiner' : 'empty founder';
+    const role = !this.hasHistory && this.#registers.size === 0 ? empty : this.#state === 'member' ? 'voter' : 'other';
+    const vacant = this.#others.filter((node) => this.diskOf(node) === undefined);
+    return { role, members, voters: members, vacant, admittedBy: this.registration.knownTo };
+  }
+
   /** Whether the disk of a peer must be refused for good. */
   isSuperseded(peer: NodeId, identity: Incarnation): boolean {
     return !this.#configuration.of(peer) && this.registration.hasSuperseded(peer, identity);
@@ -215,6 +233,9 @@ export class Membership {
 
   /** Returns whether quorums are of other disks now. */
   configured(from: NodeId, { replacements }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
+    // A founder follows only peers that have recorded it, so that an old disk cannot draw it into another history.
+    const isStranger = this.#state === 'member' && !this.hasHistory && !this.registration.isKnownTo([from]);
+    if (isStranger && !replacements.some(({ node }) => node === this.#self)) return false;
     const isNews = this.#take(replacements, effects);
     if (this.#configuration.exceeds(replacements)) this.#replacements.tell(from, effects);
     return isNews;
@@ -336,6 +357,6 @@ export class Membership {
 function replaced({ node, disk, address }: Replacement, former: Incarnation): SynodError {
   return new SynodError(
     'replaced',
-    `${node} was replaced by disk ${disk} at ${address}: disk ${former} is no longer a member and can be deleted`,
+    `${node} was replaced by disk ${disk} at ${address}: disk ${former} is no longer a member`,
   );
 }

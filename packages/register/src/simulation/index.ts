@@ -5,3 +5,4 @@
  * @packageDocumentation
  */
 export { registerSystem, type RegisterOperation } from './register-system.js';
+export { registerLifecycle } from './register-lifecycle.js';

@@ -55,6 +55,13 @@ export class Neighbourhood {
         return admission && { ...admission, by: admission.by.flatMap((node) => [node, sparePlace(node)]) };
       },
       isSuperseded: (place, identity) => machine.isSuperseded?.(nodeAt(place), identity) ?? false,
+      get hasHistory() {
+        return machine.hasHistory ?? false;
+      },
+      clusterView: () => {
+        const view = machine.clusterView!();
+        return { ...view, admittedBy: view.admittedBy.map((node) => this.#placeOf(node)) };
+      },
       step: (input, now) => this.#step(machine, input, now),
     };
   }

@@ -179,7 +179,8 @@ describe('a sync', () => {
   });
 
   test('fails if the state claims more blocks than the log has', () => {
-    const { s } = setUp({ after: 5 });
+    const { s } = setUp();
+    restart(s, { after: 5 });
     const read = sync(s);
     answerSync(s, 0);
     expect(read.error).toMatchObject({ code: 'config' });
@@ -250,7 +251,8 @@ describe('a snapshot', () => {
   });
 
   test('is not taken of a state that is ahead of the log', () => {
-    const { s } = setUp({ snapshotEvery: 1, after: 2 });
+    const { s } = setUp();
+    restart(s, { snapshotEvery: 1, after: 2 });
     commit(s, 'a');
     expect(s.replica.status().snapshot).toBeUndefined();
     commit(s, 'b');

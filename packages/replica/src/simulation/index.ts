@@ -5,3 +5,4 @@
  * @packageDocumentation
  */
 export { replicaSystem, type ReplicaOperation } from './replica-system.js';
+export { replicaLifecycle } from './replica-lifecycle.js';

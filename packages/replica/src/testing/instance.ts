@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types';
 import type { FullPosition } from '../options.js';
-import { restoreFrom } from '../replica-node.js';
+import { restoreFrom } from '../restore-from.js';
 import { iteratorOf } from '../snapshot-writer.js';
 import { messageOf } from '../thrown.js';
 import { contentsOf, type Observation } from './contents.js';

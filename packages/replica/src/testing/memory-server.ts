@@ -1,6 +1,7 @@
 import { MemoryStorage, NodeLoop, SynodError, type MemoryNetwork } from '@synod/kernel';
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
-import { ReplicaNode, restoreFrom, type ReplicaNodeOptions } from '../replica-node.js';
+import { ReplicaNode, type ReplicaNodeOptions } from '../replica-node.js';
+import { restoreFrom } from '../restore-from.js';
 import { Replica } from '../replica.js';
 import type { ReplicaOptions } from '../options.js';
 import { sleep } from '../sleep.js';

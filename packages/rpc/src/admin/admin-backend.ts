@@ -43,6 +43,8 @@ export interface StoreDescription {
   readonly fingerprint: string;
   /** A backup is complete if it has the stores of a majority of each of these. Empty if this store is enough. */
   readonly replicaSets: { readonly servers: NodeId[] }[];
+  /** As in `NodeStatus`. */
+  readonly founding?: string | undefined;
 }
 
 /** Who takes a server's place. */

@@ -46,6 +46,8 @@ export interface NodeStatus {
   readonly peers: readonly PeerState[];
   /** The highest link version that all members speak; undefined while a link is down. */
   readonly commonVersion?: number | undefined;
+  /** The disks that name the founding of its cluster, separated by spaces. Servers of one history have one in common. */
+  readonly founding?: string | undefined;
 }
 
 export interface ServerAddress {

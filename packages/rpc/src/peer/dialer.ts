@@ -10,7 +10,7 @@ import type { ErrorCode } from '@synod/kernel';
 import { resolveAgain, resolveEveryMs } from '../connection/resolve-again.js';
 import { peerLink } from '../encoding/link-frames.js';
 import { codeIn } from '../errors/wire-errors.js';
-import type { Heartbeat, Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
+import type { Heartbeat, Hello, LinkRequest, LinkResponse, Welcome } from '../gen/synod/peer/v1/peer.js';
 import { writeFast } from '../stream/fast-path.js';
 import type { TlsCredentials } from '../tls/tls-credentials.js';
 import { pack, packNumber, type Packed } from './framing.js';
@@ -40,7 +40,9 @@ interface Attempt {
   readonly resolving: NodeJS.Timeout;
   readonly since: number;
   /** Of the peer, once it said welcome, and since when. */
-  welcome: { readonly incarnation: bigint; readonly at: number } | undefined;
+  welcome: (Welcome & { readonly at: number }) | undefined;
+  /** This node's history has changed since the hello, and the peer has yet to hear of it. */
+  isOutdated?: boolean;
   /** Bytes handed to the stream and not yet to the network. */
   queued: number;
   /** The highest number that the peer was told on this stream. */
@@ -183,6 +185,15 @@ export class Dialer {
     this.#write(attempt, { request: { content: { $case: 'heartbeat', value } }, bytes: 0 });
   }
 
+  /** Sends this node's history again, as soon as the peer has asked for that. */
+  restate(): void {
+    const attempt = this.#attempt;
+    if (!attempt) return;
+    attempt.isOutdated = !attempt.welcome;
+    const value = attempt.welcome?.followsHistory && this.#hello().history;
+    if (value) this.#write(attempt, { request: { content: { $case: 'history', value } }, bytes: 0 });
+  }
+
   #write(attempt: Attempt, { request, bytes }: Packed): void {
     attempt.queued += bytes;
     attempt.stream.write(request, () => (attempt.queued -= bytes));
@@ -235,7 +246,8 @@ export class Dialer {
     this.#failure = undefined;
     this.#timeouts = 0;
     writeFast(attempt.stream, peerLink.requestSerialize);
-    attempt.welcome = { incarnation: content.value.incarnation, at: performance.now() };
+    attempt.welcome = { ...content.value, at: performance.now() };
+    if (attempt.isOutdated) this.restate();
     this.#tried();
     this.#events.changed();
   }

@@ -59,7 +59,7 @@ export function diskStateIn({ disk, incarnation, recovered, earlier, identity, a
 }
 
 /** Why the two nodes can not work together, in one sentence; undefined if they can. */
-export function whyNot(hello: Hello, own: LinkIdentity): string | undefined {
+export function whyNot(hello: Hello, own: LinkIdentity, comparesGenerations = true): string | undefined {
   const { self, cluster, fingerprint } = own;
   if (agreedVersion(hello, own.versions) === undefined) {
     const [ours, theirs] = [own.versions ?? linkVersions, versionsIn(hello)].map(showVersions);
@@ -68,6 +68,7 @@ export function whyNot(hello: Hello, own: LinkIdentity): string | undefined {
   if (hello.cluster !== cluster) return `${self} belongs to cluster '${cluster}', not to '${hello.cluster}'`;
   if (hello.to !== self) return `this is ${self}, not '${hello.to}'`;
   const { fingerprint: theirs, generation } = splitGeneration(hello.fingerprint);
+  if (theirs === fingerprint && !comparesGenerations) return undefined;
   if (theirs === fingerprint) return (own.generation ?? new Generation()).validate(self, hello.from, generation);
   const explanation = own.explainFingerprint?.(theirs, hello.from);
   return explanation ?? `${self} runs with a different configuration than ${hello.from}`;

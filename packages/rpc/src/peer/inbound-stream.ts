@@ -2,7 +2,7 @@ import { Metadata, status, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { MessageCodec } from '../encoding/message-codec.js';
 import { toStatus, type StatusWithMetadata } from '../errors/wire-errors.js';
-import type { Heartbeat, Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
+import type { Heartbeat, Hello, History, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import { Reassembly } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
 
@@ -13,6 +13,7 @@ export interface Receiver {
   /** One message, in order. A `SynodError` thrown here ends the stream. */
   message(bytes: Uint8Array): void;
   heartbeat?(heartbeat: Heartbeat): void;
+  history?(history: History): void;
   /** Called once, at the end. `error`: the peer sent what can not be read. */
   ended(error: SynodError | undefined): void;
 }
@@ -44,8 +45,8 @@ export class InboundStream {
     if (!this.#ended) this.#receiver = this.#greet(this, hello);
   }
 
-  welcome(incarnation: bigint): void {
-    this.#call.write({ content: { $case: 'welcome', value: { incarnation } } });
+  welcome(incarnation: bigint, followsHistory?: boolean): void {
+    this.#call.write({ content: { $case: 'welcome', value: { incarnation, followsHistory } } });
   }
 
   /** What the peer sends waits, and what it has no room for is not sent. */
@@ -92,6 +93,7 @@ export class InboundStream {
       return;
     }
     if (content?.$case === 'heartbeat') return receiver.heartbeat?.(content.value);
+    if (content?.$case === 'history') return receiver.history?.(content.value);
     if (content?.$case === 'fragment') {
       const message = this.#reassembly.take(content.value);
       if (message === undefined) return;

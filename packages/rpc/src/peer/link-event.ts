@@ -10,6 +10,8 @@ export interface LinkEvent {
     | 'link-unreachable'
     /** The two nodes do not belong together. Told once per reason. */
     | 'link-refused'
+    /** The peer belongs to another founding of the cluster. Reported once while that lasts. */
+    | 'link-other-history'
     /** A second process under the name of a running peer was refused. */
     | 'link-duplicate'
     /** The peer sent what can not be read; its stream is closed. */

@@ -1,5 +1,6 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { MissingPeer, PeerState } from './link-event.js';
+import type { LinkHistories } from './link-histories.js';
 import type { LinkLog } from './link-log.js';
 import { linkVersions } from './link-versions.js';
 import type { PeerLink } from './peer-link.js';
@@ -9,6 +10,7 @@ import type { PeerLinksOptions } from './peer-links-options.js';
 interface Links {
   readonly links: ReadonlyMap<NodeId, PeerLink>;
   readonly log: LinkLog;
+  readonly histories?: Pick<LinkHistories, 'gate' | 'others'>;
   readonly isGuest: (link: PeerLink) => boolean;
   readonly allows: (peer: NodeId) => boolean;
   /** An injected fault: nothing is sent to this peer. */
@@ -48,6 +50,12 @@ export class LinkHealth {
   get commonVersion(): number | undefined {
     const versions = this.#listed().map(({ version }) => version ?? 0);
     return Math.min((this.#options.versions ?? linkVersions).max, ...versions) || undefined;
+  }
+
+  /** This node's founding, as `NodeStatus` has it, and the peers of other histories that it has met in the last seconds. */
+  get history(): { readonly founding: string | undefined; readonly others: readonly NodeId[] } {
+    const { gate, others = [] } = this.#of.histories ?? {};
+    return { founding: gate?.claim.founding.join(' ') || undefined, others };
   }
 
   /** Lets the peers know whether this node takes part in its protocol. Until then they do not count it. */

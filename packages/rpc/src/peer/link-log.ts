@@ -54,6 +54,12 @@ export class LinkLog {
     this.#report({ level: 'error', kind: 'link-refused', peer, message, address, reason });
   }
 
+  otherHistory(peer: NodeId, reason: string): void {
+    const advice = 'Stop the servers of the unwanted one, and keep their data directories';
+    const message = `${peer} and this server do not share a history (${reason}). ${advice}`;
+    this.#report({ level: 'error', kind: 'link-other-history', peer, message, reason });
+  }
+
   duplicate(peer: NodeId, address: string): void {
     const message = `refused a second process that claims to be ${peer}: ${peer} is running at ${address}`;
     this.#report({ level: 'error', kind: 'link-duplicate', peer, message, address });

@@ -216,6 +216,10 @@ export class PeerLink {
     if (this.beats) this.#dialer.beat({ hears: this.liveness.isHeard, serving });
   }
 
+  restate(): void {
+    this.#dialer.restate();
+  }
+
   announce(number: number): void {
     this.#dialer.announce(number);
   }

@@ -25,12 +25,14 @@ import {
   type DiskIdentity,
   type LinkIdentity,
 } from './handshake.js';
-import { decodeFrom, InboundStream, type Receiver } from './inbound-stream.js';
+import { InboundStream, type Receiver } from './inbound-stream.js';
 import type { MissingPeer } from './link-event.js';
 import { LinkHealth } from './link-health.js';
+import { LinkHistories } from './link-histories.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
 import { LinkLog } from './link-log.js';
 import { LinkMembers, supersededBy, type LinkMember } from './link-members.js';
+import { receiverOf } from './link-receiver.js';
 import { agreedVersion } from './link-versions.js';
 import { Outbox } from './outbox.js';
 import { closedForNow, PeerLink } from './peer-link.js';
@@ -56,6 +58,7 @@ export class PeerLinks<M> implements Transport<M> {
   readonly #limits: Required<LinkLimits>;
   readonly #outbox: Outbox<M>;
   readonly #log: LinkLog;
+  readonly #histories: LinkHistories;
   readonly #replaced: (reason: string) => void;
   readonly #security: PeerTlsOptions;
   readonly #members = new LinkMembers();
@@ -79,6 +82,7 @@ export class PeerLinks<M> implements Transport<M> {
     this.#codec = codec;
     this.#limits = { ...defaultLinkLimits, ...limits };
     this.#log = new LinkLog(report);
+    this.#histories = new LinkHistories(this.#log);
     this.#replaced = replaced ?? (() => {});
     const others = [...peers].filter(([peer]) => peer !== own.self);
     this.#links = new Map(others.map(([peer, address]) => [peer, this.#link(peer, address)]));
@@ -87,6 +91,7 @@ export class PeerLinks<M> implements Transport<M> {
     this.health = new LinkHealth(options, {
       links: this.#links,
       log: this.#log,
+      histories: this.#histories,
       isGuest: (link) => this.#guests.has(link),
       allows: (peer) => this.#allows(peer),
       drops: (peer) => this.#outbox.dropTo.has(peer),
@@ -105,6 +110,7 @@ export class PeerLinks<M> implements Transport<M> {
   start(events: TransportEvents<M>): void {
     invariant(this.#events === undefined, 'a transport starts once');
     this.#events = events;
+    this.#histories.gate = events.history;
     this.health.start(this.#limits.heartbeatMs);
     this.#keepLinks();
   }
@@ -115,6 +121,12 @@ export class PeerLinks<M> implements Transport<M> {
 
   announce(number: number): void {
     this.#outbox.announce(number);
+  }
+
+  restate(): void {
+    const { generation } = this.#own;
+    if (generation) generation.id ??= this.#histories.gate?.claim.generation;
+    for (const link of this.#links.values()) link.restate();
   }
 
   hold(held: boolean): void {
@@ -231,7 +243,8 @@ export class PeerLinks<M> implements Transport<M> {
   #link(peer: NodeId, address: string): PeerLink {
     const hello = (): Hello => {
       const ownAddress = this.#dynamic?.address() ?? this.#members.addressOf(this.#own.self);
-      return helloTo(peer, this.#own, this.#started().standing, this.#disk, ownAddress);
+      const hello = helloTo(peer, this.#own, this.#started().standing, this.#disk, ownAddress);
+      return { ...hello, history: this.#histories.own };
     };
     const dialer = new Dialer(address, hello, this.#limits, {
       credentials: credentialsFor(peer, this.#security),
@@ -280,7 +293,7 @@ export class PeerLinks<M> implements Transport<M> {
   #greet(stream: InboundStream, hello: Hello): Receiver | undefined {
     const { self } = this.#own;
     const refuse = (code: status, reason: string) => void stream.end(code, reason);
-    const problem = whyNot(hello, this.#own);
+    const problem = whyNot(hello, this.#own, hello.history === undefined);
     if (problem !== undefined) return refuse(status.FAILED_PRECONDITION, problem);
     const known = this.#links.get(hello.from);
     const hasAddress = this.#dynamic !== undefined && isDialable(hello.address);
@@ -288,6 +301,9 @@ export class PeerLinks<M> implements Transport<M> {
       return refuse(status.FAILED_PRECONDITION, `${self} knows no node '${hello.from}'`);
     }
     if (!this.#keeps(hello.from)) return refuse(status.UNAVAILABLE, closedForNow);
+    // First, because what this node knows of replacements and processes says nothing about another history's.
+    const conflict = this.#histories.judge(hello);
+    if (conflict !== undefined) return refuse(status.FAILED_PRECONDITION, conflict);
     if (!known && this.#guests.size >= this.#limits.guests) {
       return refuse(status.UNAVAILABLE, `${self} has too many links to non-members (limit ${this.#limits.guests})`);
     }
@@ -309,7 +325,8 @@ export class PeerLinks<M> implements Transport<M> {
     const events = this.#started();
     const lacks = events.greet(link.peer, diskStateIn(hello));
     if (lacks !== undefined) return void stream.refuse(new SynodError('disk_cut', lacks));
-    stream.welcome(events.standing.incarnation);
+    this.#histories.accept(hello);
+    stream.welcome(events.standing.incarnation, events.history && true);
     // Only over a link does a node that is new here hear where its peers are: it must be able to answer one that moved.
     if (isSuccessor && (hasAddress || !this.#dynamic)) link.dialAt(hello.address);
     if (hasAddress) link.claim(hello.address);
@@ -320,33 +337,14 @@ export class PeerLinks<M> implements Transport<M> {
       this.#guests.add(link);
     }
     if (this.#held) link.hold(true);
-    return {
-      heard: (number) => {
-        if (this.#dropFrom.has(link.peer)) return;
-        link.liveness.heard();
-        events.heard(link.peer, number);
-      },
-      heartbeat: (heartbeat) => {
-        if (!this.#dropFrom.has(link.peer)) link.liveness.heard(heartbeat);
-      },
-      message: (bytes) => this.#deliver(link.peer, bytes),
-      ended: (error) => {
-        if (error) this.#log.failed(link.peer, error);
-        link.lost(stream);
-        this.#guests.review(link);
-      },
-    };
+    const parts = { codec: this.#codec, log: this.#log, histories: this.#histories, guests: this.#guests };
+    return receiverOf({ ...parts, link, stream, hello, events, isDropped: () => this.#dropFrom.has(link.peer) });
   }
 
   #refuseDuplicate(stream: InboundStream, { peer, address }: PeerLink): void {
     const reason = `${peer} is already running at ${address}: a second process cannot use its name, or a copy of its data`;
     this.#log.duplicate(peer, address);
     stream.refuse(new SynodError('replaced', reason));
-  }
-
-  #deliver(from: NodeId, bytes: Uint8Array): void {
-    if (this.#dropFrom.has(from)) return;
-    this.#events?.deliver(from, decodeFrom(from, bytes, this.#codec));
   }
 
   #changed(link: PeerLink, up: boolean): void {
@@ -358,6 +356,7 @@ export class PeerLinks<M> implements Transport<M> {
 
   #refused({ peer, address }: PeerLink, reason: string, code: ErrorCode | undefined): void {
     this.#log.refused(peer, address, reason);
+    this.#histories.noteRefusal(peer, reason);
     this.#own.generation?.refused(reason);
     if (code === 'disk_cut') this.#events?.refused(reason);
     if (code === 'replaced') this.#replaced(reason);

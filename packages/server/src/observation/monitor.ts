@@ -14,6 +14,8 @@ type Monitored = Pick<Application<ServedProtocol>, 'ready' | 'progress'> & {
 /** A server's status, with all that its application reports. */
 export interface Observation extends NodeStatus {
   readonly progress: Progress;
+  /** How many servers of other histories it has met in the last seconds. */
+  readonly otherHistoryPeers?: number;
 }
 
 /** Judges whether a server is ready, from its application and its links. It sends and writes nothing. */
@@ -39,11 +41,13 @@ export class Monitor {
       timer = setTimeout(resolve, answerMs, { hasMajority: false, problem });
     });
     const progress = await Promise.race([this.#asking, late]).finally(() => clearTimeout(timer));
-    const { states: peers, commonVersion } = this.#links;
+    const { states: peers, commonVersion, history } = this.#links;
     const responding = 1 + peers.filter(({ problem }) => problem === undefined).length;
     const { hasMajority = responding >= quorumSize(1 + peers.length), height, lag, leader } = progress;
     const problem = progress.problem ?? (hasMajority ? undefined : 'no majority');
-    return { problem, hasMajority, height, lag, leader: leader?.id, peers, commonVersion, progress };
+    const [founding, otherHistoryPeers] = [history?.founding, history?.others.length];
+    const status = { problem, hasMajority, height, lag, leader: leader?.id, peers, commonVersion, founding };
+    return { ...status, progress, otherHistoryPeers };
   }
 
   async #ask(): Promise<Progress> {

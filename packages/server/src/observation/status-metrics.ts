@@ -7,7 +7,7 @@ type Value = number | boolean | undefined;
 
 /** A server's status as metrics. What does not apply to its application is left out. */
 export function statusMetrics(self: NodeId, observation: Observation): MetricFamily[] {
-  const { problem, hasMajority, peers, commonVersion, progress } = observation;
+  const { problem, hasMajority, peers, commonVersion, progress, founding, otherHistoryPeers } = observation;
   const { height, lag, rounds, leader, members = {}, snapshots } = progress;
   const one = (value: Value, labels = {}): MetricFamily['values'] =>
     value === undefined ? [] : [{ labels, value: Number(value) }];
@@ -26,6 +26,16 @@ export function statusMetrics(self: NodeId, observation: Observation): MetricFam
     ['snapshots_total', 'Snapshots that this server has stored', one(snapshots?.count)],
     ['snapshot_height', 'The height of the last snapshot', one(snapshots?.height)],
     ['snapshot_bytes', 'The size of the last snapshot', one(snapshots?.bytes)],
+    [
+      'founding',
+      'The id of the founding that this server belongs to',
+      one(founding ? 1 : undefined, { id: founding?.split(' ')[0] }),
+    ],
+    [
+      'other_history_peers',
+      'Servers of another history of this cluster that were met in the last 5 s',
+      one(otherHistoryPeers),
+    ],
     ['link_up', 'Whether the link to a peer is up', byPeer(({ version }) => version !== undefined)],
     ['peer_responding', 'Whether a peer takes part and responds', byPeer((state) => state.problem === undefined)],
     ['link_version', 'The link version agreed with a peer', byPeer(({ version }) => version)],

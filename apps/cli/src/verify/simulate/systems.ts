@@ -1,8 +1,8 @@
 import { quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
-import { ledgerSystem } from '@synod/ledger/simulation';
-import { registerSystem } from '@synod/register/simulation';
-import { replicaSystem } from '@synod/replica/simulation';
+import { ledgerLifecycle, ledgerSystem } from '@synod/ledger/simulation';
+import { registerLifecycle, registerSystem } from '@synod/register/simulation';
+import { replicaLifecycle, replicaSystem } from '@synod/replica/simulation';
 import type { System } from '@synod/simulator';
 
 /** What can be simulated, by name. */
@@ -10,6 +10,9 @@ export const systems: Readonly<Record<string, System>> = {
   register: registerSystem,
   ledger: ledgerSystem,
   replica: replicaSystem,
+  'register-lifecycle': registerLifecycle,
+  'ledger-lifecycle': ledgerLifecycle,
+  'replica-lifecycle': replicaLifecycle,
 };
 
 /** Throws `SynodError` `invalid_argument` if there is none of that name. */

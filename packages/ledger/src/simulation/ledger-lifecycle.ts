@@ -1,0 +1,97 @@
+import { quorumSize, type NodeId } from '@synod/kernel';
+import { paxosKeys } from '@synod/paxos';
+import { lifecycleSystem, type System } from '@synod/simulator';
+import { ledgerRecordCodec, type LedgerRecord } from '../encoding/records.js';
+import { ledgerMachine } from '../machine.js';
+import type { LedgerProtocol } from '../protocol.js';
+import { ledgerSystem } from './ledger-system.js';
+import { genesis } from './simulated-bank.js';
+
+type Records = ReadonlyMap<string, Uint8Array>;
+
+/** The kinds of records that a restore writes. */
+const restoredKinds: readonly LedgerRecord['kind'][] = ['block', 'head', 'owner', 'account', 'balances'];
+
+/** A ledger under an operator who errs. A word is the id of a committed transfer. */
+export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
+  name: ledgerSystem.name,
+  subjectOf: (message) => ledgerSystem.subjectOf(message),
+  isDynamic: false,
+  create({ nodes, simulation, holds }) {
+    const accounts = nodes.map((id) => ({ id, home: id, initial: 10_000n }));
+    let reads = 0;
+    const report = (node: NodeId, record: LedgerRecord | undefined): void => {
+      if (record?.kind !== 'block') return;
+      const { height, entries } = record.block;
+      entries.forEach(({ value }, at) => holds(node, value.id, `${height}.${at}`));
+    };
+    const commit = (from: NodeId, id: string, done: () => void): void => {
+      const transfer = { id, from, to: nodes.find((node) => node !== from)!, amount: 1n };
+      const command = {
+        type: 'transfer',
+        transfer,
+        short: 'reject',
+        durability: 'committed',
+        gather: undefined,
+      } as const;
+      simulation.invoke(from, command, (result) => result.type === 'outcome' && result.outcome.committed && done());
+    };
+    return {
+      define(self, { role }, random) {
+        if (!simulation.disk(self).damaged) for (const record of all(simulation.durable(self))) report(self, record);
+        return ledgerMachine({ self, members: nodes, accounts, genesis, random, replacement: role === 'replacement' });
+      },
+      observer: (node) => ({ stepped: (_input, { persist }) => persist.forEach(({ value }) => report(node, value)) }),
+      write: commit,
+      // A server that has committed a block holds all earlier ones.
+      read: (node, _word, done) => commit(node, `r${++reads}`, done),
+      replace(by, server) {
+        const identity = stored(simulation.durable(server), paxosKeys.identity, 'identity');
+        if (identity?.standing !== 'replacement') return;
+        simulation.invoke(by, { type: 'replace', change: { server, disk: identity.identity, address: server } });
+      },
+      restore(records) {
+        // A restore would rewrite the chain to leave its replacements out.
+        if (all(records).some(({ kind }) => kind === 'member' || kind === 'missing')) return undefined;
+        return new Map([...records].filter(([key]) => restoredKinds.includes(decode(records, key)?.kind ?? 'round')));
+      },
+      wordsIn: (records) =>
+        all(records).flatMap((record) =>
+          record.kind === 'block' ? record.block.entries.map(({ value }) => value.id) : [],
+        ),
+      serverAmong(disks) {
+        const present = [...disks.keys()].filter((id) => isPresent(id, disks));
+        return present.length >= quorumSize(nodes.length) ? present[0] : undefined;
+      },
+    };
+  },
+});
+
+/** Whether a disk takes part, and the others know of no other one under its name. */
+function isPresent(id: NodeId, disks: ReadonlyMap<NodeId, Records>): boolean {
+  const own = stored(disks.get(id)!, paxosKeys.identity, 'identity');
+  return [...disks.values()].every((records) => {
+    const change = stored(records, paxosKeys.accepted, 'accepted')?.block.change;
+    const known =
+      stored(records, paxosKeys.member(id), 'member')?.disk ?? stored(records, paxosKeys.peer(id), 'peer')?.identity;
+    return own?.standing === 'established' && change?.server !== id && (known ?? own.identity) === own.identity;
+  });
+}
+
+function stored<K extends LedgerRecord['kind']>(
+  records: Records,
+  key: string,
+  kind: K,
+): Extract<LedgerRecord, { kind: K }> | undefined {
+  const record = decode(records, key);
+  return record?.kind === kind ? (record as Extract<LedgerRecord, { kind: K }>) : undefined;
+}
+
+function all(records: Records): LedgerRecord[] {
+  return [...records.keys()].flatMap((key) => decode(records, key) ?? []);
+}
+
+function decode(records: Records, key: string): LedgerRecord | undefined {
+  const bytes = /^(state|block)\//.test(key) ? records.get(key) : undefined;
+  return bytes && ledgerRecordCodec.decode(key, bytes);
+}

@@ -1,0 +1,82 @@
+import { quorumSize, type NodeId } from '@synod/kernel';
+import { lifecycleSystem, type System } from '@synod/simulator';
+import { registerMachine } from '../machine.js';
+import type { RegisterProtocol } from '../protocol.js';
+import { nameInKey, registerKeys, registerRecordCodec, type RegisterRecord } from '../replica/records.js';
+import { registerSystem } from './register-system.js';
+
+type Records = ReadonlyMap<string, Uint8Array>;
+
+/** Registers under an operator who errs. A word is the key of a register that is written once. */
+export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
+  name: registerSystem.name,
+  subjectOf: (message) => registerSystem.subjectOf(message),
+  isDynamic: false,
+  create({ nodes, simulation, holds }) {
+    const set = { writer: 'any', replicas: nodes };
+    return {
+      define(self, { role }, random) {
+        const replacement = role === 'replacement';
+        return registerMachine({
+          self,
+          members: nodes,
+          replicaSetOf: () => set,
+          replicaSets: [set],
+          replacement,
+          random,
+        });
+      },
+      observer: (node) => ({
+        stepped(_input, { persist }) {
+          for (const { key, value } of persist) if (value?.kind === 'cell') holds(node, nameInKey(key));
+        },
+      }),
+      write(node, key, done) {
+        simulation.invoke(
+          node,
+          { type: 'write', key, value: Uint8Array.of(1) },
+          ({ type }) => type === 'written' && done(),
+        );
+      },
+      read(node, key, done) {
+        simulation.invoke(node, { type: 'read', key }, (result) => {
+          if (result.type !== 'value') return;
+          if (result.value) holds(node, key);
+          done();
+        });
+      },
+      replace(by, node) {
+        const own = decode(simulation.durable(node), registerKeys.node);
+        if (own?.kind !== 'node' || own.standing !== 'waiting') return;
+        simulation.invoke(by, { type: 'replace', node, disk: own.identity, address: node });
+      },
+      restore: (records) => new Map([...records].filter(([key]) => /^state\/register\/(cell|set)\//.test(key))),
+      wordsIn: (records) => [...records.keys()].filter((key) => key.startsWith(registerKeys.cell(''))).map(nameInKey),
+      serverAmong(disks) {
+        const present = [...disks.keys()].filter((id) => isPresent(id, disks, nodes));
+        return present.length === disks.size && present.length >= quorumSize(nodes.length) ? present[0] : undefined;
+      },
+    };
+  },
+});
+
+/** Whether a disk takes part, and the others know of no other one under its name. */
+function isPresent(id: NodeId, disks: ReadonlyMap<NodeId, Records>, nodes: readonly NodeId[]): boolean {
+  const records = disks.get(id)!;
+  const own = decode(records, registerKeys.node);
+  if (own?.kind !== 'node' || own.standing !== 'member') return false;
+  const isKnown = nodes.every((other) => other === id || records.has(registerKeys.known(other)));
+  if (!isKnown && !records.has(registerKeys.replacement(id))) return false;
+  return [...disks.values()].every((other) => {
+    const known = decode(other, registerKeys.replacement(id)) ?? decode(other, registerKeys.peer(id));
+    return (
+      (known?.kind === 'replacement' ? known.disk : known?.kind === 'peer' ? known.identity : own.identity) ===
+      own.identity
+    );
+  });
+}
+
+function decode(records: Records, key: string): RegisterRecord | undefined {
+  const bytes = records.get(key);
+  return bytes && registerRecordCodec.decode(key, bytes);
+}

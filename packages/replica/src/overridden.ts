@@ -1,0 +1,27 @@
+import type { Context } from '@synod/paxos/multi';
+
+/** Where the role that a disk has stored differs from what the options ask for, one sentence each. */
+export function overridden({ self, options, identity }: Context): string[] {
+  const { founders, join, replacement } = options;
+  const member = identity.selfIn(identity.config);
+  const isLearner = member?.role === 'learner';
+  const sentences = [
+    founders.length > 0 &&
+      !replacement &&
+      identity.founders === '' &&
+      !member?.replaces &&
+      `\`servers\` founds no cluster, because this disk holds data of one that ${self} has joined. A new cluster needs a new data directory`,
+    replacement &&
+      member?.replaces === false &&
+      `\`replacement\` has no effect, because this disk is that of the member ${self}. A replacement needs a new data directory`,
+    join &&
+      member &&
+      join.learner !== isLearner &&
+      `\`learner\` has no effect, because ${self} is a ${isLearner ? 'learner' : 'voter'} already. \`synod cluster add\` changes its role`,
+    join &&
+      member &&
+      join.address !== member.address &&
+      `\`address\` is not recorded: the cluster has ${self} at ${member.address}. \`synod cluster replace ${self} ${join.address}\` changes that`,
+  ];
+  return sentences.filter((sentence) => typeof sentence === 'string');
+}

@@ -1,0 +1,91 @@
+import { SynodError } from '@synod/kernel';
+import type { Context } from '@synod/paxos/multi';
+import type { StateMachine } from './applier.js';
+import type { VersionTag } from './commands.js';
+import type { Ports } from './ports.js';
+
+/** The functions that read the commands and snapshots of one version. */
+export type Reader<Command> = Pick<StateMachine<Command>, 'apply' | 'restore' | 'codec'>;
+
+/** What a store notes about itself, as the note of block 0. */
+interface Note {
+  /** The version of the commands and snapshots that name none, because an earlier release wrote them. */
+  readonly unnamed: VersionTag;
+  /** A value of `after` that was found not to belong to this log. */
+  readonly foreignAfter?: number | undefined;
+}
+
+/** The form in which a `version` option is stored and compared. */
+export function tagOf(version: string | number | undefined): VersionTag {
+  return version === undefined ? null : String(version);
+}
+
+/**
+ * Checks that the application's state and functions fit the log. Each command is applied by the version that submitted
+ * it, so all servers switch at one height, whichever snapshot they start from.
+ */
+export class Provenance<Command> {
+  /** Why the state that the application brought must not be used. */
+  mismatch: SynodError | undefined;
+  readonly #ports: Ports;
+  readonly #log: Context['log'];
+  readonly #after: number;
+  readonly #readers: ReadonlyMap<VersionTag, Reader<Command>>;
+  readonly #oldest: VersionTag;
+  #note: Note;
+
+  constructor(ports: Ports, machine: StateMachine<Command>) {
+    const { version, after = 0, earlierVersions = [] } = machine;
+    this.#ports = ports;
+    this.#log = ports.context.log;
+    this.#after = after;
+    const readers = earlierVersions.map(({ version, apply, restore = machine.restore, codec = machine.codec }) => {
+      return [tagOf(version), { apply, restore, codec }] as const;
+    });
+    this.#readers = new Map<VersionTag, Reader<Command>>([...readers, [tagOf(version), machine]]);
+    this.#oldest = readers.length > 0 ? readers[0]![0] : tagOf(version);
+    this.#note = JSON.parse(this.#log.note(0) ?? JSON.stringify({ unnamed: this.#oldest })) as Note;
+    const { height } = this.#log.head;
+    // A restored founder that has not taken part holds the whole log.
+    if (ports.context.identity.isNew && height > 0 && after > height) this.mismatch = this.#beyond(height);
+    else if (after === this.#note.foreignAfter) this.mismatch = this.#beyond(undefined);
+    else this.#save({ unnamed: this.#note.unnamed });
+  }
+
+  /** Whether this height of the whole cluster's log is the first proof that the state is foreign. Later starts know it. */
+  refutes(height: number): boolean {
+    if (this.mismatch || height >= this.#after) return false;
+    this.mismatch = this.#beyond(height);
+    this.#save({ ...this.#note, foreignAfter: this.#after });
+    this.#ports.invoke({ type: 'flush' });
+    this.#ports.report('error', 'state-refused', this.mismatch.message);
+    return true;
+  }
+
+  /** Throws `SynodError` `config` if the options lack the functions of this version. `what` names the data. */
+  reader(named: VersionTag | undefined, what: () => string): Reader<Command> {
+    const tag = named === undefined ? this.#note.unnamed : named;
+    const reader = this.#readers.get(tag);
+    // A server that joins takes unnamed data for that of the first version in its options.
+    if (reader && (named !== undefined || tag === this.#oldest)) return reader;
+    const [origin, version] = tag === null ? ['without a version', 'undefined'] : [`by version ${tag}`, tag];
+    throw new SynodError(
+      'config',
+      `version: ${what()} was written ${origin}, and must be read by the same code on every server. Start with that ` +
+        `version again, or pass \`earlierVersions: [{ version: ${version}, apply, restore }]\` with its functions, oldest first`,
+    );
+  }
+
+  #beyond(height: number | undefined): SynodError {
+    const log = height === undefined ? 'the log had not reached it' : `the log ends at block ${height}`;
+    const message = `after: the state claims to include block ${this.#after}, but ${log}: the state does not belong to this log`;
+    const advice =
+      'Move the state aside, and start with an empty one or with a backup of it that is older than the log';
+    return new SynodError('config', `${message}. ${advice}`, { definite: false });
+  }
+
+  #save(note: Note): void {
+    const text = JSON.stringify((this.#note = note));
+    if (text !== this.#log.note(0)) this.#log.setNote(0, text);
+  }
+}

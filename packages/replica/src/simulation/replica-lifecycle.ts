@@ -1,0 +1,156 @@
+import { ByteWriter, type Clock, type NodeId, type Random } from '@synod/kernel';
+import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
+import type { Change, Head, Member, MultiProtocol, MultiRecord } from '@synod/paxos/multi';
+import { lifecycleSystem, type LifecycleSubject, type System } from '@synod/simulator';
+import type { StateMachine } from '../applier.js';
+import { unpackBatch } from '../commands.js';
+import { ReplicaNode } from '../replica-node.js';
+import { replicaSystem } from './replica-system.js';
+
+type Subject = LifecycleSubject<MultiProtocol>;
+type World = Parameters<Subject['create']>[0];
+type Records = ReadonlyMap<string, Uint8Array>;
+
+const tuning = { heartbeatMs: 300, electionMs: 900, keptBlocks: 0 };
+const ignore = (): void => {};
+
+/** Replicas under an operator who errs. */
+export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
+  name: replicaSystem.name,
+  subjectOf: (message) => replicaSystem.subjectOf(message),
+  isDynamic: true,
+  create(world) {
+    const { simulation } = world;
+    const replicas = new Map<NodeId, ReplicaNode<string, void>>();
+    const change = (by: NodeId, wanted: Change): void =>
+      replicas.get(by)!.change(wanted, {}, { resolve: ignore, reject: ignore });
+    return {
+      define(self, { role, founders, address }, random, clock) {
+        const isFounder = role === 'founder' && founders.includes(self);
+        const replica = new ReplicaNode<string, void>({
+          log: {
+            ...{ self, random, tuning, wallClock: () => clock.now(), replacement: role === 'replacement' },
+            founders: isFounder ? founders.map((id) => ({ id, address: id })) : [],
+            join: isFounder || role === 'replacement' ? undefined : { address, learner: false },
+          },
+          machine: wordList(world, self, clock, random),
+          quorumTimeoutMs: 5_000,
+          clock,
+          invoke: (command, done) => simulation.invoke(self, command, done),
+          report: ignore,
+          onFatal: (error) => simulation.violation(`${self} ended: ${error.message}`, error),
+        });
+        replicas.set(self, replica);
+        clock.soon(() => replica.replay(() => clock.soon(() => replica.goLive())));
+        return replica.definition;
+      },
+      observer: (node) => replicas.get(node)!,
+      write: (node, word, resolve) => replicas.get(node)!.submit(word, {}, { resolve, reject: ignore }),
+      read: (node, _word, resolve) => replicas.get(node)!.sync({}, { resolve, reject: ignore }),
+      replace(by, id, { address }) {
+        const disk = stored(simulation.durable(id), 'identity')?.disk;
+        if (disk !== undefined) change(by, { type: 'replace', id, address, disk });
+      },
+      remove: (by, id) => change(by, { type: 'remove', id }),
+      restore,
+      wordsIn,
+      serverAmong,
+    };
+  },
+});
+
+function wordList({ simulation, holds }: World, node: NodeId, clock: Clock, random: Random): StateMachine<string> {
+  let words: string[] = [];
+  const add = (word: string): void => holds(node, word, String(words.push(word)));
+  return {
+    apply(word) {
+      try {
+        add(word);
+      } catch (error) {
+        simulation.violation((error as Error).message, error); // what `apply` throws is only an outcome
+      }
+    },
+    snapshotEvery: 5 + Math.floor(random() * 40),
+    snapshot: () => Buffer.from(words.join(' ')),
+    restore(chunks, done) {
+      const restored = Buffer.concat([...chunks]).toString();
+      clock.at(clock.now() + random() * 300, () => {
+        words = [];
+        restored.split(' ').forEach(add);
+        done();
+      });
+    },
+  };
+}
+
+function stored<T extends 'identity' | 'log' | 'snapshots'>(records: Records, type: T): MultiRecord<T> | undefined {
+  return decode(records, multiKeys[type]) as MultiRecord<T> | undefined;
+}
+
+function decode(records: Records, key: string): MultiRecord | undefined {
+  const bytes = records.get(key);
+  return bytes && multiRecordCodec.decode(key, bytes);
+}
+
+/** As `synod restore` does: the log without its changes of membership and its sessions, and without an identity. */
+function restore(records: Records, founders: readonly NodeId[]): Records | undefined {
+  const log = stored(records, 'log');
+  if (!log || stored(records, 'identity')?.since === undefined) return undefined;
+  const { config } = firstHead(founders.map((id) => ({ id, address: id })));
+  const inSession0 = <T>(items: readonly T[]): T[] => items.map((item) => ({ ...item, session: 0 }));
+  const renewed = (head: Head): Head => ({ ...head, config, watermarks: inSession0(head.watermarks) });
+  const restored = new Map<string, Uint8Array>();
+  for (const key of records.keys()) {
+    if (!/^(log\/|snapshot\/|multi\/(log|snapshots))/.test(key) || key === multiKeys.block(log.head.height + 1))
+      continue;
+    let record = decode(records, key)!;
+    if (record.type === 'log') record = { ...record, head: renewed(record.head), accepted: undefined };
+    if (record.type === 'snapshots' && record.current) {
+      record = { ...record, current: { ...record.current, head: renewed(record.current.head) } };
+    }
+    if (record.type === 'block') {
+      record = { ...record, block: { ...record.block, batches: inSession0(record.block.batches), members: undefined } };
+    }
+    const writer = new ByteWriter();
+    multiRecordCodec.encode(key, record, writer);
+    restored.set(key, writer.finish());
+  }
+  return restored;
+}
+
+function wordsIn(records: Records): string[] {
+  const current = stored(records, 'snapshots')?.current;
+  return [...records.keys()].flatMap((key) => {
+    const record = decode(records, key);
+    if (record?.type === 'chunk' && current && key === multiKeys.chunk(current.id, current.reserved)) {
+      return Buffer.from(record.data).toString().split(' ');
+    }
+    if (record?.type !== 'block' || record.block.height <= (current?.head.height ?? 0)) return [];
+    return record.block.batches.flatMap((batch) => {
+      return Array.from({ length: batch.count }, (_, at) => unpackBatch<string>(batch).command(at, undefined));
+    });
+  });
+}
+
+function serverAmong(disks: ReadonlyMap<NodeId, Records>): NodeId | undefined {
+  const logs = [...disks.values()].flatMap((records) => stored(records, 'log') ?? []);
+  const { height, config } = logs.sort((a, b) => b.head.height - a.head.height)[0]?.head ?? firstHead([]);
+  // Any server that lists a sole founder may stop it.
+  if (config.height === 0 && config.members.length === 1) return undefined;
+  const isPresent = ({ id, disk, since }: Member): boolean => {
+    const identity = disks.has(id) ? stored(disks.get(id)!, 'identity') : undefined;
+    if (identity?.since !== since || disk !== '') return identity?.since === since && identity.disk === disk;
+    // A founder that has recorded another disk first refuses this one.
+    const recorded = [...disks.values()].map((records) => decode(records, multiKeys.peer(id)));
+    return recorded.every((record) => record?.type !== 'peer' || record.disk === identity.disk);
+  };
+  const next = [...disks.values()].map((records) => decode(records, multiKeys.block(height + 1)));
+  const memberships = [
+    config.members,
+    ...next.flatMap((record) => (record?.type === 'block' && record.block.members ? [record.block.members] : [])),
+  ];
+  const present = (members: readonly Member[], id: NodeId): boolean =>
+    members.some((each) => each.id === id && isPresent(each));
+  if (!memberships.every((members) => isMajority(members, (id) => present(members, id)))) return undefined;
+  return [...disks.keys()].find((id) => memberships.every((members) => present(members, id)));
+}

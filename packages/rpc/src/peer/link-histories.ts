@@ -1,0 +1,68 @@
+import type { ClusterView, HistoryClaim, NodeId, TransportEvents } from '@synod/kernel';
+import type { Hello, History } from '../gen/synod/peer/v1/peer.js';
+import { splitGeneration } from './generation.js';
+import type { LinkLog } from './link-log.js';
+
+/** A peer of another history is reported for this long after a refusal. It is dialled, or dials, every second. */
+const reportedMs = 5_000;
+const maxReported = 1_000;
+
+/** How a refusal because of a peer's history begins, or ends if the peer lacks the backup of a restored cluster. */
+const refusalPattern = /^another (history|generation) of the cluster: | starts on an empty disk, but /;
+
+/** The links' part in keeping histories apart: carries the claims, and knows which peers are of another history. */
+export class LinkHistories {
+  gate: TransportEvents<unknown>['history'];
+  readonly #log: LinkLog;
+  readonly #refusedAt = new Map<NodeId, number>();
+
+  constructor(log: LinkLog) {
+    this.#log = log;
+  }
+
+  /** This node's claim, for a hello. */
+  get own(): History | undefined {
+    if (!this.gate) return undefined;
+    const { generation = '', founding, view } = this.gate.claim;
+    const { role, members, voters, vacant } = view!;
+    return {
+      generation,
+      role,
+      founding: [...founding],
+      members: [...members],
+      voters: [...voters],
+      vacant: [...vacant],
+    };
+  }
+
+  /** The peers that have lately refused this node, or were refused, because of their history. */
+  get others(): NodeId[] {
+    return [...this.#refusedAt].flatMap(([peer, at]) => (performance.now() - at < reportedMs ? peer : []));
+  }
+
+  /** Returns why a peer is refused, if it is. */
+  judge(hello: Hello): string | undefined {
+    const reason = this.gate?.judge(hello.from, claimIn(hello));
+    if (reason !== undefined) this.noteRefusal(hello.from, reason);
+    return reason;
+  }
+
+  accept(hello: Hello): void {
+    this.gate?.accept(hello.from, claimIn(hello));
+  }
+
+  /** Takes note of a refusal in either direction, if its reason is the history. */
+  noteRefusal(peer: NodeId, reason: string): void {
+    if (!refusalPattern.test(reason)) return;
+    if (!this.others.includes(peer)) this.#log.otherHistory(peer, reason);
+    this.#refusedAt.delete(peer);
+    this.#refusedAt.set(peer, performance.now());
+    if (this.#refusedAt.size > maxReported) this.#refusedAt.delete(this.#refusedAt.keys().next().value!);
+  }
+}
+
+function claimIn({ disk, history, fingerprint }: Hello): HistoryClaim {
+  if (!history) return { disk, generation: splitGeneration(fingerprint).generation, founding: [] };
+  const { generation, founding, role, ...view } = history;
+  return { disk, generation: generation || undefined, founding, view: { ...view, role: role as ClusterView['role'] } };
+}
