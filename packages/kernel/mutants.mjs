@@ -10,6 +10,14 @@ const quorum = 'src/quorum.test.ts';
 
 export const mutants = [
   {
+    name: 'foundings that never differ',
+    rule: 'two histories refuse each other',
+    file: 'src/disk/history.ts',
+    find: '!a.some((disk) => b.includes(disk))',
+    replace: 'false',
+    killedBy: { file: 'src/disk/history.test.ts', test: 'shares a history with all that met one of its disks' },
+  },
+  {
     name: 'answers released before what they rest on is durable',
     rule: 'known mistake: state persisted after the answer',
     file: 'src/loop.ts',

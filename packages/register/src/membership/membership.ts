@@ -233,8 +233,8 @@ export class Membership {
 
   /** Returns whether quorums are of other disks now. */
   configured(from: NodeId, { replacements }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
-    // A founder follows only peers that have recorded it, so that an old disk cannot draw it into another history.
-    const isStranger = this.#state === 'member' && !this.hasHistory && !this.registration.isKnownTo([from]);
+    // A founder that nobody has recorded must not be drawn into the history of an old disk.
+    const isStranger = this.#state === 'member' && !this.hasHistory && this.registration.knownTo.length === 0;
     if (isStranger && !replacements.some(({ node }) => node === this.#self)) return false;
     const isNews = this.#take(replacements, effects);
     if (this.#configuration.exceeds(replacements)) this.#replacements.tell(from, effects);
