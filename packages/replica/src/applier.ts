@@ -2,9 +2,8 @@ import { invariant, SynodError } from '@synod/kernel';
 import type { Batch, Block, Head, Manifest } from '@synod/paxos/multi';
 import type { Call } from './calls.js';
 import { unpackBatch, type Decoded } from './commands.js';
-import type { ExactOptions } from './options.js';
 import type { Ports } from './ports.js';
-import { Provenance, tagOf, type Reader } from './provenance.js';
+import { Provenance, tagOf, type Reader, type StateMachine } from './provenance.js';
 import { ReplayCheck } from './replay-check.js';
 import { applyCommand, Results, type Outcome } from './results.js';
 import { SnapshotWriter } from './snapshot-writer.js';
@@ -18,17 +17,7 @@ const sliceBytes = 256 << 10;
 /** Without `snapshotEvery`, the log grows by at least this much between snapshots. */
 const leastLogBytes = 4 << 20;
 
-/** The application's state machine, as the applier drives it. */
-export interface StateMachine<Command> extends Pick<
-  ExactOptions<Command, unknown>,
-  'apply' | 'snapshot' | 'snapshotEvery' | 'codec' | 'version' | 'after' | 'acceptChangedOutcomes'
-> {
-  readonly earlierVersions?: readonly (Reader<Command> & Pick<StateMachine<Command>, 'version'>)[] | undefined;
-  /** Replaces the state. `done` gets a failure, if there is one. */
-  readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
-  /** The size of a snapshot's chunks. Default 512 KiB. */
-  readonly chunkBytes?: number;
-}
+export type { StateMachine };
 
 export interface ApplierEvents {
   /** The calls that wait for a batch, if this process sent it. */

@@ -45,7 +45,7 @@ describe('the records', () => {
     const blocks = chain.map(({ height }) => (content[multiKeys.block(height)] as MultiRecord<'block'>).block);
     const batches = blocks.map((block) =>
       block.batches.map((batch) => {
-        const words = Array.from({ length: batch.count }, (_, at) => unpackBatch(batch, undefined).command(at));
+        const words = Array.from({ length: batch.count }, (_, at) => unpackBatch(batch).command(at, undefined));
         return `${batch.origin} ${batch.session}.${batch.sequence} ${words.join('')}`;
       }),
     );

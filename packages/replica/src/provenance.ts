@@ -1,8 +1,20 @@
 import { SynodError } from '@synod/kernel';
 import type { Context } from '@synod/paxos/multi';
-import type { StateMachine } from './applier.js';
 import type { VersionTag } from './commands.js';
+import type { ExactOptions } from './options.js';
 import type { Ports } from './ports.js';
+
+/** The application's state machine, as the applier drives it. */
+export interface StateMachine<Command> extends Pick<
+  ExactOptions<Command, unknown>,
+  'apply' | 'snapshot' | 'snapshotEvery' | 'codec' | 'version' | 'after' | 'acceptChangedOutcomes'
+> {
+  readonly earlierVersions?: readonly (Reader<Command> & Pick<StateMachine<Command>, 'version'>)[] | undefined;
+  /** Replaces the state. `done` gets a failure, if there is one. */
+  readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
+  /** The size of a snapshot's chunks. Default 512 KiB. */
+  readonly chunkBytes?: number;
+}
 
 /** The functions that read the commands and snapshots of one version. */
 export type Reader<Command> = Pick<StateMachine<Command>, 'apply' | 'restore' | 'codec'>;

@@ -75,7 +75,7 @@ export class Results {
   }
 
   /** The library's part of a snapshot. The application's version comes last, where earlier releases ignore it. */
-  save(version: VersionTag): Uint8Array {
+  save(version: VersionTag = null): Uint8Array {
     const serializer = new DefaultSerializer();
     serializer.writeHeader();
     for (const value of [this.#stored, version]) serializer.writeValue(value);

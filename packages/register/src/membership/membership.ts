@@ -192,6 +192,9 @@ export class Membership {
   }
 
   introduced(from: NodeId, message: Introduce, effects: Effects<RegisterProtocol>): void {
+    // It does not know whom its former disk knew, and must not let empty disks into a history that it has yet to copy.
+    const cannotTell = (this.#state === 'lost' || this.#state === 'waiting') && this.hasHistory;
+    if (cannotTell && this.diskOf(from) === undefined) return;
     this.registration.introduced(from, message, effects);
   }
 
@@ -233,8 +236,8 @@ export class Membership {
 
   /** Returns whether quorums are of other disks now. */
   configured(from: NodeId, { replacements }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
-    // A founder that nobody has recorded must not be drawn into the history of an old disk.
-    const isStranger = this.#state === 'member' && !this.hasHistory && this.registration.knownTo.length === 0;
+    // A founder follows only peers that have recorded it, so that an old disk cannot draw it into another history.
+    const isStranger = this.#state === 'member' && !this.hasHistory && !this.registration.isKnownTo([from]);
     if (isStranger && !replacements.some(({ node }) => node === this.#self)) return false;
     const isNews = this.#take(replacements, effects);
     if (this.#configuration.exceeds(replacements)) this.#replacements.tell(from, effects);
