@@ -47,6 +47,14 @@ describe('how a server stands', () => {
     const down = after(begun, { type: 'reach', server: 'S1', reach: 'down', reason: 'killed' });
     expect(serverOf(after(down, report('S1')), 'S1')).toMatchObject({ reach: 'answers', reason: '' });
   });
+
+  test('a last report that arrives after the end of a process does not erase why it ended', () => {
+    const killed = { type: 'reach', server: 'S1', reach: 'down', reason: 'killed' } as const;
+    const lost = { type: 'reach', server: 'S1', reach: 'unreachable', reason: 'cannot connect' } as const;
+    const down = after(begun, killed, report('S1'), lost);
+    expect(serverOf(down, 'S1')).toMatchObject({ reach: 'down', reason: 'killed' });
+    expect(serverOf(after(down, report('S1'), lost), 'S1')).toMatchObject({ reason: 'cannot connect' });
+  });
 });
 
 test('a server did nothing while it did not answer, whatever it did before', () => {

@@ -20,12 +20,14 @@ function apply(model: Model, timeMs: number, news: News): Model {
     case 'cluster':
       return withCluster(model, news);
     case 'reach':
-      return change(model, news.server, timeMs, ({ reach, rates: before }) => {
+      return change(model, news.server, timeMs, ({ reach, ending, rates: before }) => {
         // From now on it does nothing, as far as can be seen, until it reports again.
         const rates = news.reach === 'answers' ? before : addRate(before, timeMs, 0);
         // Of two that tell, one may know why: that stays until the server answers.
-        if (reach === 'down' && news.reach === 'unreachable') return { rates };
-        return { reach: news.reach, reason: news.reason, rates };
+        if (news.reach === 'unreachable' && ending) return { reach: 'down', reason: ending, ending: undefined, rates };
+        if (news.reach === 'unreachable' && reach === 'down') return { rates };
+        const isEarly = news.reach === 'down' && reach !== 'unreachable';
+        return { reach: news.reach, reason: news.reason, rates, ...(isEarly && { ending: news.reason }) };
       });
     case 'ledger-report': {
       const { server: id, height, hash, disk } = news.report.status;

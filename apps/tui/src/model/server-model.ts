@@ -24,6 +24,8 @@ export interface ServerModel {
   readonly reach: Reach;
   /** Why it is down or silent, for people; empty otherwise. */
   readonly reason: string;
+  /** Why its process ended, until its connection is seen to end too. A last report can arrive in between. */
+  readonly ending?: string | undefined;
   readonly ledger: ServerReport | undefined;
   readonly registers: RegisterReport | undefined;
   readonly performance: PerformanceReport | undefined;
