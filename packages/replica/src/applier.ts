@@ -43,7 +43,7 @@ export class Applier<Command> implements Progress {
   readonly #provenance: Provenance<Command>;
   /** The blocks up to this height were on disk at the start. */
   readonly #stored: number;
-  /** This server founds the cluster with this start, so there were no other blocks. */
+  /** This server founds the cluster with this start, so there were no other blocks. Of four founders, one can be late. */
   readonly #isFounding: boolean;
   /** The head that is durable, and may be applied. */
   #head: Head;
@@ -70,7 +70,7 @@ export class Applier<Command> implements Progress {
     this.#provenance = new Provenance(ports, machine);
     this.#head = log.head;
     this.#stored = log.head.height;
-    this.#isFounding = ports.context.identity.isNew;
+    this.#isFounding = ports.context.identity.isNew && log.head.config.members.length < 4;
   }
 
   /** Why the state that the application brought must not be used. */
