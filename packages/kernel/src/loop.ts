@@ -273,7 +273,7 @@ export class NodeLoop<P extends Protocol> {
     const now = this.#clock.now();
     try {
       for (const input of inputs) {
-        if (this.#history?.isWatching) this.#history.guard(input, () => this.#step(input, now));
+        if (this.#history?.isWatching) this.#history.guard(input, (guarded) => this.#step(guarded, now));
         else this.#step(input, now);
       }
       if (this.#machine.hasGathered) this.#step({ kind: 'turn' }, now);

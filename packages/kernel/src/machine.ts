@@ -71,14 +71,20 @@ export interface Completion<R> {
  *
  * - `invoke`: a local caller submitted a command.
  * - `deliver`: a message arrived. `disk` is set if the sender claims that this node admitted its disk under that
- *   identity.
+ *   identity. `unproven` is set while this disk has no history: those peers must not count towards admitting it.
  * - `link`: the connection to a peer came up or went down. This hints at liveness, never at what the peer knows.
  * - `wake`: the time in {@link Machine.wakeAt} has come.
  * - `turn`: the last input of a turn, for a machine that set {@link Machine.hasGathered}.
  */
 export type Input<P extends Protocol> =
   | { readonly kind: 'invoke'; readonly id: OperationId; readonly command: P['command'] }
-  | { readonly kind: 'deliver'; readonly from: NodeId; readonly message: P['message']; readonly disk?: string }
+  | {
+      readonly kind: 'deliver';
+      readonly from: NodeId;
+      readonly message: P['message'];
+      readonly disk?: string;
+      readonly unproven?: readonly NodeId[];
+    }
   | { readonly kind: 'link'; readonly peer: NodeId; readonly up: boolean }
   | { readonly kind: 'wake' }
   | { readonly kind: 'turn' };

@@ -10,6 +10,10 @@ test('an empty disk that becomes a replacement does not stop a server whose empt
   simulate(ledgerLifecycle, { from: 422357276, to: 422357276, complete: false });
 });
 
+test('an empty disk does not admit another one into a history, beside a founder that never met that server', () => {
+  simulate(ledgerLifecycle, { from: 104811316, to: 104811316, complete: false });
+});
+
 test('(large) the same for more seeds, in which every kind of fault and answer occurs', () => {
   simulate(ledgerLifecycle, { from: 11, to: 200 });
 }, 300_000);

@@ -139,7 +139,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
         this.#invoke(input.id, input.command, now);
         break;
       case 'deliver':
-        this.#consensus.deliver(input.from, input.message, effects, now);
+        this.#consensus.deliver(input.from, input.message, effects, now, input.unproven);
         break;
       case 'link':
         this.#link(input.peer, input.up, now);

@@ -243,19 +243,27 @@ export class Consensus<T> {
     this.#proposer.linked(peer, effects);
   }
 
-  deliver(from: NodeId, message: PaxosMessage<T>, effects: PaxosEffects<T>, now: Time): void {
+  /** `unproven`: see `Input`. */
+  deliver(
+    from: NodeId,
+    message: PaxosMessage<T>,
+    effects: PaxosEffects<T>,
+    now: Time,
+    unproven: readonly NodeId[] = [],
+  ): void {
     if (!this.#options.members.includes(from) || !this.#registration.hears(from, message)) return;
     this.#proposer.ballots.saw(message.ballot);
     if (isAnswer(message)) this.#responsiveness.heard(from, message.ballot, now);
     const { height } = this.#chain;
-    this.#take(from, message, effects, now);
+    if (message.type === 'acquainted') this.#acquainted(from, message, effects, now, unproven);
+    else this.#take(from, message, effects, now);
     if (this.ready && this.#isLeftOut(message)) this.#proposer.requestRound(undefined, effects, now);
     if (this.#chain.height === height || !this.ready) return;
     this.#voter.opened(effects, now);
     this.#proposer.proposeIfGathered(effects, now);
   }
 
-  #take(from: NodeId, message: PaxosMessage<T>, effects: PaxosEffects<T>, now: Time): void {
+  #take(from: NodeId, message: Exclude<PaxosMessage<T>, Acquainted>, effects: PaxosEffects<T>, now: Time): void {
     switch (message.type) {
       case 'prepare':
         return this.#voter.prepare(from, message, effects, now);
@@ -287,8 +295,6 @@ export class Consensus<T> {
         return this.#backfill.received(from, message, effects, now);
       case 'introduce':
         return this.#registration.introduced(from, message, effects);
-      case 'acquainted':
-        return this.#acquainted(from, message, effects, now);
     }
   }
 
@@ -330,9 +336,15 @@ export class Consensus<T> {
   }
 
   /** Until it takes part a server does not listen: then it asks where the others stand. */
-  #acquainted(from: NodeId, message: Acquainted, effects: PaxosEffects<T>, now: Time): void {
+  #acquainted(
+    from: NodeId,
+    message: Acquainted,
+    effects: PaxosEffects<T>,
+    now: Time,
+    unproven: readonly NodeId[],
+  ): void {
     const wasReady = this.ready;
-    this.#registration.acquainted(from, message, effects);
+    this.#registration.acquainted(from, message, effects, unproven);
     if (!this.ready || wasReady) return;
     effects.toAll(this.#linked, this.#responder.status());
     this.#proposer.startIfIdle(effects, now);

@@ -125,7 +125,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
         this.#invoke(input.id, input.command, now);
         break;
       case 'deliver':
-        this.#consensus.deliver(input.from, input.message, effects, now);
+        this.#consensus.deliver(input.from, input.message, effects, now, input.unproven);
         break;
       case 'link':
         this.#consensus.link(input.peer, input.up, effects, now);

@@ -19,7 +19,7 @@ const claim = (founding: string[], view: ClusterView = viewOf(five), generation?
 };
 
 /** The server S1, on a store without a history. Unless it is empty, that has met the disks `met`. */
-function setUp(view: ClusterView, met = ['a', 'b']) {
+function setUp(view: ClusterView, met = ['a', 'b'], admittedBy: string[] = []) {
   const records = new Map<string, Uint8Array>();
   const machine = { hasHistory: !view.role.startsWith('empty') };
   const state = { now: 0, stops: [] as SynodError[] };
@@ -27,7 +27,7 @@ function setUp(view: ClusterView, met = ['a', 'b']) {
     new History({
       self: 'S1',
       machine,
-      view: () => ({ ...view, admittedBy: [] }),
+      view: () => ({ ...view, admittedBy }),
       storage: { opening, get: (key) => records.get(key) },
       detector: { disksOf: () => met },
       clock: { now: () => state.now },
@@ -62,6 +62,26 @@ test('a new disk takes the history that first gives it data, and then drops the 
   for (const input of inputs) history.guard(input, () => void (stepped.push(input.from), (machine.hasHistory = true)));
   expect(stepped).toEqual(['S2']);
   expect(restart().claim).toMatchObject({ founding: ['S2'], generation: '0123456789abcdef' });
+});
+
+test('towards a history that exists, an empty disk counts as an admitter only if it took part in the founding', () => {
+  const admittedBy: string[] = [];
+  const { history } = setUp(viewOf(five, 'empty founder'), [], admittedBy);
+  const empty = (disk: string) => ({ ...claim([], viewOf(five, 'empty founder')), disk });
+  const admit = (from: string, theirs: HistoryClaim) => {
+    const input = { kind: 'deliver', from, message: 0 } as const;
+    let unproven;
+    history.accept(from, theirs);
+    history.arrived(from, input);
+    history.guard(input, (guarded) => {
+      admittedBy.push(from);
+      unproven = guarded.kind === 'deliver' ? guarded.unproven : undefined;
+    });
+    return unproven;
+  };
+  expect(admit('S2', empty('b'))).toBeUndefined();
+  expect(admit('S3', empty('stranger'))).toBeUndefined();
+  expect(admit('S4', claim(['b', 'theirs']))).toEqual(['S3']);
 });
 
 describe('another history stops a server', () => {

@@ -123,13 +123,15 @@ export class History implements HistoryGate {
   }
 
   /** Runs a step, unless its message comes from another history. It may, if this disk had none when the link began. */
-  guard(input: Input<Protocol>, step: () => void): void {
+  guard<P extends Protocol>(input: Input<P>, step: (input: Input<P>) => void): void {
     const claim = this.#waiting.get(input);
     const from = input.kind === 'deliver' ? input.from : undefined;
     this.#waiting.delete(input);
     if (claim && this.#isBound && this.#conflict(from!, claim) !== undefined) return;
-    step();
+    const unproven = claim && !this.#isBound ? this.#unproven(from!, claim) : [];
+    step(input.kind === 'deliver' && unproven.length > 0 ? { ...input, unproven } : input);
     if (this.#isBound || this.#staysUnnamed) return;
+    for (const peer of unproven) if (!this.#options.view().admittedBy.includes(peer)) this.#admitters.delete(peer);
     const isNew = claim && !this.#admitters.has(from!);
     if (isNew && this.#options.view().admittedBy.includes(from!)) this.#admitters.set(from!, claim);
     if (this.#options.machine.hasHistory) this.#bind(claim);
@@ -158,6 +160,19 @@ export class History implements HistoryGate {
 
   get #isSoleFounder(): boolean {
     return this.#generation === undefined && this.#options.view().role === 'sole founder';
+  }
+
+  /**
+   * The admitters, and the sender, that have no history and took no part in the founding that one of the others names.
+   * They may stand in for lost disks, and would not know whether this disk does.
+   */
+  #unproven(from: NodeId, claim: HistoryClaim): NodeId[] {
+    const peers = [...new Map(this.#admitters).set(from, claim)];
+    const founding = peers.flatMap(([, peer]) => peer.founding ?? []);
+    if (founding.length === 0) return [];
+    return peers.flatMap(([id, { disk, view }]) =>
+      view?.role === 'empty founder' && !founding.includes(disk) ? id : [],
+    );
   }
 
   /** Takes the history of the sender of the last message, or of a peer that admitted this disk, or else begins one. */

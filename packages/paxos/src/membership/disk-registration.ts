@@ -180,7 +180,12 @@ export class DiskRegistration<T> {
     effects.to(from, { type: 'acquainted', ballot: message.ballot, height, identity });
   }
 
-  acquainted(from: NodeId, { height, identity }: Acquainted, effects: PaxosEffects<T>): void {
+  acquainted(
+    from: NodeId,
+    { height, identity }: Acquainted,
+    effects: PaxosEffects<T>,
+    unproven: readonly NodeId[] = [],
+  ): void {
     if (identity !== this.#identity) {
       if (height < this.since) return; // it has not heard yet
       if (this.#state === 'established' && height > 0) throw this.#replacedBy(`disk ${identity}`, height);
@@ -191,6 +196,7 @@ export class DiskRegistration<T> {
       );
     }
     this.#acquainted.add(from);
+    for (const peer of unproven) this.#acquainted.delete(peer); // they are asked again
     if (this.#state === 'new' && height > 0) return this.#save('replacement', effects);
     if (this.#state === 'new' && this.#acquainted.size >= this.#needed) this.#save('established', effects);
   }

@@ -167,7 +167,7 @@ export class Identity {
     context.send(from, { type: 'acquainted', founders, disk });
   }
 
-  acquainted(from: NodeId, { founders, disk }: Message<'acquainted'>): void {
+  acquainted(from: NodeId, { founders, disk }: Message<'acquainted'>, unproven: readonly NodeId[]): void {
     if (this.founders === '') return;
     if (founders !== this.founders) {
       return void this.refusals.set(from, `${from} was started with the servers ${founders}, not ${this.founders}`);
@@ -175,6 +175,7 @@ export class Identity {
     if (disk !== this.disk) throw new SynodError('disk_lost', this.#lost(from));
     this.refusals.delete(from);
     this.#acquainted.add(from);
+    for (const peer of unproven) this.#acquainted.delete(peer); // they are asked again
     if (!this.isNew || this.#acquainted.size < quorumSize(this.#context.log.head.config.members.length - 1)) return;
     this.since = 0;
     this.#save();

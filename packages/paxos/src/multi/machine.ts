@@ -115,7 +115,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
       case 'invoke':
         return this.#invoke(input.id, input.command);
       case 'deliver':
-        return this.#deliver(input.from, input.message);
+        return this.#deliver(input.from, input.message, input.unproven);
       case 'link':
         return this.#link(input.peer, input.up);
       case 'wake':
@@ -187,7 +187,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     context.log.flush();
   }
 
-  #deliver(from: NodeId, message: Message): void {
+  #deliver(from: NodeId, message: Message, unproven: readonly NodeId[] = []): void {
     const { context } = this;
     const { self, identity, log } = context;
     const { sender } = message;
@@ -199,7 +199,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
       return context.send(from, { type: 'members', disk: sender.disk, config });
     }
     if (message.type === 'introduce') return identity.introduced(from, message);
-    if (message.type === 'acquainted') return identity.acquainted(from, message);
+    if (message.type === 'acquainted') return identity.acquainted(from, message, unproven);
     if (message.type === 'join') return this.#election.leader?.reconfiguration.join(from, message);
     if (trust === 'unadmitted') return;
     if (message.type === 'members') {
