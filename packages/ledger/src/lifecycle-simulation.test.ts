@@ -14,6 +14,10 @@ test('an empty disk does not admit another one into a history, beside a founder 
   simulate(ledgerLifecycle, { from: 104811316, to: 104811316, complete: false });
 });
 
+test('a replacement that lost its first write is judged as an empty disk', () => {
+  simulate(ledgerLifecycle, { from: 829771610, to: 829771610, complete: false });
+});
+
 test('(large) the same for more seeds, in which every kind of fault and answer occurs', () => {
   simulate(ledgerLifecycle, { from: 11, to: 200 });
 }, 300_000);

@@ -41,10 +41,11 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
         if (!simulation.disk(self).damaged) for (const record of all(simulation.durable(self))) report(self, record);
         return ledgerMachine({ self, members: nodes, accounts, genesis, random, replacement: role === 'replacement' });
       },
-      observer: (node) => ({ stepped: (_input, { persist }) => persist.forEach(({ value }) => report(node, value)) }),
+      // A block counts once it is durable: a disk that lost its only write is still empty.
+      observer: (node) => ({ released: ({ persist }) => persist.forEach(({ value }) => report(node, value)) }),
       write: commit,
       // A server that has committed a block holds all earlier ones.
-      read: (node, _word, done) => commit(node, `r${++reads}`, done),
+      read: (node, _word, done) => commit(node, `r${++reads}`, () => simulation.after(0, done)),
       replace(by, server) {
         const identity = stored(simulation.durable(server), paxosKeys.identity, 'identity');
         if (identity?.standing !== 'replacement') return;
