@@ -21,7 +21,7 @@ export { drawFrom, drawIndex, seededRandom, type Range } from './random.js';
 export type { Counts } from './recorder.js';
 export { readSchedule, writeSchedule, type Schedule } from './schedule.js';
 export { shrink, type Shrunk } from './shrink.js';
-export { simulate, simulateSeed, type SimulateOptions } from './simulate.js';
+export { simulate, simulateSeed, simulateSeedAsync, type SimulateOptions } from './simulate.js';
 export { Simulation, type Probe, type SimulationControls, type SimulationOptions } from './simulation.js';
 export { Tape, type Frame, type NodeState } from './tape.js';
 export type { PlanOptions, RunningSystem, System } from './system.js';

@@ -1,6 +1,7 @@
 import { cover, least, missing, noCoverage, shortfall, type Coverage, type Least } from './coverage.js';
-import { execute } from './execute.js';
-import { shrink } from './shrink.js';
+import { executing } from './execute.js';
+import { shrinking } from './shrink.js';
+import { atOnce, inTurns, type Steps } from './steps.js';
 import type { PlanOptions, System } from './system.js';
 import { Violation } from './violation.js';
 
@@ -55,18 +56,32 @@ export function simulate<O>(
  *
  * @throws {@link Violation} with the shortest schedule found, or an Error if the run did less than `least`.
  */
-export function simulateSeed<O>(
+export function simulateSeed<O>(system: System<O>, seed: number, options: SimulateOptions, coverage: Coverage): void {
+  atOnce(simulating(system, seed, options, coverage));
+}
+
+/** As {@link simulateSeed}, for any system, also one with `isAsync`. */
+export function simulateSeedAsync<O>(
+  system: System<O>,
+  seed: number,
+  options: SimulateOptions,
+  coverage: Coverage,
+): Promise<void> {
+  return inTurns(simulating(system, seed, options, coverage));
+}
+
+function* simulating<O>(
   system: System<O>,
   seed: number,
   { least: wanted, ...options }: SimulateOptions,
   coverage: Coverage,
-): void {
+): Steps<void> {
   try {
-    const evidence = execute(system, system.plan(seed, options), { traceLimit: 500 });
+    const evidence = yield* executing(system, system.plan(seed, options), { traceLimit: 500 });
     const complaint = shortfall(evidence, options, { ...least, ...wanted });
     if (complaint) throw new Error(`seed ${seed} has too little coverage: ${complaint}`);
     cover(coverage, evidence);
   } catch (error) {
-    throw error instanceof Violation ? shrink(system, error).violation : error;
+    throw error instanceof Violation ? (yield* shrinking(system, error)).violation : error;
   }
 }

@@ -29,6 +29,8 @@ export interface System<O = unknown> {
   readonly messages: readonly string[];
   /** Every way an operation can end, as counted in {@link RunningSystem.answers}. */
   readonly answers: readonly string[];
+  /** Its code awaits promises, but no real timer or IO. Run it with `simulateSeedAsync`, and step with `Tape.of`. */
+  readonly isAsync?: boolean;
   /** Summarises a message in a few words. */
   subjectOf(message: unknown): string;
   /** Generates the schedule for a seed. */
@@ -56,8 +58,11 @@ export interface RunningSystem<O = unknown> {
   allows(fault: Fault): boolean;
   /** Starts a client operation. Returns false if it could not, because its node is down. */
   operate(operation: O): boolean;
-  /** Called after the last fault has ended. Runs until the system is idle, then checks the final state. */
-  settle(): void;
+  /**
+   * Called after the last fault has ended. Runs until the system is idle, then checks the final state.
+   * A system with `isAsync` returns a promise instead, and the simulation runs until that settles.
+   */
+  settle(): unknown;
   /** Describes the contents of a node's disk in readable lines. */
   describe(node: NodeId): readonly string[];
 }

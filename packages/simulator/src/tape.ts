@@ -1,8 +1,9 @@
 import type { NodeId, Time } from '@synod/kernel';
-import { execute } from './execute.js';
+import { executing } from './execute.js';
 import type { Flight } from './network.js';
 import type { Schedule } from './schedule.js';
 import type { SimulationControls } from './simulation.js';
+import { atOnce, inTurns, type Steps } from './steps.js';
 import type { RunningSystem, System } from './system.js';
 import type { TraceEvent, TraceKind } from './trace.js';
 import { Violation } from './violation.js';
@@ -42,6 +43,12 @@ const landmarkKinds: ReadonlySet<TraceKind> = new Set([
   'fatal',
 ] as const);
 
+/** What one whole run leaves. */
+interface Recording extends Pick<Tape<unknown>, 'trace' | 'violation'> {
+  /** Of each frame: how many events the run had had, and which lines of the trace are its own. */
+  readonly marks: readonly { readonly events: number; readonly lines: number }[];
+}
+
 /** Thrown to end a run at the frame that is wanted. */
 class Reached extends Error {}
 
@@ -52,8 +59,7 @@ class Reached extends Error {}
 export class Tape<O> {
   readonly #system: System<O>;
   readonly #schedule: Schedule<O>;
-  /** Of each frame: how many events the run had had, and which lines of the trace are its own. */
-  readonly #marks: { readonly events: number; readonly lines: number }[] = [];
+  readonly #marks: Recording['marks'];
   /** The whole trace of the run. */
   readonly trace: readonly TraceEvent[];
   /** The numbers of the frames in which an operation, an answer or a fault begins or ends. */
@@ -61,20 +67,20 @@ export class Tape<O> {
   /** The violation that ended the run, if any. */
   readonly violation: Violation | undefined;
 
-  constructor(system: System<O>, schedule: Schedule<O>) {
+  /** As the constructor, for any system, also one with `isAsync`. */
+  static async of<O>(system: System<O>, schedule: Schedule<O>): Promise<Tape<O>> {
+    return new Tape(system, schedule, await inTurns(recording(system, schedule)));
+  }
+
+  constructor(system: System<O>, schedule: Schedule<O>);
+  /** @internal */
+  constructor(system: System<O>, schedule: Schedule<O>, recorded: Recording);
+  constructor(system: System<O>, schedule: Schedule<O>, recorded = atOnce(recording(system, schedule))) {
     this.#system = system;
     this.#schedule = schedule;
-    let last: SimulationControls | undefined;
-    let seen: number | undefined;
-    this.violation = this.#run((simulation, { linesBefore }) => {
-      last = simulation;
-      const { total } = simulation.trace;
-      seen ??= linesBefore;
-      if (total === seen) return;
-      this.#marks.push({ events: simulation.events, lines: total - seen });
-      seen = total;
-    });
-    this.trace = last?.trace.events ?? [];
+    this.#marks = recorded.marks;
+    this.trace = recorded.trace;
+    this.violation = recorded.violation;
     let end = this.trace.length - this.#marks.reduce((sum, { lines }) => sum + lines, 0);
     this.landmarks = this.#marks.flatMap(({ lines }, i) => {
       const own = this.trace.slice(end, (end += lines));
@@ -89,10 +95,19 @@ export class Tape<O> {
 
   /** Returns the frame with this number, clamped to the range from 1 to `length`. */
   frame(wanted: number): Frame {
+    return atOnce(this.#seeking(wanted));
+  }
+
+  /** As `frame`, for any system. */
+  seek(wanted: number): Promise<Frame> {
+    return inTurns(this.#seeking(wanted));
+  }
+
+  *#seeking(wanted: number): Steps<Frame> {
     const number = Math.min(Math.max(1, wanted), this.length);
     const { events, lines } = this.#marks[number - 1]!;
     let frame: Frame | undefined;
-    this.#run((simulation, { system }) => {
+    yield* watching(this.#system, this.#schedule, (simulation, { system }) => {
       if (simulation.events < events) return;
       frame = {
         number,
@@ -105,28 +120,44 @@ export class Tape<O> {
     });
     return frame!;
   }
+}
 
-  /** Runs it again; looks from the moment on at which the system takes part. */
-  #run(look: (simulation: SimulationControls, started: Started<O>) => void): Violation | undefined {
-    let running: Started<O> | undefined;
-    const system: System<O> = {
-      ...this.#system,
-      start: (schedule, probe) => {
-        const started = this.#system.start(schedule, probe);
-        running = { system: started, linesBefore: started.simulation.trace.total };
-        return started;
-      },
-    };
-    try {
-      execute(system, this.#schedule, {
-        traceLimit: Number.MAX_SAFE_INTEGER,
-        afterEvent: (simulation) => running && look(simulation, running),
-      });
-      return undefined;
-    } catch (error) {
-      if (!(error instanceof Violation)) throw error;
-      return error.cause instanceof Reached ? undefined : error;
-    }
+function* recording<O>(system: System<O>, schedule: Schedule<O>): Steps<Recording> {
+  const marks: Recording['marks'][number][] = [];
+  let last: SimulationControls | undefined;
+  let seen: number | undefined;
+  const violation = yield* watching(system, schedule, (simulation, { linesBefore }) => {
+    last = simulation;
+    const { total } = simulation.trace;
+    seen ??= linesBefore;
+    if (total === seen) return;
+    marks.push({ events: simulation.events, lines: total - seen });
+    seen = total;
+  });
+  return { marks, trace: last?.trace.events ?? [], violation };
+}
+
+/** Runs a schedule, and calls `look` after each event from the moment at which the system is ready. */
+function* watching<O>(
+  system: System<O>,
+  schedule: Schedule<O>,
+  look: (simulation: SimulationControls, started: Started<O>) => void,
+): Steps<Violation | undefined> {
+  let running: Started<O> | undefined;
+  const start: System<O>['start'] = (...given) => {
+    const started = system.start(...given);
+    running = { system: started, linesBefore: started.simulation.trace.total };
+    return started;
+  };
+  try {
+    yield* executing({ ...system, start }, schedule, {
+      traceLimit: Number.MAX_SAFE_INTEGER,
+      afterEvent: (simulation) => running && look(simulation, running),
+    });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof Violation)) throw error;
+    return error.cause instanceof Reached ? undefined : error;
   }
 }
 

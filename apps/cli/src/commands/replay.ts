@@ -30,7 +30,7 @@ export function addReplay(program: Command, end: (code: ExitCode) => void): void
 async function replay(path: string, { step, timeline }: ReplayChoices): Promise<ExitCode> {
   const schedule = await load(path);
   const system = systemNamed(schedule.system);
-  const tape = new Tape(system, schedule);
+  const tape = await Tape.of(system, schedule);
   if (timeline !== undefined) await saveFile('--timeline', timeline, timelineOf(system, schedule, tape));
   if (step) await stepThrough(tape);
   const line = `${tape.violation?.message ?? `${escapeLine(path)}: no violation in ${tape.length} steps`}\n`;

@@ -1,5 +1,12 @@
 import { parentPort } from 'node:worker_threads';
-import { noCoverage, simulateSeed, Violation, type Coverage, type PlanOptions, type Schedule } from '@synod/simulator';
+import {
+  noCoverage,
+  simulateSeedAsync,
+  Violation,
+  type Coverage,
+  type PlanOptions,
+  type Schedule,
+} from '@synod/simulator';
 import { systemNamed } from './systems.js';
 
 /** Some seeds, for one thread. */
@@ -27,11 +34,11 @@ export interface FoundViolation {
 }
 
 /** Runs them one after the other, to the first that is wrong. */
-export function runSeeds({ system: name, from, to, options }: SeedTask): SeedReport {
+export async function runSeeds({ system: name, from, to, options }: SeedTask): Promise<SeedReport> {
   const coverage = noCoverage();
   const system = systemNamed(name);
   try {
-    for (let seed = from; seed <= to; seed++) simulateSeed(system, seed, options, coverage);
+    for (let seed = from; seed <= to; seed++) await simulateSeedAsync(system, seed, options, coverage);
     return { kind: 'done', coverage };
   } catch (error) {
     if (!(error instanceof Violation)) return { kind: 'failed', message: (error as Error).message };
@@ -40,4 +47,4 @@ export function runSeeds({ system: name, from, to, options }: SeedTask): SeedRep
   }
 }
 
-parentPort?.on('message', (task: SeedTask) => parentPort?.postMessage(runSeeds(task)));
+parentPort?.on('message', (task: SeedTask) => void runSeeds(task).then((report) => parentPort?.postMessage(report)));

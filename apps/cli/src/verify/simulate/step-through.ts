@@ -8,7 +8,7 @@ export interface Steps {
   readonly length: number;
   /** The numbers of the frames in which an operation, an answer or a fault begins or ends, in order. */
   readonly landmarks: readonly number[];
-  frame(number: number): Frame;
+  seek(number: number): Promise<Frame>;
 }
 
 /** So many frames on, or back; so many landmarks on, or back; to a frame. */
@@ -27,8 +27,8 @@ export async function stepThrough(steps: Steps): Promise<void> {
   const { stdin, stdout } = process;
   const isTerminal = stdin.isTTY && stdout.isTTY;
   let number = 1;
-  const show = (): Promise<void> => {
-    const lines = [...renderFrame(steps.frame(number), steps.length), ...(isTerminal ? [help] : [])];
+  const show = async (): Promise<void> => {
+    const lines = [...renderFrame(await steps.seek(number), steps.length), ...(isTerminal ? [help] : [])];
     if (isTerminal) process.stdout.write('\u001b[2J\u001b[H');
     return writeOut(`${lines.join('\n')}\n`);
   };
