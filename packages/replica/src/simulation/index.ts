@@ -6,3 +6,4 @@
  */
 export { replicaSystem, type ReplicaOperation } from './replica-system.js';
 export { replicaLifecycle } from './replica-lifecycle.js';
+export { OperatedCluster } from './operated-cluster.js';

@@ -13,8 +13,8 @@ export const spareOf = (server: NodeId): NodeId => `${server}'`;
  * Adds, removes and replaces the servers of a simulated cluster, and decides which disks may be lost. It keeps a
  * majority of intact disks in every membership that may come about, because nothing is promised without one.
  */
-export class Operator {
-  readonly #cluster: SimulatedCluster<string, number>;
+export class Operator<Command> {
+  readonly #cluster: SimulatedCluster<Command, unknown>;
   readonly #random: Random;
   readonly #count: (answer: string) => void;
   /** Servers with a change whose outcome is open. */
@@ -24,7 +24,7 @@ export class Operator {
   /** Replacements that have started, and whose disk is not known yet. */
   #starting = 0;
 
-  constructor(cluster: SimulatedCluster<string, number>, count: (answer: string) => void) {
+  constructor(cluster: SimulatedCluster<Command, unknown>, count: (answer: string) => void) {
     this.#cluster = cluster;
     this.#random = cluster.simulation.random('operator');
     this.#count = count;

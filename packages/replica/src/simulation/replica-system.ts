@@ -1,11 +1,10 @@
 import { invariant, type NodeId } from '@synod/kernel';
 import { showBallot } from '@synod/paxos';
-import { multiKeys, multiMessageTypes, type Message } from '@synod/paxos/multi';
-import { drawIndex, drawSchedule, faultKinds, faultPlan, seededRandom } from '@synod/simulator';
+import { multiMessageTypes, type Message } from '@synod/paxos/multi';
+import { faultKinds } from '@synod/simulator';
 import type { OperationDraw, Probe, RunningSystem, Schedule, System, Timed } from '@synod/simulator';
 import { History } from './history.js';
-import { Operator, spareOf } from './operator.js';
-import { SimulatedCluster } from './simulated-cluster.js';
+import { OperatedCluster } from './operated-cluster.js';
 
 /** What a client or the operator does. `pick`, from 0 to 1, selects one of the servers that are running. */
 export type ReplicaOperation =
@@ -32,48 +31,23 @@ export const replicaSystem: System<ReplicaOperation> = {
   },
   answers: ['applied', 'refused', 'unknown', 'synced', 'restored', 'added', 'removed', 'replaced', 'declined'],
   plan(seed, options = {}) {
-    const limits = {
-      founders: [5, 3, 1, 3, 2][seed % 5]!,
-      snapshotEvery: seed % 7 === 0 ? 0 : 3 + (seed % 37),
-      chunkBytes: 128 << (seed % 4),
-      keptBlocks: seed % 2 === 0 ? 0 : 3,
-      blockBytes: seed % 11 < 4 ? 20 : 1 << 20,
-    };
-    const schedule = drawSchedule<ReplicaOperation>(replicaSystem, seed, options, limits, (draw) => [
-      ...drawCalls(draw),
-      ...drawChanges(draw, limits.founders),
-    ]);
-    return options.faults ? schedule : withEnoughFaults(schedule);
+    return OperatedCluster.plan(replicaSystem, seed, options, drawCalls);
   },
   start: (schedule, probe) => new Run(schedule, probe),
 };
 
 class Run implements RunningSystem<ReplicaOperation> {
-  readonly simulation: SimulatedCluster<string, number>['simulation'];
-  readonly #cluster: SimulatedCluster<string, number>;
+  readonly simulation: RunningSystem['simulation'];
+  readonly #cluster: OperatedCluster<string>;
   readonly #history = new History((problem) => this.simulation.violation(problem));
-  readonly #operator: Operator;
-  readonly #stopping = new Set<NodeId>();
   /** Commands with an id that are still being repeated. */
   #repeating = 0;
 
-  constructor({ seed, nodes, network, disk, limits, operations }: Schedule<ReplicaOperation>, probe?: Probe) {
-    const { founders = nodes.length, snapshotEvery, chunkBytes, ...tuning } = limits;
-    const hasReplacements = operations.some(({ type }) => type === 'replace');
-    this.#cluster = new SimulatedCluster<string, number>({
-      ...{ seed, nodes, network, disk, probe },
-      spares: new Map(hasReplacements ? nodes.map((node) => [spareOf(node), node]) : []),
-      founders: nodes.slice(0, founders),
-      tuning: { heartbeatMs: 300, electionMs: 900, ...tuning },
-      startOf: (node) => this.#operator.startOf(node),
-      machine: (...process) => ({
-        ...this.#history.machine(...process),
-        snapshotEvery: snapshotEvery || undefined,
-        chunkBytes,
-      }),
-    });
+  constructor(schedule: Schedule<ReplicaOperation>, probe?: Probe) {
+    const history = this.#history;
+    const application = { machine: history.machine.bind(history), count: history.count.bind(history) };
+    this.#cluster = new OperatedCluster(schedule, application, probe);
     this.simulation = this.#cluster.simulation;
-    this.#operator = new Operator(this.#cluster, (answer) => this.#history.count(answer));
     this.#cluster.start();
   }
 
@@ -81,20 +55,16 @@ class Run implements RunningSystem<ReplicaOperation> {
     return this.#history.answers;
   }
 
-  allows: RunningSystem['allows'] = (fault) => this.#operator.allows(fault);
+  allows: RunningSystem['allows'] = (fault) => this.#cluster.allows(fault);
 
   operate(operation: ReplicaOperation): boolean {
-    if (operation.type === 'join') return this.#operator.join(operation.server, operation.learner, operation.addFirst);
-    if ('server' in operation) {
-      const server = (operation.leader && this.#leader()) || operation.server;
-      return operation.type === 'stop' ? this.#stop(server) : this.#operator[operation.type](server);
-    }
+    if ('server' in operation) return this.#cluster.operate(operation);
     if (operation.type === 'submit' && operation.once) {
       this.#repeat(operation.word, operation.pick);
       return true;
     }
-    const node = this.#pick(operation.pick);
-    const replica = this.#cluster.replica(node);
+    const node = this.#cluster.pick(operation.pick);
+    const replica = this.#cluster.servers.replica(node);
     if (replica && operation.type === 'submit') this.#history.submit(replica, operation.word, undefined);
     else if (replica) this.#history.sync(node, replica);
     return true; // a client that finds no server has made its attempt too
@@ -107,14 +77,14 @@ class Run implements RunningSystem<ReplicaOperation> {
         if (simulation.now > end) throw simulation.violation(`after healing it does not hold that ${goal}`);
       }
     };
-    wait('every change has ended', () => this.#operator.isIdle && this.#stopping.size === 0);
+    wait('every change has ended', () => this.#cluster.isIdle);
     wait('every command with an id is answered', () => this.#repeating === 0);
-    wait('every member has its role', () => this.#operator.intact.every(({ role }) => role !== 'joining'));
-    const nodes = this.#operator.intact.map(({ address }) => address);
+    wait('every member has its role', () => this.#cluster.intact !== undefined);
+    const nodes = this.#cluster.intact!;
     const served = new Set<NodeId>();
     let attempts = 0;
     const submit = (node: NodeId): void => {
-      const replica = this.#cluster.replica(node);
+      const replica = this.#cluster.servers.replica(node);
       invariant(replica, `${node} is a member, and runs`);
       const done = (isAnswered: boolean): unknown => (isAnswered ? served.add(node) : submit(node));
       this.#history.submit(replica, `last${++attempts}`, undefined, done);
@@ -123,39 +93,11 @@ class Run implements RunningSystem<ReplicaOperation> {
     wait('every member takes commands', () => served.size === nodes.length);
     const { words } = this.#history;
     wait('all states are equal', () => nodes.every((node) => this.#history.stateOf(node).length === words.length));
-    wait('only the snapshot and the log after it are stored', () => nodes.every((node) => this.#isTidy(node)));
+    wait('only the snapshot and the log after it are stored', () => nodes.every((node) => this.#cluster.isTidy(node)));
   }
 
   describe(node: NodeId): string[] {
-    if (this.simulation.disk(node).damaged) return ['damaged'];
-    const [log, snapshots] = [this.#cluster.stored(node, 'log'), this.#cluster.stored(node, 'snapshots')];
-    if (!log) return ['empty'];
-    const { head, promised, accepted } = log;
-    return [
-      `blocks ${snapshots?.first ?? 1} to ${head.height}, snapshot of block ${snapshots?.current?.head.height ?? 'none'}`,
-      `promised ${showBallot(promised)}, accepted ${accepted ? showBallot(accepted) : 'none'}`,
-      `members ${head.config.members.map(({ id, role }) => `${id} (${role})`).join(', ')}`,
-    ];
-  }
-
-  #isTidy(node: NodeId): boolean {
-    const { first = 1, current } = this.#cluster.stored(node, 'snapshots') ?? {};
-    const keys = [...this.simulation.durable(node).keys()];
-    const chunks = keys.filter((key) => key.startsWith('snapshot/')).length;
-    const isReplaced = (key: string): boolean => key.startsWith('log/') && key < multiKeys.block(first);
-    return chunks === (current?.chunks ?? 0) && !keys.some(isReplaced) && first + 16 > (current?.head.height ?? 0);
-  }
-
-  #pick(pick: number): NodeId {
-    const { nodes } = this.simulation;
-    const running = nodes.filter((node) => this.simulation.isUp(node));
-    return running[Math.floor(pick * running.length)] ?? nodes[0]!;
-  }
-
-  #leader(): NodeId | undefined {
-    return this.#cluster.head.config.members.find(({ id, address }) => {
-      return this.#cluster.replica(address)?.status().leader === id;
-    })?.id;
+    return this.#cluster.describe(node);
   }
 
   /** Repeats a command on one server after another, until two have answered. */
@@ -163,37 +105,13 @@ class Run implements RunningSystem<ReplicaOperation> {
     let answers = 0;
     const attempt = (at: number): void => {
       if (answers >= 2) return void this.#repeating--;
-      const replica = this.#cluster.replica(this.#pick(at));
+      const replica = this.#cluster.servers.replica(this.#cluster.pick(at));
       if (replica) this.#history.submit(replica, word, word, (isAnswered) => (answers += Number(isAnswered)));
       this.simulation.after(at * 1_500, () => attempt((at + 0.618) % 1));
     };
     this.#repeating++;
     attempt(pick);
   }
-
-  /** An orderly restart, with a hand-over. */
-  #stop(node: NodeId): boolean {
-    const { simulation } = this;
-    const replica = this.#cluster.replica(node);
-    if (!replica || this.#stopping.has(node)) return false;
-    this.#stopping.add(node);
-    replica.retire(() => {});
-    simulation.after(200, () => {
-      this.#stopping.delete(node);
-      if (this.#cluster.replica(node) !== replica) return;
-      simulation.crash(node);
-      simulation.restart(node);
-    });
-    return true;
-  }
-}
-
-/** A fault of a server that has not joined or has left does nothing, so those of the network must make up the minimum. */
-function withEnoughFaults(schedule: Schedule<ReplicaOperation>): Schedule<ReplicaOperation> {
-  const { seed, nodes, forMs, faults } = schedule;
-  const partition = Math.max(0, 5 - faults.filter((fault) => !('node' in fault)).length);
-  const more = faultPlan(seededRandom(seed, 'partitions'), { nodes, forMs, counts: { partition } });
-  return { ...schedule, faults: [...faults, ...more].sort((a, b) => a.at - b.at) };
 }
 
 function drawCalls({ random, scaled, moment }: OperationDraw): Timed<ReplicaOperation>[] {
@@ -203,19 +121,4 @@ function drawCalls({ random, scaled, moment }: OperationDraw): Timed<ReplicaOper
       ? { ...call, type: 'sync' }
       : { ...call, type: 'submit', word: `w${i + 1}`, once: random() < 0.15 };
   });
-}
-
-/** The servers that are no founders join early. In three runs of four, others come and go all the time. */
-function drawChanges({ random, nodes, scaled, moment }: OperationDraw, founders: number): Timed<ReplicaOperation>[] {
-  const join = (at: number, server: NodeId): Timed<ReplicaOperation> => {
-    return { at, type: 'join', server, learner: random() < 0.15, addFirst: random() < 0.3 };
-  };
-  const changes = Array.from({ length: random() < 0.25 ? 0 : scaled(drawIndex(random, 12)) }, () => {
-    const [at, server] = [moment(), nodes[drawIndex(random, nodes.length)]!];
-    const type = (['join', 'remove', 'remove', 'replace', 'stop'] as const)[drawIndex(random, 5)]!;
-    if (type === 'join') return [join(at, server)];
-    const change: Timed<ReplicaOperation> = { at, type, server, leader: random() < 0.4 };
-    return type === 'remove' ? [change, join(Math.max(at, moment()), server)] : [change];
-  });
-  return [...nodes.slice(founders).map((server) => join(moment() / 4, server)), ...changes.flat()];
 }

@@ -5,6 +5,7 @@ import type { Head, Member, MultiOptions, MultiOutput, MultiProtocol, MultiRecor
 import { Simulation, type SimulationOptions } from '@synod/simulator';
 import type { StateMachine } from '../applier.js';
 import { ReplicaNode } from '../replica-node.js';
+import { Replica } from '../replica.js';
 
 /** How a server without an admitted disk starts. */
 export type Start = 'founder' | 'join' | 'learner' | 'replacement';
@@ -17,6 +18,8 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   readonly founders?: readonly NodeId[];
   /** Called at each start of a node. */
   readonly machine: (node: NodeId, clock: Clock, random: Random) => StateMachine<Command>;
+  /** Called when a node has replayed its disk. The replica's `ended` resolves when the node goes down. */
+  readonly onStarted?: ((node: NodeId, replica: Replica<Command, unknown>) => void) | undefined;
   /** Default: founders start as such, and the others join. */
   readonly startOf?: (node: NodeId) => Start;
   readonly tuning?: Partial<Tuning>;
@@ -31,6 +34,8 @@ export class SimulatedCluster<Command, Result> {
   head: Head;
   readonly #options: SimulatedClusterOptions<Command>;
   readonly #replicas = new Map<NodeId, ReplicaNode<Command, Result>>();
+  /** Resolves the `ended` of each replica that `onStarted` was given. */
+  readonly #ends = new Map<NodeId, () => void>();
   readonly #soleVoterAt = new Map<NodeId, number>();
   readonly #chosen = new Map<number, Ballot>();
 
@@ -49,6 +54,7 @@ export class SimulatedCluster<Command, Result> {
           this.#replicas.get(node)!.released(output, input);
         },
       }),
+      check: (simulation) => this.#ends.forEach((end, node) => simulation.isUp(node) || end()),
       expected: (error, node) => {
         const code = error instanceof SynodError ? error.code : 'internal';
         if (code === 'disk_cut') return this.simulation.disk(node).cut;
@@ -109,8 +115,20 @@ export class SimulatedCluster<Command, Result> {
     });
     simulation.direct(node, self, node);
     this.#replicas.set(node, replica);
-    clock.soon(() => replica.replay(() => clock.soon(() => replica.goLive())));
+    this.#ends.get(node)?.();
+    const replayed = (): void => {
+      this.#options.onStarted?.(node, this.#wrap(node, self, replica));
+      clock.soon(() => replica.goLive());
+    };
+    clock.soon(() => replica.replay(replayed));
     return replica.definition;
+  }
+
+  #wrap(node: NodeId, id: NodeId, replica: ReplicaNode<Command, Result>): Replica<Command, Result> {
+    const ended = new Promise<undefined>((resolve) =>
+      this.#ends.set(node, () => resolve(void this.#ends.delete(node))),
+    );
+    return new Replica({ server: { id, ended, stop: async () => this.simulation.crash(node) }, node: replica });
   }
 
   /** A disk that was admitted restarts with the options that it first had. */

@@ -1,0 +1,177 @@
+import type { NodeId } from '@synod/kernel';
+import { showBallot } from '@synod/paxos';
+import { multiKeys } from '@synod/paxos/multi';
+import { drawIndex, drawSchedule, faultPlan, seededRandom } from '@synod/simulator';
+import type {
+  Fault,
+  OperationDraw,
+  PlanOptions,
+  Probe,
+  Schedule,
+  SimulationControls,
+  System,
+  Timed,
+} from '@synod/simulator';
+import { Operator, spareOf } from './operator.js';
+import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
+
+/** What the operator does. */
+type MembershipOperation =
+  | { readonly type: 'join'; readonly server: NodeId; readonly learner: boolean; readonly addFirst: boolean }
+  /** `leader`: the leader instead of `server`, if there is one. */
+  | { readonly type: 'remove' | 'replace' | 'stop'; readonly server: NodeId; readonly leader: boolean };
+
+interface Application<Command> extends Pick<SimulatedClusterOptions<Command>, 'machine' | 'onStarted'> {
+  /** Counts how an operation ended. */
+  readonly count: (answer: string) => void;
+}
+
+/** The replicas of any state machine in the simulator, with an operator who adds, removes, replaces and restarts them. */
+export class OperatedCluster<Command> {
+  readonly simulation: SimulationControls;
+  /** @internal */
+  readonly servers: SimulatedCluster<Command, unknown>;
+  readonly #operator: Operator<Command>;
+  readonly #stopping = new Set<NodeId>();
+
+  /** Draws a schedule with the operator's operations, and those of the system's clients. */
+  static plan<O>(
+    system: Pick<System, 'name' | 'survives'>,
+    seed: number,
+    options: PlanOptions,
+    drawCalls: (draw: OperationDraw) => Timed<O>[],
+  ): Schedule<O | MembershipOperation> {
+    const limits = {
+      founders: [5, 3, 1, 3, 2][seed % 5]!,
+      snapshotEvery: seed % 7 === 0 ? 0 : 3 + (seed % 37),
+      chunkBytes: 128 << (seed % 4),
+      keptBlocks: seed % 2 === 0 ? 0 : 3,
+      blockBytes: seed % 11 < 4 ? 20 : 1 << 20,
+    };
+    const schedule = drawSchedule<O | MembershipOperation>(system, seed, options, limits, (draw) => [
+      ...drawCalls(draw),
+      ...drawChanges(draw, limits.founders),
+    ]);
+    return options.faults ? schedule : withEnoughFaults(schedule);
+  }
+
+  constructor(schedule: Schedule<{ readonly type: string }>, application: Application<Command>, probe?: Probe) {
+    const { seed, nodes, network, disk, limits, operations } = schedule;
+    const { founders = nodes.length, snapshotEvery, chunkBytes, ...tuning } = limits;
+    const hasReplacements = operations.some(({ type }) => type === 'replace');
+    this.servers = new SimulatedCluster({
+      ...{ seed, nodes, network, disk, probe },
+      spares: new Map(hasReplacements ? nodes.map((node) => [spareOf(node), node]) : []),
+      founders: nodes.slice(0, founders),
+      tuning: { heartbeatMs: 300, electionMs: 900, ...tuning },
+      startOf: (node) => this.#operator.startOf(node),
+      machine: (...process) => ({
+        ...application.machine(...process),
+        snapshotEvery: snapshotEvery || undefined,
+        chunkBytes,
+      }),
+      onStarted: application.onStarted,
+    });
+    this.#operator = new Operator(this.servers, application.count);
+    this.simulation = this.servers.simulation;
+  }
+
+  /** Starts the founders, and runs until they have a leader. */
+  start(): void {
+    this.servers.start();
+  }
+
+  /** Whether every change has ended. */
+  get isIdle(): boolean {
+    return this.#operator.isIdle && this.#stopping.size === 0;
+  }
+
+  /** The nodes of the members that run on their own, whole disks. Undefined while one of them has no role yet. */
+  get intact(): NodeId[] | undefined {
+    const { intact } = this.#operator;
+    return intact.some(({ role }) => role === 'joining') ? undefined : intact.map(({ address }) => address);
+  }
+
+  allows(fault: Fault): boolean {
+    return this.#operator.allows(fault);
+  }
+
+  operate(operation: MembershipOperation): boolean {
+    if (operation.type === 'join') return this.#operator.join(operation.server, operation.learner, operation.addFirst);
+    const server = (operation.leader && this.#leader()) || operation.server;
+    return operation.type === 'stop' ? this.#stop(server) : this.#operator[operation.type](server);
+  }
+
+  describe(node: NodeId): string[] {
+    if (this.simulation.disk(node).damaged) return ['damaged'];
+    const [log, snapshots] = [this.servers.stored(node, 'log'), this.servers.stored(node, 'snapshots')];
+    if (!log) return ['empty'];
+    const { head, promised, accepted } = log;
+    return [
+      `blocks ${snapshots?.first ?? 1} to ${head.height}, snapshot of block ${snapshots?.current?.head.height ?? 'none'}`,
+      `promised ${showBallot(promised)}, accepted ${accepted ? showBallot(accepted) : 'none'}`,
+      `members ${head.config.members.map(({ id, role }) => `${id} (${role})`).join(', ')}`,
+    ];
+  }
+
+  /** @internal Whether a node stores only its snapshot and the log after it. */
+  isTidy(node: NodeId): boolean {
+    const { first = 1, current } = this.servers.stored(node, 'snapshots') ?? {};
+    const keys = [...this.simulation.durable(node).keys()];
+    const chunks = keys.filter((key) => key.startsWith('snapshot/')).length;
+    const isReplaced = (key: string): boolean => key.startsWith('log/') && key < multiKeys.block(first);
+    return chunks === (current?.chunks ?? 0) && !keys.some(isReplaced) && first + 16 > (current?.head.height ?? 0);
+  }
+
+  /** One of the running nodes, by a number from 0 to 1. */
+  pick(pick: number): NodeId {
+    const { nodes } = this.simulation;
+    const running = nodes.filter((node) => this.simulation.isUp(node));
+    return running[Math.floor(pick * running.length)] ?? nodes[0]!;
+  }
+
+  #leader(): NodeId | undefined {
+    return this.servers.head.config.members.find(({ id, address }) => {
+      return this.servers.replica(address)?.status().leader === id;
+    })?.id;
+  }
+
+  /** An orderly restart, with a hand-over. */
+  #stop(node: NodeId): boolean {
+    const { simulation } = this;
+    const replica = this.servers.replica(node);
+    if (!replica || this.#stopping.has(node)) return false;
+    this.#stopping.add(node);
+    replica.retire(() => {});
+    simulation.after(200, () => {
+      this.#stopping.delete(node);
+      if (this.servers.replica(node) !== replica) return;
+      simulation.crash(node);
+      simulation.restart(node);
+    });
+    return true;
+  }
+}
+
+/** A fault of a server that has not joined or has left does nothing, so those of the network must make up the minimum. */
+function withEnoughFaults<O>(schedule: Schedule<O>): Schedule<O> {
+  const { seed, nodes, forMs, faults } = schedule;
+  const partition = Math.max(0, 5 - faults.filter((fault) => !('node' in fault)).length);
+  const more = faultPlan(seededRandom(seed, 'partitions'), { nodes, forMs, counts: { partition } });
+  return { ...schedule, faults: [...faults, ...more].sort((a, b) => a.at - b.at) };
+}
+
+/** The servers that are no founders join early. In three runs of four, others come and go all the time. */
+function drawChanges({ random, nodes, scaled, moment }: OperationDraw, founders: number): Timed<MembershipOperation>[] {
+  const join = (at: number, server: NodeId): Timed<MembershipOperation> => {
+    return { at, type: 'join', server, learner: random() < 0.15, addFirst: random() < 0.3 };
+  };
+  const changes = Array.from({ length: random() < 0.25 ? 0 : scaled(drawIndex(random, 12)) }, () => {
+    const [at, server] = [moment(), nodes[drawIndex(random, nodes.length)]!];
+    const type = (['join', 'remove', 'remove', 'replace', 'stop'] as const)[drawIndex(random, 5)]!;
+    if (type === 'join') return [join(at, server)];
+    const change: Timed<MembershipOperation> = { at, type, server, leader: random() < 0.4 };
+    return type === 'remove' ? [change, join(Math.max(at, moment()), server)] : [change];
+  });
+  return [...nodes.slice(founders).map((server) => join(moment() / 4, server)), ...changes.flat()];
+}
