@@ -1,5 +1,6 @@
 // The requests and responses of etcd's v3 protocol. The client, the server and the state machine all use them.
-import { randomBytes } from 'node:crypto';
+import { randomInt } from 'node:crypto';
+import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type * as pb from '@synod/rpc/internal/gen/etcdserverpb/rpc';
 import type { Event } from '@synod/rpc/internal/gen/mvccpb/kv';
@@ -25,18 +26,25 @@ export type Method = keyof Calls;
 export type Request<M extends Method> = Calls[M][0];
 export type Response<M extends Method> = Calls[M][1];
 
-export interface BackendOptions extends CallOptions {
+export interface BackendOptions<M extends Method = Method> extends CallOptions {
   /** The request may be sent again when its outcome is unknown. Reads always may. */
   readonly isIdempotent?: boolean;
   /** Such a request goes to the next server at the latest when this one has answered nothing for so long. */
   readonly maxSilenceMs?: number;
+  /** Gets the results that the call has not returned: of a repeat, or of an attempt that ended after it. */
+  onLate?(response: Response<M>): void;
 }
 
 /** Where a client's requests go: to a replica in this process, or to servers. */
 export interface Backend {
-  call<M extends Method>(method: M, request: Request<M>, options: BackendOptions): Promise<Response<M>>;
-  /** Yields the events from `startRevision` on, in whole revisions and without gaps. Throws `compacted` otherwise. */
-  watch(request: pb.WatchCreateRequest, signal: AbortSignal): AsyncIterable<Event[]>;
+  call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>>;
+  /**
+   * Yields the events from `startRevision` on, in whole revisions and without gaps. Throws `compacted` otherwise, and
+   * `refused` if the store has gone back. `seen`: a revision that the store is known to have had.
+   */
+  watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen?: number): AsyncIterable<Event[]>;
+  /** True if the store is known to end the lease of a `ttl` with its last key. */
+  endsTtlLeases?(): boolean;
   close(): Promise<void>;
 }
 
@@ -49,14 +57,29 @@ export function isRead(method: Method, request: object): boolean {
   return success.every(reads) && failure.every(reads);
 }
 
+/** Whether one server answers the request without a majority. */
+export function isLocal(method: Method, request: object): boolean {
+  return method === 'status' || (request as Partial<pb.RangeRequest>).serializable === true;
+}
+
 /** A header that has only its revision, as inside a transaction. */
 export function headerAt(revision: number): pb.ResponseHeader {
   return { clusterId: 0n, memberId: 0n, revision: BigInt(revision), raftTerm: 0n };
 }
 
+const systemRandom: Random = () => randomInt(2 ** 32) / 2 ** 32;
+/** The low 32 bits in the id of a lease that exists only for the `ttl` of one write. */
+const ttlMark = 0x77_1e_a5_e1;
+
 /** A random lease id. It is positive, as etcd's own are. */
-export function newLeaseId(): bigint {
-  return (randomBytes(8).readBigUInt64BE() >> 2n) | (1n << 62n);
+export function newLeaseId(random = systemRandom, isForTtl = false): bigint {
+  const low = isForTtl ? ttlMark : Math.floor(random() * 2 ** 31) + 2 ** 31;
+  return (BigInt(Math.floor(random() * 2 ** 30) + 2 ** 30) << 32n) | BigInt(low);
+}
+
+/** Nobody renews such a lease, so it is useless once it has lost its keys. */
+export function isTtlLease(id: bigint): boolean {
+  return BigInt.asUintN(32, id) === BigInt(ttlMark);
 }
 
 export const noBytes: Buffer = Buffer.alloc(0);

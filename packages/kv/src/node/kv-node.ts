@@ -1,29 +1,27 @@
 import { createHash } from 'node:crypto';
-import { SynodError } from '@synod/kernel';
+import { SynodError, type Random } from '@synod/kernel';
 import type { CallOptions, FullPosition, Replica } from '@synod/replica';
-import { every, realClock, type KvClock } from '../clock.js';
+import { realClock, type KvClock } from '../clock.js';
 import { EtcdError, hasCode, type Refusal } from '../errors.js';
-import { isRead, newLeaseId } from '../protocol.js';
-import type { Backend, Event, Method, pb, Request, Response } from '../protocol.js';
+import { isRead, isTtlLease, newLeaseId } from '../protocol.js';
+import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../protocol.js';
 import type { Command, LoggedMethod } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
 import { validateKey, validatePut, validateRange, validateTxn } from '../store/validate.js';
-import { LeaseClock } from './lease-clock.js';
+import { Upkeep, type UpkeepOptions } from './upkeep.js';
 import { WatchIndex } from './watch-index.js';
 import { WatchStream } from './watch-stream.js';
 
 /** The version in `Status`. Kubernetes asks a watch for its progress only from 3.4.31 or 3.5.13 on. */
 const etcdVersion = '3.5.13';
-const upkeep = { everyMs: 100, timeoutMs: 5_000, expiriesAtOnce: 1_000 };
 
 type Result = ReturnType<KvMachine['apply']>;
-type Handlers = { readonly [M in Method]: (request: Request<M>, options: CallOptions) => Promise<Response<M>> };
+type Handlers = { readonly [M in Method]: (request: Request<M>, options: BackendOptions<M>) => Promise<Response<M>> };
 
-export interface KvNodeOptions {
+export interface KvNodeOptions extends UpkeepOptions {
   readonly cluster: string;
-  readonly id: string;
-  readonly quotaBytes: number;
-  readonly keepRevisions: number;
+  /** Draws the ids of leases. Default: the system's random numbers. */
+  readonly random?: Random;
   /** Times leases and upkeep. Default: the process's own clock. */
   readonly clock?: KvClock;
 }
@@ -39,15 +37,14 @@ export class KvNode implements Omit<Backend, 'close'> {
   /** Where clients reach this server. It is recorded in the store, so that every server can list it. */
   clientUrl: string | undefined;
   readonly #options: KvNodeOptions;
-  readonly #leaseClock: LeaseClock;
+  readonly #upkeep: Upkeep;
   readonly #ids: Pick<pb.ResponseHeader, 'clusterId' | 'memberId'>;
   #replica!: Replica<Command, Result>;
-  #isBusy = false;
 
   constructor(options: KvNodeOptions) {
     this.#options = options;
     this.clock = options.clock ?? realClock;
-    this.#leaseClock = new LeaseClock(this.clock);
+    this.#upkeep = new Upkeep(this, options);
     this.#ids = { clusterId: this.#idOf(''), memberId: this.#idOf(options.id) };
   }
 
@@ -57,19 +54,13 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   attach(replica: Replica<Command, Result>): void {
     this.#replica = replica;
-    // Nobody could renew a lease while there was no majority.
-    replica.on('majority', () => this.#leaseClock.restart());
-    const stop = every(this.clock, upkeep.everyMs, () => this.#keepUp(), { background: true });
-    void replica.ended.then(stop);
+    this.#upkeep.start(replica);
   }
 
   readonly apply = (command: Command, position: FullPosition): Result => {
     if (command.type === 'compact') this.index.notify();
     const result = this.machine.apply(command, position);
-    if (command.type === 'leaseGrant' || command.type === 'leaseKeepAlive') {
-      const lease = this.machine.state.leases.get(command.request.ID);
-      if (lease?.renewal === position.index) this.#leaseClock.renewed(lease);
-    }
+    this.#upkeep.applied(command, position.index);
     if (position.last) queueMicrotask(this.index.notify);
     return result;
   };
@@ -78,11 +69,11 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   readonly restore = async (data: AsyncIterable<Uint8Array>): Promise<void> => {
     await this.machine.restore(data);
-    this.#leaseClock.restart();
+    this.#upkeep.leaseClock.restored();
     this.index.replace(this.machine.state.store);
   };
 
-  async call<M extends Method>(method: M, request: Request<M>, options: CallOptions): Promise<Response<M>> {
+  async call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
     const response = await this.#handlers[method](request, options);
     response.header = this.header(Number(response.header?.revision ?? this.machine.state.store.revision));
     return response;
@@ -108,6 +99,16 @@ export class KvNode implements Omit<Backend, 'close'> {
       signal.removeEventListener('abort', onAbort);
       stream.close();
     }
+  }
+
+  endsTtlLeases(): boolean {
+    return (this.machine.state.level ?? 1) > 1;
+  }
+
+  /** The backend of a client in this process. */
+  backend(close: () => Promise<void>): Backend {
+    const [call, watch] = [this.call.bind(this), this.watch.bind(this)];
+    return { call, watch, endsTtlLeases: () => this.endsTtlLeases(), close };
   }
 
   /** Paxos ballots are not public, and no client needs more than a term that never falls. */
@@ -147,7 +148,18 @@ export class KvNode implements Omit<Backend, 'close'> {
       return accepted(this.machine.txn(request));
     },
     compact: (request, options) => this.#submit('compact', request, options),
-    leaseGrant: ({ ID, TTL }, options) => this.#submit('leaseGrant', { ID: ID || newLeaseId(), TTL }, options),
+    leaseGrant: async ({ ID: given, TTL }, options) => {
+      const ID = given || newLeaseId(this.#options.random);
+      const granted = this.#submit('leaseGrant', { ID, TTL }, options).catch((error: SynodError) => {
+        if (!error.definite) options.onLate?.({ header: undefined, ID, TTL, error: '' });
+        throw error;
+      });
+      const bind = (): Promise<unknown> | false =>
+        isTtlLease(ID) && this.endsTtlLeases() && this.#replica.submit({ type: 'bind', id: ID }, options);
+      // A server that is behind may learn only with the grant that the command is enabled.
+      const [response] = await Promise.all([granted, bind() || granted.then(bind)]);
+      return response;
+    },
     leaseRevoke: (request, options) => this.#submit('leaseRevoke', request, options),
     leaseKeepAlive: (request, options) => this.#submit('leaseKeepAlive', request, options),
     leaseTimeToLive: async ({ ID, keys: wantsKeys }, options) => {
@@ -155,7 +167,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       const lease = this.machine.state.leases.get(ID);
       if (!lease) return { header: undefined, ID, TTL: -1n, grantedTTL: 0n, keys: [] };
       const keys = wantsKeys ? [...lease.keys].sort().map((key) => Buffer.from(key, 'latin1')) : [];
-      const TTL = BigInt(Math.floor(this.#leaseClock.remainingMs(lease) / 1000));
+      const TTL = BigInt(Math.floor(this.#upkeep.leaseClock.remainingMs(lease) / 1000));
       return { header: undefined, ID, TTL, grantedTTL: BigInt(lease.ttl), keys };
     },
     leaseLeases: async (_, options) => {
@@ -190,40 +202,6 @@ export class KvNode implements Omit<Backend, 'close'> {
           : error;
       },
     );
-  }
-
-  /** Submits what is due. A command that fails is due again at the next call. */
-  #keepUp(): void {
-    if (this.#isBusy) return;
-    const commands = this.#due();
-    if (commands.length === 0) return;
-    this.#isBusy = true;
-    const submitted = commands.map((command) => this.#replica.submit(command, { timeoutMs: upkeep.timeoutMs }));
-    void Promise.allSettled(submitted).then(() => (this.#isBusy = false));
-  }
-
-  /** A server that wrongly believes that it leads does no harm: an expiry names the renewal that it has waited for. */
-  #due(): Command[] {
-    const { id: self, quotaBytes, keepRevisions } = this.#options;
-    const { store, leases, clientUrls } = this.machine.state;
-    const { leader, hasMajority } = this.#replica.status();
-    const commands: Command[] = [];
-    if (hasMajority && (clientUrls.get(self) ?? '') !== (this.clientUrl ?? '')) {
-      commands.push({ type: 'advertise', server: self, url: this.clientUrl ?? '' });
-    }
-    if (leader !== self) return commands;
-    for (const { id, renewal } of this.#leaseClock.overdue(leases.values()).slice(0, upkeep.expiriesAtOnce)) {
-      commands.push({ type: 'expire', id, renewal });
-    }
-    if (keepRevisions === Infinity) return commands;
-    // History may take half of the room that the current keys leave.
-    const isTooLarge = store.bytes - store.liveBytes > Math.max(0, quotaBytes - store.liveBytes) / 2;
-    const kept = store.revision - Math.max(store.compacted, 0);
-    if (isTooLarge || kept > keepRevisions * 1.1) {
-      const revision = BigInt(store.revision - Math.min(keepRevisions, isTooLarge ? Math.floor(kept / 2) : kept));
-      commands.push({ type: 'compact', request: { revision, physical: false }, quotaBytes });
-    }
-    return commands;
   }
 
   #idOf(server: string): bigint {

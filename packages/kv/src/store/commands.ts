@@ -5,6 +5,12 @@ import { pb, type Request } from '../protocol.js';
 /** Names the format of commands and snapshots, and the behaviour of `apply`. */
 export const format = 'kv-1';
 
+/**
+ * The commands that this release knows. The first release of `kv-1` has level 1. The commands of a higher level are
+ * logged only after an `enable` of it, so the format keeps its name, and servers are upgraded one at a time.
+ */
+export const knownLevel = 2;
+
 /** The requests that are logged as Protobuf. A request's place here is its type in the log. */
 const requests = [
   ['deleteRange', pb.DeleteRangeRequest],
@@ -15,7 +21,7 @@ const requests = [
   ['leaseKeepAlive', pb.LeaseKeepAliveRequest],
 ] as const;
 /** A put is packed by hand, because the generated code allocates several buffers for each. */
-const [putType, expireType, advertiseType] = [6, 7, 8];
+const [putType, expireType, advertiseType, enableType, bindType, ageType] = [6, 7, 8, 9, 10, 11];
 
 export type LoggedMethod = 'put' | (typeof requests)[number][0];
 
@@ -29,8 +35,23 @@ export type Command =
   | RequestCommand
   /** Revokes a lease, unless it has been renewed since the command with the index `renewal`. */
   | { readonly type: 'expire'; readonly id: bigint; readonly renewal: number }
-  /** Records where clients reach a server. */
-  | { readonly type: 'advertise'; readonly server: string; readonly url: string };
+  /**
+   * Records where clients reach a server. Level 1 ignores `poll`: in it a leader asks for the servers' levels, or a
+   * server answers the question that has the index `question`.
+   */
+  | { readonly type: 'advertise'; readonly server: string; readonly url: string; readonly poll?: Poll | undefined }
+  /** Permits the commands of a level, which all members know, and binds the leases of earlier writes with `ttl`. */
+  | { readonly type: 'enable'; readonly level: number }
+  /** Level 2: the lease ends when its last key leaves it. */
+  | { readonly type: 'bind'; readonly id: bigint }
+  /** Level 2: so much time has passed since the `age` command with the index `since`, if that is still the last one. */
+  | { readonly type: 'age'; readonly since: number; readonly ms: number };
+
+/** `question` is 0 in the question itself. */
+interface Poll {
+  readonly question: number;
+  readonly level: number;
+}
 
 /** The stored form of commands. */
 export const commandCodec: Codec<Command> = {
@@ -51,8 +72,14 @@ export const commandCodec: Codec<Command> = {
     if (command.type === 'expire') {
       return writer.number(expireType).uint64(BigInt.asUintN(64, command.id)).number(command.renewal).finish();
     }
-    if (command.type === 'advertise')
-      return writer.number(advertiseType).text(command.server).text(command.url).finish();
+    if (command.type === 'advertise') {
+      const { server, url, poll } = command;
+      writer.number(advertiseType).text(server).text(url);
+      return (poll ? writer.number(poll.question).number(poll.level) : writer).finish();
+    }
+    if (command.type === 'enable') return writer.number(enableType).number(command.level).finish();
+    if (command.type === 'bind') return writer.number(bindType).uint64(BigInt.asUintN(64, command.id)).finish();
+    if (command.type === 'age') return writer.number(ageType).number(command.since).number(command.ms).finish();
     const type = requests.findIndex(([name]) => name === command.type);
     const request = requests[type]![1].encode(command.request as never).finish();
     return writer.number(type).number(command.quotaBytes).raw(request).finish();
@@ -63,7 +90,13 @@ export const commandCodec: Codec<Command> = {
     if (type === putType) return readPut(reader, bytes);
     if (type === expireType)
       return { type: 'expire', id: BigInt.asIntN(64, reader.uint64()), renewal: reader.number() };
-    if (type === advertiseType) return { type: 'advertise', server: reader.text(), url: reader.text() };
+    if (type === advertiseType) {
+      const command = { type: 'advertise', server: reader.text(), url: reader.text() } as const;
+      return reader.hasMore ? { ...command, poll: { question: reader.number(), level: reader.number() } } : command;
+    }
+    if (type === enableType) return { type: 'enable', level: reader.number() };
+    if (type === bindType) return { type: 'bind', id: BigInt.asIntN(64, reader.uint64()) };
+    if (type === ageType) return { type: 'age', since: reader.number(), ms: reader.number() };
     const [name, message] = requests[type] ?? [];
     if (!message) throw new SynodError('corrupt', `${type} is not a type of command in ${format}`);
     const quotaBytes = reader.number();

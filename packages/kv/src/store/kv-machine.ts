@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import type { FullPosition } from '@synod/replica';
 import type { Refusal } from '../errors.js';
-import { headerAt, spanOf, type pb, type Response } from '../protocol.js';
+import { headerAt, isTtlLease, spanOf, type pb, type Response } from '../protocol.js';
 import type { Command, LoggedMethod } from './commands.js';
 import { holds, maxScannedKeys, range, refuseRange, refuseRanges } from './reads.js';
 import { overheadBytes, toKeyValue, type Change } from './revisions.js';
@@ -24,6 +24,8 @@ type Step = Exclude<pb.RequestOp['request'], undefined | { $case: 'requestTxn' }
 export class KvMachine {
   /** For reading. `restore` replaces it. */
   state: State = emptyState();
+  /** The bound leases that have lost a key in the current command. A later step of it may give them another. */
+  readonly #left = new Set<Lease>();
 
   /** The size that the quota limits. */
   get bytes(): number {
@@ -31,6 +33,14 @@ export class KvMachine {
   }
 
   apply(command: Command, { index }: Pick<FullPosition, 'index'>): Response<LoggedMethod> | Refusal | undefined {
+    const result = this.#apply(command, index);
+    if (this.#left.size === 0) return result;
+    for (const { id, keys } of this.#left) if (keys.size === 0) this.state.leases.delete(id);
+    this.#left.clear();
+    return result;
+  }
+
+  #apply(command: Command, index: number): ReturnType<KvMachine['apply']> {
     const { store, leases, clientUrls } = this.state;
     const next = store.revision + 1;
     switch (command.type) {
@@ -57,13 +67,13 @@ export class KvMachine {
         if (TTL > maxTtl) return 'ttlTooLarge';
         if (leases.has(ID)) return 'leaseExists';
         const ttl = Math.max(minTtl, Number(TTL));
-        leases.set(ID, { id: ID, ttl, renewal: index, keys: new Set() });
+        leases.set(ID, { id: ID, ttl, renewal: index, keys: new Set(), ageMs: 0, isBound: false });
         return { header: headerAt(store.revision), ID, TTL: BigInt(ttl), error: '' };
       }
       case 'leaseKeepAlive': {
         const { ID } = command.request;
         const lease = leases.get(ID);
-        if (lease) lease.renewal = index;
+        if (lease) [lease.renewal, lease.ageMs] = [index, 0];
         return { header: headerAt(store.revision), ID, TTL: BigInt(lease?.ttl ?? 0) };
       }
       case 'leaseRevoke': {
@@ -76,6 +86,22 @@ export class KvMachine {
       }
       case 'advertise':
         return void clientUrls.set(command.server, command.url);
+      case 'enable':
+        this.state.level = Math.max(this.state.level ?? 1, command.level);
+        this.state.agedAt ??= index;
+        for (const lease of leases.values()) lease.isBound ||= isTtlLease(lease.id);
+        return undefined;
+      case 'bind': {
+        const lease = leases.get(command.id);
+        if (lease) lease.isBound = true;
+        return undefined;
+      }
+      case 'age':
+        if (command.since !== this.state.agedAt) return undefined;
+        // Of a lease that was renewed meanwhile, nobody knows for which part of the time.
+        for (const lease of leases.values()) if (lease.renewal < command.since) lease.ageMs! += command.ms;
+        this.state.agedAt = index;
+        return undefined;
       default:
         throw new SynodError('corrupt', 'the log holds a command of another application');
     }
@@ -158,7 +184,7 @@ export class KvMachine {
     const value = request.ignoreValue && previous ? previous.value : request.value.toString('latin1');
     const lease = request.ignoreLease && previous ? previous.lease : request.lease;
     const [create, version] = previous ? [previous.create, previous.version + 1] : [mod, 1];
-    record(this.state, { key: previous?.key ?? key, value, create, mod, version, lease }, previous);
+    this.#record({ key: previous?.key ?? key, value, create, mod, version, lease }, previous);
     return { header: headerAt(mod), prevKv: request.prevKv && previous ? toKeyValue(previous) : undefined };
   }
 
@@ -179,7 +205,13 @@ export class KvMachine {
   }
 
   #delete(previous: Change, mod: number): void {
-    record(this.state, { key: previous.key, value: '', create: 0, mod, version: 0, lease: 0n }, previous);
+    this.#record({ key: previous.key, value: '', create: 0, mod, version: 0, lease: 0n }, previous);
+  }
+
+  #record(change: Change, previous: Change | undefined): void {
+    const lease = previous?.lease ? this.state.leases.get(previous.lease) : undefined;
+    if (lease?.isBound) this.#left.add(lease);
+    record(this.state, change, previous);
   }
 }
 

@@ -1,6 +1,6 @@
 // The replicated state, and its snapshots.
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
-import { format } from './commands.js';
+import { format, knownLevel } from './commands.js';
 import { Revisions, type Change } from './revisions.js';
 
 export interface Lease {
@@ -10,6 +10,10 @@ export interface Lease {
   /** The index of the command that granted or last renewed it. */
   renewal: number;
   readonly keys: Set<string>;
+  /** At least so many milliseconds had passed since that command when the last `age` command was submitted. */
+  ageMs?: number;
+  /** It ends when its last key leaves it. */
+  isBound?: boolean;
 }
 
 export interface State {
@@ -17,10 +21,14 @@ export interface State {
   readonly leases: Map<bigint, Lease>;
   /** By server id. */
   readonly clientUrls: Map<string, string>;
+  /** The level of commands that is enabled. Default 1. */
+  level?: number;
+  /** The index of the last `age` command, or of the `enable` before the first. */
+  agedAt?: number;
 }
 
 const frameBytes = 256 << 10;
-const records = { start: 0, lease: 1, clientUrl: 2, change: 3, end: 4 };
+const records = { start: 0, lease: 1, clientUrl: 2, change: 3, end: 4, level: 5, agedLease: 6 };
 
 export function emptyState(): State {
   return { store: new Revisions(), leases: new Map(), clientUrls: new Map() };
@@ -37,11 +45,14 @@ export function record({ store, leases }: State, change: Change, previous: Chang
  * Captures the state at once, and encodes it while commands go on. The result is a sequence of frames, each a 32-bit
  * length and whole records.
  */
-export function writeSnapshot({ store, leases, clientUrls }: State): AsyncIterable<Uint8Array> {
+export function writeSnapshot({ store, leases, clientUrls, level = 1, agedAt = 0 }: State): AsyncIterable<Uint8Array> {
   const [changes, { revision, compacted }] = [store.capture(), store];
   let writer = new ByteWriter().number(records.start).text(format);
-  for (const { id, ttl, renewal } of leases.values()) {
-    writer.number(records.lease).uint64(BigInt.asUintN(64, id)).number(ttl).number(renewal);
+  if (level > 1) writer.number(records.level).number(level).number(agedAt);
+  for (const { id, ttl, renewal, ageMs = 0, isBound = false } of leases.values()) {
+    writer.number(level > 1 ? records.agedLease : records.lease);
+    writer.uint64(BigInt.asUintN(64, id)).number(ttl).number(renewal);
+    if (level > 1) writer.number(ageMs).boolean(isBound);
   }
   for (const [server, url] of clientUrls) writer.number(records.clientUrl).text(server).text(url);
   function* frame(): Generator<Uint8Array> {
@@ -90,9 +101,14 @@ function readRecord(reader: ByteReader, state: State): number {
     const [create, mod, version] = [reader.number(), reader.number(), reader.number()];
     const lease = BigInt.asIntN(64, reader.uint64());
     record(state, { key, value, create, mod, version, lease }, store.get(key));
-  } else if (type === records.lease) {
+  } else if (type === records.lease || type === records.agedLease) {
     const id = BigInt.asIntN(64, reader.uint64());
-    leases.set(id, { id, ttl: reader.number(), renewal: reader.number(), keys: new Set() });
+    const lease = { id, ttl: reader.number(), renewal: reader.number(), keys: new Set<string>() };
+    const [ageMs, isBound] = type === records.agedLease ? [reader.number(), reader.boolean()] : [0, false];
+    leases.set(id, { ...lease, ageMs, isBound });
+  } else if (type === records.level) {
+    [state.level, state.agedAt] = [reader.number(), reader.number()];
+    if (state.level > knownLevel) throw new SynodError('config', 'it is a snapshot of a later release of Synod');
   } else if (type === records.clientUrl) {
     clientUrls.set(reader.text(), reader.text());
   } else if (type === records.end) {
