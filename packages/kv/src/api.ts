@@ -44,7 +44,7 @@ export interface ListOptions extends ReadOptions {
 }
 
 export interface PutOptions extends CallOptions {
-  /** Deletes the key after this many seconds, and at least 2, unless it is written again. */
+  /** Deletes the key after this many seconds, and at least 2, unless it is written again. Its lease ends with the key. */
   readonly ttl?: number | undefined;
   /** Deletes the key when this lease ends. */
   readonly lease?: Lease | bigint | undefined;
@@ -138,8 +138,15 @@ export interface LockOptions {
   readonly value?: Value | undefined;
   /** Ends the wait with `cancelled`, and later fires the holder's signal. */
   readonly signal?: AbortSignal | undefined;
-  /** Ends the wait with `deadline` after this many milliseconds. With 0, the lock is only taken if it is free. */
+  /**
+   * Ends the wait with `deadline` after this many milliseconds. With 0, the lock is only taken if it is free. The error
+   * has `busy: true` only if somebody else had the lock, and not if the store was out of reach.
+   */
   readonly timeoutMs?: number | undefined;
+  /** Any number of `shared` holders run together, but never beside an `exclusive` one. Default `exclusive`. */
+  readonly mode?: 'exclusive' | 'shared' | undefined;
+  /** Makes it a semaphore: at most so many hold it together. Where contenders differ, the smallest number holds. */
+  readonly permits?: number | undefined;
 }
 
 /** What the holder of a lock or a leadership gets. */
@@ -149,10 +156,23 @@ export interface Held {
    * they are right even just after the event loop was blocked. After the task has ended, it fires with `cancelled`.
    */
   readonly signal: AbortSignal;
-  /** Greater than the token of every earlier holder. A resource that refuses smaller tokens is safe from old holders. */
+  /** Greater than the token of every holder that queued earlier. A resource that refuses smaller tokens is safe from old holders. */
   readonly token: number;
   /** A condition that holds exactly while the lock is held. Put it into a transaction to fence a write to this store. */
   readonly guard: Condition;
+}
+
+/** What the function of `lock` or `elect` is called with. */
+export interface Holding extends Held {
+  /** Changes the value that `holder` and `observe` show. Rejects with `lock_lost` if the lock is no longer held. */
+  readonly setValue: (value: Value, options?: CallOptions) => Promise<void>;
+}
+
+/** A key that stays in the store while this client lives. */
+export interface Registration {
+  /** Deletes the key. It waits for that for up to a second, and then goes on in the background. */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -193,6 +213,13 @@ export interface Kv {
   /** Discards the history before a revision. */
   compact(revision: number, options?: CallOptions): Promise<void>;
   lease(options?: LeaseOptions): Promise<Lease>;
+  /** Ends any lease, and deletes its keys. It also resolves if the lease has ended before. */
+  revoke(lease: Lease | bigint, options?: CallOptions): Promise<void>;
+  /**
+   * Puts a key that is deleted when this process ends, for service discovery. It is put again after an outage, and if
+   * somebody deletes it. Resolves after the first put. The signal also ends the registration.
+   */
+  register(key: Key, value: Value, options?: LeaseOptions): Promise<Registration>;
   /** The ids of all leases in the store, in no particular order. */
   leases(options?: CallOptions): Promise<bigint[]>;
   /** The granted and the remaining TTL of any lease, in whole seconds. Resolves to undefined if it does not exist. */
@@ -204,18 +231,25 @@ export interface Kv {
    * @returns What `task` returned.
    * @throws `SynodError` `lock_lost` if the lock was lost before `task` ended; otherwise whatever `task` threw.
    */
-  lock<T>(name: string, task: (held: Held) => T | PromiseLike<T>, options?: LockOptions): Promise<T>;
+  lock<T>(name: string, task: (held: Holding) => T | PromiseLike<T>, options?: LockOptions): Promise<T>;
   /**
    * Runs `lead` whenever this client is the leader. If the leadership is lost, it waits until `lead` has ended, and
    * campaigns again. It also outlasts outages of the cluster. It ends when `lead` ends while it still leads.
    */
   elect<T>(
     name: string,
-    lead: (held: Held) => T | PromiseLike<T>,
-    options?: Omit<LockOptions, 'timeoutMs'>,
+    lead: (held: Holding) => T | PromiseLike<T>,
+    options?: Omit<LockOptions, 'timeoutMs' | 'mode' | 'permits'>,
   ): Promise<T>;
   /** The current holder of a lock or leader of an election: its `value`, and its token as `createRevision`. */
   holder(name: string, options?: CallOptions): Promise<Entry | undefined>;
+  /** Yields what `holder` resolves to: at once, and whenever the holder or its value changes. It ends as a watch does. */
+  observe(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<Entry | undefined>;
+  /**
+   * Revokes the leases of a lock's current holders, and resolves to those. The next waiter can begin before their
+   * signals fire, so only `guard` and `token` keep them apart.
+   */
+  breakLock(name: string, options?: CallOptions): Promise<Entry[]>;
   /** Ends all watches and leases, fires the signals of locks, waits up to three seconds for their tasks, and disconnects. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -52,6 +52,16 @@ export class EtcdError extends SynodError {
   }
 }
 
+/** The store no longer has what a watch has seen. */
+export class WentBack extends SynodError {
+  constructor(seen: bigint) {
+    super(
+      'refused',
+      `the store has gone back behind revision ${seen}, as after a restore: read the keys and watch again`,
+    );
+  }
+}
+
 /** The gRPC status that etcd would send for an error. */
 export function statusOf(error: unknown): { code: status; details: string } {
   const refusal = error instanceof SynodError ? refusalOf(error) : undefined;

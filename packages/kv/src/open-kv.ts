@@ -42,7 +42,7 @@ export async function openKv(given: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<Emb
   const { startNode } = await import('./server/start-node.js');
   const { node, clientAddress, stop } = await startNode({ ...options, timeoutMs: undefined } as EmbeddedOptions);
   const { replica } = node;
-  const kv = new KvClient({ call: node.call.bind(node), watch: node.watch.bind(node), close: stop }, timeoutMs);
+  const kv = new KvClient(node.backend(stop), timeoutMs);
   void replica.ended.then((error) => kv.end(error));
   return Object.assign(kv, { replica, clientAddress });
 }

@@ -16,6 +16,8 @@ export interface RemoteOptions {
   readonly tls?: ClientCertificates | (() => ClientCertificates) | undefined;
   /** How long a request may take, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number | undefined;
+  /** Also uses the addresses that the servers list as their members', and keeps them up to date. */
+  readonly learnEndpoints?: boolean | undefined;
 }
 
 /** Runs one server of the store in this process. It has the options of `startReplica`, except for the state machine's. */
@@ -48,7 +50,14 @@ export interface EmbeddedOptions extends Omit<
   readonly timeoutMs?: number | undefined;
 }
 
-export const remoteOptionNames: OptionNames<RemoteOptions> = { endpoints: true, tls: true, timeoutMs: true };
+export const defaults = { quotaBytes: 512 << 20, keepRevisions: 100_000 };
+
+export const remoteOptionNames: OptionNames<RemoteOptions> = {
+  endpoints: true,
+  tls: true,
+  timeoutMs: true,
+  learnEndpoints: true,
+};
 
 export const embeddedOptionNames: OptionNames<EmbeddedOptions> = {
   cluster: true,

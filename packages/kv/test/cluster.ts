@@ -27,7 +27,7 @@ export async function startCluster(options: Partial<KvNodeOptions> = {}) {
   const [a, b, c] = [leader, ...cluster.ids.filter((id) => id !== leader)].map((id) => {
     const node = cluster.machine(id);
     node.attach(cluster.replica(id));
-    const backend = { call: node.call.bind(node), watch: node.watch.bind(node), close: async () => {} };
+    const backend = node.backend(async () => {});
     const kv = new KvClient(backend, undefined, clock);
     cleanups.push(() => clock.advanceUntil(kv.close()));
     return Object.assign(kv, { id, node, backend });

@@ -1,16 +1,21 @@
-import { SynodError } from '@synod/kernel';
+import { SynodError, type Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
-import { after, realClock, type KvClock } from '../clock.js';
-import { newLeaseId, pb, type Backend, type Method } from '../protocol.js';
-import { checkTtl, grant, RenewedLease } from './lease.js';
-import { elect, holderOf, lock, type LockContext } from './lock.js';
+import { realClock, type KvClock } from '../clock.js';
+import { hasCode } from '../errors.js';
+import { pb, type Backend, type Method } from '../protocol.js';
+import { Cleanups, type ClientContext } from './cleanups.js';
+import { RenewedLease } from './lease.js';
+import { elect, lock } from './lock.js';
+import { holdersOf, keysBelow, leaders } from './queue.js';
+import { register } from './registration.js';
 import { invalid, keysOf, keyValuesOf, leaseIdOf, optionCheck, putOf, rangeOf, revisionOf } from './requests.js';
 import { StoredEntry, txnOf, wholeNumber } from './requests.js';
-import { changesAfter, scan, stateAndChanges, type Listing } from './scans.js';
+import { changesAfter, scan, stateAndChanges } from './scans.js';
 import { follow, waitWithin } from './signals.js';
+import { TtlLeases } from './ttl-leases.js';
+import { Watches } from './watches.js';
 
-const defaultTtl = 10;
 /** How long `close` waits for the tasks of locks, and for revocations. */
 const closeMs = 3_000;
 const changesKeys: readonly Method[] = ['put', 'deleteRange', 'txn', 'leaseRevoke'];
@@ -32,42 +37,39 @@ const check = {
   delete: optionCheck('delete', ...call, 'prefix'),
   watch: optionCheck('watch', 'signal', 'prefix', 'fromRevision', 'initial'),
   lease: optionCheck('lease', ...call, 'ttl'),
-  lock: optionCheck('lock', ...call, 'ttl', 'value'),
+  lock: optionCheck('lock', ...call, 'ttl', 'value', 'mode', 'permits'),
+  register: optionCheck('register', ...call, 'ttl'),
+  observe: optionCheck('observe', 'signal'),
   elect: optionCheck('elect', 'signal', 'ttl', 'value'),
 };
 
 /** Implements {@link api.Kv} on any backend. */
 export class KvClient implements api.Kv {
   readonly #backend: Backend;
-  readonly #clock: KvClock;
-  readonly #locks: LockContext;
+  readonly #context: ClientContext;
   readonly #closing = new AbortController();
-  /** The leases that are not revoked yet, those of locks included. */
-  readonly #leases = new Set<RenewedLease>();
-  /** Resolves when the new watches have found their first revision. Writes wait for it. */
-  #watchesStarted: Promise<void> | undefined;
-  #onLastLease = (): void => {};
+  readonly #watches = new Watches(this.#closing.signal);
+  readonly #ttls: TtlLeases;
   #closed: Promise<void> | undefined;
 
   /** `defaultTimeoutMs` applies to calls that have no limit of their own. */
-  constructor(backend: Backend, defaultTimeoutMs: number | undefined, clock: KvClock = realClock) {
-    this.#clock = clock;
+  constructor(backend: Backend, defaultTimeoutMs: number | undefined, clock: KvClock = realClock, random?: Random) {
     this.#backend = {
-      watch: (request, signal) => backend.watch(request, signal),
+      watch: (...given) => backend.watch(...given),
+      endsTtlLeases: () => backend.endsTtlLeases?.() === true,
       close: () => backend.close(),
       call: (method, request, given) => {
         const options = { ...given, signal: given.signal, timeoutMs: given.timeoutMs ?? defaultTimeoutMs };
-        if (!this.#watchesStarted || !changesKeys.includes(method)) return backend.call(method, request, options);
-        const waited = waitWithin(clock, this.#watchesStarted, options);
-        return waited.then((rest) => backend.call(method, request, { ...options, ...rest }));
+        const { started } = this.#watches;
+        if (!started || !changesKeys.includes(method)) return backend.call(method, request, options);
+        return waitWithin(clock, started, options).then((rest) =>
+          backend.call(method, request, { ...options, ...rest }),
+        );
       },
     };
-    this.#locks = {
-      backend: this.#backend,
-      clock,
-      closing: this.#closing.signal,
-      newLease: (ttl) => this.#newLease(ttl),
-    };
+    const cleanups = new Cleanups(this.#backend, clock);
+    this.#context = { backend: this.#backend, clock, cleanups, closing: this.#closing.signal };
+    this.#ttls = new TtlLeases(this.#context, random);
   }
 
   async get(key: api.Key, options: api.ReadOptions = {}): Promise<api.Entry | undefined> {
@@ -94,15 +96,19 @@ export class KvClient implements api.Kv {
   async put(key: api.Key, value: api.Value, options: api.PutOptions = {}): Promise<number> {
     check.put(options);
     const request = putOf(key, value, options.lease);
-    if (options.ttl !== undefined) request.lease = await this.#grantFor(options);
-    return revisionOf(await this.#backend.call('put', request, options));
+    if (options.ttl === undefined) return revisionOf(await this.#backend.call('put', request, options));
+    const write = (lease: bigint): Promise<pb.PutResponse> => this.#backend.call('put', { ...request, lease }, options);
+    const revision = revisionOf(await this.#ttls.with(options, write, () => true));
+    this.#ttls.sweepBefore(keysOf(key), revision);
+    return revision;
   }
 
   async delete(key: api.Key, options: api.DeleteOptions = {}): Promise<number> {
     check.delete(options);
-    return Number(
-      (await this.#backend.call('deleteRange', { ...keysOf(key, options.prefix), prevKv: false }, options)).deleted,
-    );
+    const keys = keysOf(key, options.prefix);
+    const response = await this.#backend.call('deleteRange', { ...keys, prevKv: false }, options);
+    if (response.deleted > 0n) this.#ttls.sweepBefore(keys, revisionOf(response));
+    return Number(response.deleted);
   }
 
   async compareAndSet(
@@ -118,12 +124,15 @@ export class KvClient implements api.Kv {
     const request = txnOf({ if: [condition], then: [operation] });
     const step = request.success[0]!.request!.value as pb.PutRequest;
     step.prevKv = false;
+    const write = (lease = step.lease): Promise<pb.TxnResponse> => {
+      if (value !== undefined) step.lease = lease;
+      return this.#backend.call('txn', request, options);
+    };
     const hasOwnLease = options.ttl !== undefined && value !== undefined;
-    if (hasOwnLease) step.lease = await this.#grantFor(options);
-    const { succeeded } = await this.#backend.call('txn', request, options);
-    // An unused lease would count against the quota for its whole TTL. If the revocation fails, it expires.
-    if (hasOwnLease && !succeeded) await this.#backend.call('leaseRevoke', { ID: step.lease }, options).catch(() => {});
-    return succeeded;
+    const response = await (hasOwnLease ? this.#ttls.with(options, write, ({ succeeded }) => succeeded) : write());
+    const hasReplaced = response.succeeded && expected !== undefined && (hasOwnLease || value === undefined);
+    if (hasReplaced) this.#ttls.sweepBefore(keysOf(key), revisionOf(response));
+    return response.succeeded;
   }
 
   async transaction(transaction: api.Transaction, options: CallOptions = {}): Promise<api.TransactionResult> {
@@ -132,6 +141,9 @@ export class KvClient implements api.Kv {
     const isBare = request.success.length + request.failure.length === 0;
     if (isBare) request.success = [{ request: { $case: 'requestTxn', value: txnOf({}) } }];
     const response = await this.#backend.call('txn', request, options);
+    this.#ttls.sweep(
+      response.responses.filter((each) => each.response?.$case !== 'responseRange').flatMap(keyValuesOf),
+    );
     const results = (isBare ? [] : response.responses).map((each) =>
       keyValuesOf(each).map((kv) => new StoredEntry(kv)),
     );
@@ -145,37 +157,16 @@ export class KvClient implements api.Kv {
     if (fromRevision !== undefined) wholeNumber('fromRevision', fromRevision, 1);
     if (fromRevision !== undefined && initial)
       throw invalid('fromRevision', 'not be combined with initial', fromRevision);
-    const [backend, closing, controller] = [this.#backend, this.#closing.signal, new AbortController()];
-    const { signal } = controller;
-    const unfollow = follow(controller, options.signal, closing);
-    const start: Promise<Listing> =
-      fromRevision === undefined
-        ? scan(backend, rangeOf(initial ? keys : keysOf(keys.key), { countOnly: !initial }), { signal })
-        : Promise.resolve({ kvs: [], revision: fromRevision - 1 });
-    const started: Promise<void> = Promise.allSettled([this.#watchesStarted, start]).then(() => {
-      if (this.#watchesStarted === started) this.#watchesStarted = undefined;
-    });
-    this.#watchesStarted = started;
-    const events = (async function* () {
-      try {
-        const listing = await start;
-        const source = initial
+    const backend = this.#backend;
+    const first = rangeOf(initial ? keys : keysOf(keys.key), { countOnly: !initial });
+    return this.#watches.open(
+      options.signal,
+      async (signal) => (fromRevision ? { kvs: [], revision: fromRevision - 1 } : scan(backend, first, { signal })),
+      (listing, signal) =>
+        initial
           ? stateAndChanges(backend, keys, listing, signal)
-          : changesAfter(backend, keys, listing.revision, signal);
-        for await (const event of source) {
-          if (signal.aborted) break;
-          yield event;
-        }
-      } catch (error) {
-        if (!signal.aborted) throw error;
-      } finally {
-        unfollow();
-      }
-      if (signal.reason === closing.reason && (closing.reason as SynodError).code !== 'cancelled') throw closing.reason;
-    })();
-    // A generator would wait for its next event before it returns.
-    const end = events.return.bind(events);
-    return Object.assign(events, { return: () => (controller.abort(), unfollow(), end(undefined)) });
+          : changesAfter(backend, keys, listing.revision, signal, !fromRevision),
+    );
   }
 
   async revision(options: Omit<api.ReadOptions, 'revision'> = {}): Promise<number> {
@@ -189,7 +180,7 @@ export class KvClient implements api.Kv {
 
   async lease(options: api.LeaseOptions = {}): Promise<api.Lease> {
     check.lease(options);
-    const lease = this.#newLease(options.ttl);
+    const lease = new RenewedLease(this.#context, options.ttl);
     const revoke = (): void => void lease.revoke().catch(() => {});
     const unfollow = follow({ abort: revoke }, this.#closing.signal);
     // A lease that is given up must not leave its keys behind.
@@ -203,6 +194,22 @@ export class KvClient implements api.Kv {
     }
   }
 
+  async revoke(lease: api.Lease | bigint, options: CallOptions = {}): Promise<void> {
+    if (lease instanceof RenewedLease) lease.lose('was revoked');
+    const { signal, timeoutMs } = options;
+    const request = { ID: leaseIdOf(lease ?? null!) };
+    await this.#backend
+      .call('leaseRevoke', request, { signal, timeoutMs, isIdempotent: true })
+      .catch((error: unknown) => {
+        if (!hasCode(error, 'unknown_lease')) throw error;
+      });
+  }
+
+  async register(key: api.Key, value: api.Value, options: api.LeaseOptions = {}): Promise<api.Registration> {
+    check.register(options);
+    return register(this.#context, key, value, options);
+  }
+
   async leases(options: CallOptions = {}): Promise<bigint[]> {
     return (await this.#backend.call('leaseLeases', {}, options)).leases.map(({ ID }) => ID);
   }
@@ -213,36 +220,51 @@ export class KvClient implements api.Kv {
     return grantedTTL > 0n ? { ttl: Number(grantedTTL), remaining: Math.max(0, Number(TTL)) } : undefined;
   }
 
-  async lock<T>(name: string, task: (held: api.Held) => T | PromiseLike<T>, options: api.LockOptions = {}): Promise<T> {
+  async lock<T>(
+    name: string,
+    task: (held: api.Holding) => T | PromiseLike<T>,
+    options: api.LockOptions = {},
+  ): Promise<T> {
     check.lock(options);
-    return lock(this.#locks, name, task, options);
+    return lock(this.#context, name, task, options);
   }
 
   async elect<T>(
     name: string,
-    lead: (held: api.Held) => T | PromiseLike<T>,
+    lead: (held: api.Holding) => T | PromiseLike<T>,
     options: api.LockOptions = {},
   ): Promise<T> {
     check.elect(options);
     const { signal, ttl, value } = options;
-    return elect(this.#locks, name, lead, { signal, ttl, value });
+    return elect(this.#context, name, lead, { signal, ttl, value });
   }
 
   async holder(name: string, options: CallOptions = {}): Promise<api.Entry | undefined> {
-    const kv = await holderOf(this.#backend, name, options);
-    return kv && new StoredEntry(kv);
+    return (await holdersOf(this.#backend, name, 1, options))[0];
+  }
+
+  observe(name: string, options: Pick<CallOptions, 'signal'> = {}): AsyncIterableIterator<api.Entry | undefined> {
+    check.observe(options);
+    const [backend, keys] = [this.#backend, keysBelow(name)];
+    return this.#watches.open(
+      options.signal,
+      (signal) => scan(backend, rangeOf(keys), { signal }),
+      (listing, signal) => leaders(name, stateAndChanges(backend, keys, listing, signal), listing.kvs.length === 0),
+    );
+  }
+
+  async breakLock(name: string, options: CallOptions = {}): Promise<api.Entry[]> {
+    const holders = await holdersOf(this.#backend, name, Infinity, options);
+    await Promise.all(holders.map(({ lease }) => this.revoke(lease!, options)));
+    return holders;
   }
 
   close(): Promise<void> {
     this.end();
     return (this.#closed ??= (async () => {
-      await new Promise<void>((resolve) => {
-        if (this.#leases.size === 0) return this.#clock.soon(resolve);
-        const cancel = after(this.#clock, closeMs, resolve);
-        this.#onLastLease = () => resolve(cancel());
-      });
+      await this.#context.cleanups.idle(closeMs);
       // A task that is still running keeps others out until its lease expires.
-      for (const lease of this.#leases) lease.lose('is no longer renewed, because the client has closed');
+      this.#context.cleanups.stop();
       await this.#backend.close();
     })());
   }
@@ -257,23 +279,7 @@ export class KvClient implements api.Kv {
     this.#closing.abort(
       new SynodError(code, cause ? `the server has ended: ${cause.message}` : 'the client is closed', { cause }),
     );
-  }
-
-  /** A lease that nobody renews. */
-  async #grantFor({ ttl, lease, signal, timeoutMs }: api.PutOptions): Promise<bigint> {
-    if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
-    const id = newLeaseId();
-    await grant(this.#backend, id, checkTtl(ttl!), { signal, timeoutMs });
-    return id;
-  }
-
-  #newLease(ttl = defaultTtl): RenewedLease {
-    this.#closing.signal.throwIfAborted();
-    const lease: RenewedLease = new RenewedLease(this.#backend, this.#clock, ttl, () => {
-      if (this.#leases.delete(lease) && this.#leases.size === 0) this.#onLastLease();
-    });
-    this.#leases.add(lease);
-    return lease;
+    if (cause) this.#context.cleanups.stop();
   }
 }
 

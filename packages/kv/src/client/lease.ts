@@ -1,15 +1,18 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Lease } from '../api.js';
-import { after, sleep, type KvClock } from '../clock.js';
-import { hasCode } from '../errors.js';
-import { newLeaseId, type Backend, type BackendOptions } from '../protocol.js';
+import { after, type KvClock } from '../clock.js';
+import type { BackendOptions, pb } from '../protocol.js';
+import type { ClientContext } from './cleanups.js';
 import { invalid } from './requests.js';
-import { checkedController } from './signals.js';
+import { checkedController, follow } from './signals.js';
 
 /** The holder gives up after this share of the TTL. The rest covers clocks that differ in speed, and late timers. */
 const trustedShare = 0.9;
 const retryMs = 50;
+const defaultTtl = 10;
+/** A timer of Node that is set for longer runs at once. */
+const maxTimerMs = 2 ** 31 - 2;
 
 /** A moment on two clocks. The monotonic one may stand still while the machine sleeps; the wall clock may be set back. */
 interface Moment {
@@ -32,53 +35,53 @@ export function checkTtl(ttl: number): number {
   throw invalid('ttl', 'be a positive number of seconds', ttl);
 }
 
-/** Grants a lease under an id of the client's choice, which makes a repeat harmless. Resolves to its TTL. */
-export async function grant(backend: Backend, ID: bigint, ttl: number, options: CallOptions): Promise<number> {
-  try {
-    return Number((await backend.call('leaseGrant', { ID, TTL: BigInt(ttl) }, { ...options, isIdempotent: true })).TTL);
-  } catch (error) {
-    if (hasCode(error, 'exists')) return ttl;
-    throw error;
-  }
-}
-
 /**
  * A lease that renews itself. Its deadline counts from the moment at which the last successful renewal was sent, which
  * is before any server began to count.
  */
 export class RenewedLease implements Lease {
-  readonly id: bigint = newLeaseId();
+  /** 0 until it is granted. The server picks it, so that a late copy of the grant cannot bring a revoked lease back. */
+  id = 0n;
   ttl: number;
-  readonly #backend: Backend;
+  readonly #context: ClientContext;
   readonly #clock: KvClock;
-  readonly #onEnd: () => void;
   readonly #controller = checkedController(() => this.#check());
+  readonly #undo: readonly (() => void)[];
   #renewedAt: Moment;
   #isActive = false;
   #cancelDeadline = (): void => {};
   #cancelRenewal = (): void => {};
   #revoked: Promise<void> | undefined;
 
-  /** `onEnd` is called when a revocation has ended, however it did. */
-  constructor(backend: Backend, clock: KvClock, ttl: number, onEnd: () => void) {
-    this.#backend = backend;
+  /** Closing the client waits until it is revoked. */
+  constructor(context: ClientContext, ttl = defaultTtl) {
+    const { clock, cleanups, closing } = context;
+    closing.throwIfAborted();
+    this.#context = context;
     this.#clock = clock;
     this.#renewedAt = now(clock);
     this.ttl = checkTtl(ttl);
-    this.#onEnd = onEnd;
+    const abort = (): void => this.lose('is no longer renewed, because the client has closed');
+    this.#undo = [cleanups.hold(), follow({ abort }, cleanups.stopped)];
   }
 
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  async start(options: CallOptions): Promise<void> {
-    this.ttl = await grant(this.#backend, this.id, this.ttl, options);
+  async start({ signal, timeoutMs }: CallOptions): Promise<void> {
+    const { backend, cleanups } = this.#context;
+    const onLate = ({ ID }: pb.LeaseGrantResponse): void => void cleanups.revoke(ID);
+    const request = { ID: 0n, TTL: BigInt(this.ttl) };
+    const granted = await backend.call('leaseGrant', request, { signal, timeoutMs, isIdempotent: true, onLate });
+    if (this.#revoked) onLate(granted);
+    [this.id, this.ttl] = [granted.ID, Number(granted.TTL)];
     // The grant may have waited for a majority for longer than the TTL.
-    if (msSince(this.#clock, this.#renewedAt) > this.#ttlMs / 3)
-      this.#renewedAt = (await this.#keepAlive(options)) ?? this.#renewedAt;
+    if (msSince(this.#clock, this.#renewedAt) > this.#ttlMs / 3) await this.#keepAlive({ signal, timeoutMs });
     this.#isActive = !this.signal.aborted;
-    if (this.#isActive) this.#schedule();
+    if (!this.#isActive) return;
+    this.#renewIn(this.#ttlMs / 3 - msSince(this.#clock, this.#renewedAt));
+    this.#watchDeadline();
   }
 
   /** Stops the renewals, and fires the signal. */
@@ -91,19 +94,14 @@ export class RenewedLease implements Lease {
     );
   }
 
+  /** If it rejects, the revocation goes on in the background. */
   revoke(): Promise<void> {
     this.lose('was revoked');
-    // After its TTL it has ended anyway.
-    const options = { timeoutMs: Math.min(this.#ttlMs, 10_000), isIdempotent: true };
-    return (this.#revoked ??= this.#backend
-      .call('leaseRevoke', { ID: this.id }, options)
-      .then(
-        () => {},
-        (error: unknown) => {
-          if (!hasCode(error, 'unknown_lease')) throw error;
-        },
-      )
-      .finally(this.#onEnd));
+    if (this.#revoked) return this.#revoked;
+    const timeoutMs = Math.min(this.#ttlMs, 10_000);
+    this.#revoked = this.id === 0n ? Promise.resolve() : this.#context.cleanups.revoke(this.id, timeoutMs);
+    for (const undo of this.#undo) undo();
+    return this.#revoked;
   }
 
   get #ttlMs(): number {
@@ -118,39 +116,31 @@ export class RenewedLease implements Lease {
     return leftMs;
   }
 
-  #schedule(): void {
-    const renewInMs = this.#ttlMs / 3 - msSince(this.#clock, this.#renewedAt);
-    this.#cancelRenewal = after(this.#clock, renewInMs, () => void this.#renew());
-    this.#watchDeadline();
-  }
-
   readonly #watchDeadline = (): void => {
     this.#cancelDeadline();
     const leftMs = this.#check();
-    if (this.#isActive) this.#cancelDeadline = after(this.#clock, leftMs, this.#watchDeadline);
+    if (this.#isActive) this.#cancelDeadline = after(this.#clock, Math.min(leftMs, maxTimerMs), this.#watchDeadline);
   };
 
-  async #renew(): Promise<void> {
-    while (!this.signal.aborted) {
-      try {
-        // A short limit leaves time for other servers if this one hangs.
-        const limits = { maxSilenceMs: this.#ttlMs / 6, timeoutMs: Math.min(this.#ttlMs, 10_000) };
-        const sentAt = await this.#keepAlive({ ...limits, signal: this.signal });
-        if (!sentAt || this.signal.aborted) return;
-        this.#renewedAt = sentAt;
-        return this.#schedule();
-      } catch {
-        await sleep(this.#clock, retryMs); // only the deadline ends the attempts
-      }
-    }
+  #renewIn(ms: number): void {
+    this.#cancelRenewal();
+    this.#cancelRenewal = after(this.#clock, Math.min(ms, maxTimerMs), () => this.#renew());
   }
 
-  /** Resolves to when it was sent, unless the lease is gone. */
-  async #keepAlive(options: BackendOptions): Promise<Moment | undefined> {
+  /** The next renewal does not wait for this one, and only the deadline ends the attempts. */
+  #renew(): void {
+    if (this.signal.aborted) return;
+    this.#renewIn(this.#ttlMs / 3);
+    const next = this.#cancelRenewal;
+    const limits = { maxSilenceMs: this.#ttlMs / 6, timeoutMs: this.#ttlMs, signal: this.signal };
+    this.#keepAlive(limits).catch(() => this.#isActive && this.#cancelRenewal === next && this.#renewIn(retryMs));
+  }
+
+  async #keepAlive(options: BackendOptions): Promise<void> {
     const sentAt = now(this.#clock);
-    const { TTL } = await this.#backend.call('leaseKeepAlive', { ID: this.id }, { ...options, isIdempotent: true });
-    if (TTL > 0) return sentAt;
-    this.lose('has expired or was revoked');
-    return undefined;
+    const request = { ID: this.id };
+    const { TTL } = await this.#context.backend.call('leaseKeepAlive', request, { ...options, isIdempotent: true });
+    if (TTL <= 0) this.lose('has expired or was revoked');
+    else if (!this.signal.aborted && sentAt.monotonic > this.#renewedAt.monotonic) this.#renewedAt = sentAt;
   }
 }

@@ -1,106 +1,117 @@
-// Locks and elections, in the form that etcdctl uses: each contender puts the key `NAME/LEASE` under its lease, the oldest
-// key holds the lock, and its revision is the fencing token. A waiter watches only the key before its own.
+// Locks and elections. A contender's create revision is its fencing token, and a waiter watches only what blocks it.
 import { hostname } from 'node:os';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Held, LockOptions } from '../api.js';
-import { after, sleep, type KvClock } from '../clock.js';
+import type { Condition, Holding, LockOptions, Value } from '../api.js';
+import { after, sleep } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
-import { EventType, noBytes, pb, type Backend, type KeyValue } from '../protocol.js';
-import type { RenewedLease } from './lease.js';
-import { bytesOf, compareOf, invalid, keysOf, keyValuesOf, putOf, rangeOf, revisionOf } from './requests.js';
-import { checkedController, checkSignal, follow } from './signals.js';
+import { EventType, type Event, type pb } from '../protocol.js';
+import type { ClientContext } from './cleanups.js';
+import { RenewedLease } from './lease.js';
+import { blockersOf, isQueued, keysBelow, marked, newestOf, prefixOf } from './queue.js';
+import { bytesOf, compareOf, guardOf, invalid, keysOf, keyValuesOf, putOf, rangeOf } from './requests.js';
+import { revisionOf, txnOf, wholeNumber } from './requests.js';
+import { untilEvent } from './scans.js';
+import { checkedController, checkSignal, follow, sleepUnless } from './signals.js';
 
-const { ASCEND, DESCEND } = pb.RangeRequest_SortOrder;
 /** A holder begins to watch its own key after this time, so that a short task costs no watch. */
 const watchAfterMs = 100;
-const retryMs = 200;
+const [retryMs, maxRetryMs] = [200, 5_000];
+const keyIsGone = 'has expired or was revoked, or its key was deleted or written without it';
 
-/** What locks need from their client. */
-export interface LockContext {
-  readonly backend: Backend;
-  readonly clock: KvClock;
-  /** Fires when the client closes. */
-  readonly closing: AbortSignal;
-  newLease(ttl: number | undefined): RenewedLease;
-}
+type Task<T> = (held: Holding) => T | PromiseLike<T>;
 
-type Task<T> = (held: Held) => T | PromiseLike<T>;
-
-export async function lock<T>(context: LockContext, name: string, task: Task<T>, options: LockOptions): Promise<T> {
+export async function lock<T>(context: ClientContext, name: string, task: Task<T>, options: LockOptions): Promise<T> {
   const outcome = await (await acquire(context, name, task, options)).run(task);
   if ('lost' in outcome) throw outcome.lost;
   return outcome.value;
 }
 
-export async function elect<T>(context: LockContext, name: string, lead: Task<T>, options: LockOptions): Promise<T> {
+export async function elect<T>(context: ClientContext, name: string, lead: Task<T>, options: LockOptions): Promise<T> {
   for (;;) {
-    const contender = await acquire(context, name, lead, { ...options, timeoutMs: undefined }).catch(
-      (error: unknown) => {
-        if (!isTransient(error) || context.closing.aborted) throw error;
-        return sleep(context.clock, retryMs);
-      },
-    );
-    const outcome = await contender?.run(lead);
-    if (outcome && 'value' in outcome) return outcome.value;
+    const outcome = await (await acquire(context, name, lead, { ...options, timeoutMs: Infinity })).run(lead);
+    if ('value' in outcome) return outcome.value;
   }
 }
 
-/** The key of the contender that holds a lock. */
-export async function holderOf(backend: Backend, name: string, options: CallOptions): Promise<KeyValue | undefined> {
-  return (await firstContender(backend, name, queueOf(name, { sortOrder: ASCEND }), options)).contender;
-}
-
-/** Queues until it holds the lock. A waiter that loses its lease queues again. */
-async function acquire(context: LockContext, name: string, task: unknown, options: LockOptions): Promise<Contender> {
-  const { timeoutMs = Infinity } = options;
+/** Queues until it holds the lock. It queues again after losing its lease, and within a given time limit after an outage. */
+async function acquire(context: ClientContext, name: string, task: unknown, options: LockOptions): Promise<Contender> {
+  const { clock, closing } = context;
+  const { timeoutMs = Infinity, signal } = options;
   if (typeof task !== 'function') throw invalid('task', 'be a function', task);
-  checkSignal(options.signal);
+  checkSignal(signal);
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0)) throw invalid('timeoutMs', 'be 0 or more', timeoutMs);
   const value = bytesOf(options.value === undefined ? `${hostname()}:${process.pid}` : options.value);
-  const busy = (): SynodError => new SynodError('deadline', `the lock ${name} was not free within ${timeoutMs} ms`);
   const limit = new AbortController();
-  const cancelLimit =
-    timeoutMs > 0 && timeoutMs < 2 ** 31 ? after(context.clock, timeoutMs, () => limit.abort()) : undefined;
+  const cancelLimit = timeoutMs > 0 && timeoutMs < 2 ** 31 ? after(clock, timeoutMs, () => limit.abort()) : undefined;
+  let outage: SynodError | undefined;
   try {
-    for (;;) {
-      context.closing.throwIfAborted();
+    for (let losses = 0; ;) {
       const contender = new Contender(context, name, options, limit.signal);
       let failure: unknown;
       const isFirst = await contender.queue(value, timeoutMs > 0).catch((error: unknown) => void (failure = error));
       if (isFirst && !contender.signal.aborted) return contender;
       const isLost = contender.isLost || hasCode(failure, 'unknown_lease');
-      void contender.release();
-      context.closing.throwIfAborted();
-      const cause: unknown = options.signal?.reason;
-      if (options.signal?.aborted) throw new SynodError('cancelled', `the wait for ${name} was cancelled`, { cause });
-      if (limit.signal.aborted || (isFirst === false && !isLost)) throw busy();
-      if (!isLost) throw failure;
+      const isOver = closing.aborted || signal?.aborted || limit.signal.aborted;
+      outage = isTransient(failure) ? failure : contender.isBlocked ? undefined : outage;
+      const released = contender.release();
+      if (!isOver && (isLost || (isTransient(failure) && options.timeoutMs))) {
+        // A store that is too slow for the renewals would only get slower by new leases.
+        const ms = isLost ? Math.min(retryMs * (2 ** losses++ - 1), maxRetryMs) : retryMs;
+        if (ms > 0) await sleepUnless(clock, ms, closing, signal, limit.signal);
+        continue;
+      }
+      const isReachable = await released;
+      closing.throwIfAborted();
+      if (signal?.aborted)
+        throw new SynodError('cancelled', `the wait for ${name} was cancelled`, { cause: signal.reason });
+      if (isFirst === false || (isOver && contender.isBlocked && isReachable)) throw busy(name, timeoutMs);
+      throw isOver ? (outage ?? unanswered(name, timeoutMs)) : failure;
     }
   } finally {
     cancelLimit?.();
   }
 }
 
+function busy(name: string, timeoutMs: number): SynodError {
+  const error = new SynodError('deadline', `the lock ${name} was not free within ${timeoutMs} ms`);
+  return Object.assign(error, { busy: true });
+}
+
+function unanswered(name: string, timeoutMs: number): SynodError {
+  const cause = new SynodError('unavailable', 'the store did not answer');
+  return new SynodError('deadline', `the lock ${name} may be free, but ${cause.message} within ${timeoutMs} ms`, {
+    cause,
+  });
+}
+
+function permitsOf({ mode, permits }: LockOptions): number {
+  if (![undefined, 'exclusive', 'shared'].includes(mode)) throw invalid('mode', 'be exclusive or shared', mode);
+  if (mode === 'exclusive' && (permits ?? 1) !== 1) throw invalid('permits', 'be 1 for an exclusive lock', permits);
+  if (permits === undefined) return mode === 'shared' ? Infinity : 1;
+  return Number(wholeNumber('permits', permits, 1));
+}
+
 /** One place in the queue of a lock, with its own lease. */
 class Contender {
-  readonly #backend: Backend;
-  readonly #clock: KvClock;
+  /** Whether it last saw others before it. */
+  isBlocked = false;
+  readonly #context: ClientContext;
   readonly #name: string;
+  readonly #prefix: string;
+  readonly #permits: number;
   readonly #lease: RenewedLease;
-  readonly #key: string;
   readonly #controller = checkedController(() => this.isLost);
   readonly #unfollow: () => void;
   #token = 0;
 
-  constructor(context: LockContext, name: string, { ttl, signal }: LockOptions, limit: AbortSignal) {
-    this.#backend = context.backend;
-    this.#clock = context.clock;
+  constructor(context: ClientContext, name: string, options: LockOptions, limit: AbortSignal) {
+    this.#context = context;
     this.#name = name;
-    const prefix = prefixOf(name);
-    this.#lease = context.newLease(ttl);
-    this.#key = prefix + this.#lease.id.toString(16);
-    this.#unfollow = follow(this.#controller, this.#lease.signal, context.closing, signal, limit);
+    this.#prefix = prefixOf(name);
+    this.#permits = permitsOf(options);
+    this.#lease = new RenewedLease(context, options.ttl);
+    this.#unfollow = follow(this.#controller, this.#lease.signal, context.closing, options.signal, limit);
   }
 
   get signal(): AbortSignal {
@@ -113,50 +124,47 @@ class Contender {
 
   /** Resolves to whether it holds the lock. */
   async queue(value: Buffer, mayWait: boolean): Promise<boolean> {
-    const { signal } = this;
-    const last = queueOf(this.#name, { sortOrder: DESCEND, keysOnly: true });
+    const [{ backend, clock }, { signal }, name] = [this.#context, this, this.#name];
+    await this.#lease.start({ signal });
     const request: pb.TxnRequest = {
       compare: [compareOf({ key: this.#key, createRevision: 0 })],
       success: [
-        { request: { $case: 'requestRange', value: last } },
-        { request: { $case: 'requestPut', value: putOf(this.#key, value, this.#lease) } },
+        { request: { $case: 'requestRange', value: newestOf(name, { keysOnly: true }) } },
+        { request: { $case: 'requestPut', value: putOf(this.#key, marked(this.#permits, value), this.#lease) } },
       ],
       failure: [{ request: { $case: 'requestRange', value: rangeOf(keysOf(this.#key)) } }],
     };
-    const enqueue = (): Promise<pb.TxnResponse> => this.#backend.call('txn', request, { signal, isIdempotent: true });
-    // It follows the grant without waiting, to save a commit, and is repeated if it has overtaken the grant.
-    const [, early] = await Promise.all([
-      this.#lease.start({ signal }),
-      enqueue().catch((error: unknown) => {
-        if (!hasCode(error, 'unknown_lease')) throw error;
-      }),
-    ]);
-    const response = early ?? (await enqueue());
+    const response = await backend.call('txn', request, { signal, isIdempotent: true });
     const [found] = keyValuesOf(response.responses[0]!);
     this.#token = response.succeeded ? revisionOf(response) : Number(found!.createRevision);
     if (!found) return true;
-    for (const maxCreateRevision = BigInt(this.#token - 1); ;) {
-      const before = await firstContender(this.#backend, this.#name, { ...last, maxCreateRevision }, { signal });
+    for (const place = { name, token: this.#token, permits: this.#permits }; ;) {
+      const { blockers, revision } = await blockersOf(backend, place, { signal });
+      this.isBlocked = blockers.length > 0;
       // No older key can appear, so it is enough that this one still exists afterwards.
-      if (!before.contender) return (await this.#revisionIfQueued(signal)) !== undefined;
+      if (!this.isBlocked) return (await this.#revisionIfQueued(signal)) !== undefined;
       if (!mayWait) return false;
-      await this.#deletion(before.contender.key, before.revision, signal);
+      // The end of a lease that has lost its key causes no event.
+      if (blockers.every((kv) => isQueued(name, kv)))
+        await this.#change(
+          blockers.map(({ key }) => key),
+          revision,
+          signal,
+        );
+      else await sleep(clock, retryMs);
     }
   }
 
   /** Runs the task, and releases the lock. */
   async run<T>(task: Task<T>): Promise<{ value: T } | { lost: SynodError }> {
-    const cancelWatch = after(this.#clock, watchAfterMs, () => void this.#watchOwnKey());
-    const lost = (cause?: unknown): { lost: SynodError } => {
-      const message = `the lock ${this.#name} was lost: ${(this.#lease.signal.reason as Error).message}`;
-      return { lost: new SynodError('lock_lost', message, { definite: false, cause }) };
-    };
+    const cancelWatch = after(this.#context.clock, watchAfterMs, () => void this.#watchOwnKey());
     try {
-      const token = this.#token;
-      const value = await task({ signal: this.signal, token, guard: { key: this.#key, createRevision: token } });
-      return this.isLost ? lost() : { value };
+      const [token, guard] = [this.#token, guardOf(this.#key, this.#token, this.#lease.id)];
+      const setValue: Holding['setValue'] = (value, options = {}) => this.#setValue(guard, value, options);
+      const value = await task({ signal: this.signal, token, guard, setValue });
+      return this.isLost ? { lost: this.#lost() } : { value };
     } catch (error) {
-      if (this.isLost) return lost(error);
+      if (this.isLost) return { lost: this.#lost(error) };
       throw error;
     } finally {
       cancelWatch();
@@ -164,67 +172,62 @@ class Contender {
     }
   }
 
-  /** If the revocation fails, the lease expires. */
-  async release(): Promise<void> {
+  /** Resolves to whether the store has confirmed it within a second. The key is deleted too, in case it has left the lease. */
+  release(): Promise<boolean> {
+    const { backend, cleanups } = this.#context;
     if (!this.signal.aborted) this.#controller.abort(new SynodError('cancelled', `the lock ${this.#name} is released`));
     this.#unfollow();
-    await this.#lease.revoke().catch(() => {});
+    const remove = (options: CallOptions): Promise<unknown> =>
+      backend.call('deleteRange', { ...keysOf(this.#key), prevKv: false }, options);
+    const deleted = this.#token === 0 ? [] : [cleanups.run(remove)];
+    return cleanups.briefly(...deleted, this.#lease.revoke());
   }
 
-  /** Notices that somebody has deleted the key or revoked the lease. The deadline does not depend on it. */
+  get #key(): string {
+    return this.#prefix + this.#lease.id.toString(16);
+  }
+
+  #lost(cause?: unknown): SynodError {
+    const message = `the lock ${this.#name} was lost: ${(this.#lease.signal.reason as Error).message}`;
+    return new SynodError('lock_lost', message, { definite: false, cause });
+  }
+
+  async #setValue(guard: Condition, value: Value, options: CallOptions): Promise<void> {
+    const put = { put: this.#key, value: marked(this.#permits, bytesOf(value)), lease: this.#lease };
+    if ((await this.#context.backend.call('txn', txnOf({ if: [guard], then: [put] }), options)).succeeded) return;
+    this.#lease.lose(keyIsGone);
+    throw new SynodError('lock_lost', `the lock ${this.#name} is no longer held; its value was not changed`);
+  }
+
+  /** Notices that somebody has deleted or rewritten the key, or revoked the lease. The deadline does not depend on it. */
   async #watchOwnKey(): Promise<void> {
     const { signal } = this.#lease;
     while (!signal.aborted) {
       try {
         const revision = await this.#revisionIfQueued(signal);
-        if (revision !== undefined) await this.#deletion(Buffer.from(this.#key), revision, signal);
+        if (revision !== undefined) await this.#change([Buffer.from(this.#key)], revision, signal);
       } catch {
-        if (!signal.aborted) await sleep(this.#clock, retryMs, { background: true });
+        if (!signal.aborted) await sleep(this.#context.clock, retryMs, { background: true });
       }
     }
   }
 
-  /** The current revision. If the key is gone, it gives up the lease instead. */
+  /** The current revision. If the key is gone or has left the lease, it gives up the lease instead. */
   async #revisionIfQueued(signal: AbortSignal): Promise<number | undefined> {
-    const response = await this.#backend.call('range', rangeOf(keysOf(this.#key), { keysOnly: true }), { signal });
-    if (response.kvs[0]?.createRevision === BigInt(this.#token)) return revisionOf(response);
-    this.#lease.lose('has expired or was revoked, or its key was deleted');
+    const request = rangeOf(keysOf(this.#key), { keysOnly: true });
+    const response = await this.#context.backend.call('range', request, { signal });
+    const [kv] = response.kvs;
+    if (kv?.createRevision === BigInt(this.#token) && kv.lease === this.#lease.id) return revisionOf(response);
+    this.#lease.lose(keyIsGone);
     return undefined;
   }
 
-  /** Waits until the key may have been deleted after a revision. */
-  async #deletion(key: Buffer, revision: number, signal: AbortSignal): Promise<void> {
-    // It starts one revision early, because older versions of etcd skip a delete at the compacted revision.
-    const request = pb.WatchCreateRequest.create({ key, rangeEnd: noBytes, startRevision: BigInt(revision) });
-    try {
-      for await (const events of this.#backend.watch(request, signal)) {
-        if (events.some(({ type }) => type === EventType.DELETE)) return;
-      }
-    } catch (error) {
-      if (!hasCode(error, 'compacted')) throw error;
-    }
+  /** Waits until one of the keys may have changed after a revision. */
+  #change(keys: readonly Buffer[], revision: number, signal: AbortSignal): Promise<void> {
+    const ids = new Set(keys.map((key) => key.toString('latin1')));
+    const isChange = ({ type, kv }: Event): boolean =>
+      (type === EventType.DELETE || kv!.modRevision > revision) && ids.has(kv!.key.toString('latin1'));
+    const watched = keys.length === 1 ? keysOf(keys[0]!) : keysBelow(this.#name);
+    return untilEvent(this.#context.backend, watched, revision, signal, isChange);
   }
-}
-
-function prefixOf(name: string): string {
-  if (typeof name !== 'string' || name === '') throw invalid('name', 'be a text that is not empty', name);
-  return `${name}/`;
-}
-
-/** Asks for the oldest or the newest key below a name. */
-function queueOf(name: string, fields: Partial<pb.RangeRequest>): pb.RangeRequest {
-  return rangeOf(keysOf(prefixOf(name), true), { sortTarget: pb.RangeRequest_SortTarget.CREATE, limit: 1n, ...fields });
-}
-
-/** Skips other keys below the name, such as data or the contenders for the lock `NAME/other`. */
-async function firstContender(
-  backend: Backend,
-  name: string,
-  request: pb.RangeRequest,
-  options: CallOptions,
-): Promise<{ contender: KeyValue | undefined; revision: number }> {
-  const response = await backend.call('range', request, options);
-  const contender = response.kvs.find(({ key, lease }) => key.toString() === `${name}/${lease.toString(16)}` && lease);
-  if (contender || !response.more) return { contender, revision: revisionOf(response) };
-  return firstContender(backend, name, { ...request, limit: request.limit * 64n }, options);
 }

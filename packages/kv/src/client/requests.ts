@@ -46,6 +46,11 @@ export class StoredEntry implements Entry {
     return this.#kv.key;
   }
 
+  /** The same entry with another value. */
+  withValue(value: Buffer): StoredEntry {
+    return new StoredEntry({ ...this.#kv, value });
+  }
+
   json<T = unknown>(): T {
     try {
       return JSON.parse(this.value) as T;
@@ -113,6 +118,16 @@ export function putOf(key: Key, value: Value, lease: Lease | bigint | undefined,
   return { key: bytes, value: bytesOf(value), lease: leaseIdOf(lease), prevKv, ignoreValue: false, ignoreLease: false };
 }
 
+/** For each guard, that its key still has its lease. A guard keeps the plain form that other programs can take. */
+const leaseConditions = new WeakMap<Condition, Condition>();
+const maxConditions = 128;
+
+export function guardOf(key: string, createRevision: number, lease: bigint): Condition {
+  const guard = { key, createRevision };
+  leaseConditions.set(guard, { key, lease });
+  return guard;
+}
+
 export function txnOf(transaction: Transaction): pb.TxnRequest {
   const lists = ['if', 'then', 'else'];
   const isValid = ([name, list]: [string, unknown]): boolean => lists.includes(name) && Array.isArray(list ?? []);
@@ -120,8 +135,10 @@ export function txnOf(transaction: Transaction): pb.TxnRequest {
   if (typeof transaction !== 'object' || transaction === null || !Object.entries(transaction).every(isValid)) {
     throw invalid('transaction', 'have only the lists if, then and else', transaction);
   }
+  const conditions = transaction.if ?? [];
+  const leases = conditions.flatMap((condition) => leaseConditions.get(condition) ?? []);
   return {
-    compare: transaction.if?.map(compareOf) ?? [],
+    compare: [...conditions, ...leases.slice(0, Math.max(0, maxConditions - conditions.length))].map(compareOf),
     success: transaction.then?.map(operationOf) ?? [],
     failure: transaction.else?.map(operationOf) ?? [],
   };

@@ -1,12 +1,12 @@
 // Reads that take more than one request: long lists, and watches.
 import type { CallOptions } from '@synod/replica';
 import type { WatchEvent } from '../api.js';
-import { hasCode } from '../errors.js';
+import { hasCode, WentBack } from '../errors.js';
 import { EventType, pb, type Backend, type Event, type KeyValue } from '../protocol.js';
 import { rangeOf, revisionOf, StoredEntry, type Keys } from './requests.js';
 
-/** A page is sized to take about this much, and a response must stay below 64 MiB. */
-const page = { bytes: 4 << 20, firstKeys: 32, overheadBytes: 64 };
+/** A page is sized to take about this much, going by the one before. */
+const page = { bytes: 4 << 20, firstKeys: 32, growth: 16, overheadBytes: 64 };
 const maxAttempts = 3;
 
 export interface Listing {
@@ -33,31 +33,44 @@ async function readPages(backend: Backend, request: pb.RangeRequest, options: Ca
   let kvs: KeyValue[] = [];
   for (let [next, size] = [request, page.firstKeys]; ;) {
     const limit = isPaged ? BigInt(Math.min(size, wanted - kvs.length)) : request.limit;
-    const response = await backend.call('range', { ...next, limit }, options).catch((error: unknown) => {
-      // The values of this page are much larger than those of the last one.
-      if (!hasCode(error, 'resource_exhausted') || size <= page.firstKeys) throw error;
-    });
-    if (!response) {
-      size = page.firstKeys;
-      continue;
-    }
+    const response = await backend.call('range', { ...next, limit }, options);
     kvs = kvs.concat(response.kvs);
     const revision = Number(next.revision) || revisionOf(response);
     if (!isPaged || !response.more || kvs.length >= wanted) return { kvs, revision };
     const bytes = response.kvs.reduce((sum, { key, value }) => sum + key.length + value.length + page.overheadBytes, 0);
-    size = Math.ceil((size * page.bytes) / bytes);
+    size = Math.min(Math.ceil((size * page.bytes) / bytes), size * page.growth);
     next = { ...request, key: Buffer.concat([kvs.at(-1)!.key, Buffer.of(0)]), revision: BigInt(revision) };
   }
 }
 
-/** The changes after a revision. */
+/** Waits until such an event may have happened after a revision, or the signal fires. */
+export async function untilEvent(
+  backend: Backend,
+  keys: Keys,
+  revision: number,
+  signal: AbortSignal,
+  isAwaited: (event: Event) => boolean,
+): Promise<void> {
+  try {
+    // It starts one revision early, because older versions of etcd skip a delete at the compacted revision.
+    for await (const events of backend.watch(watchOf(keys, revision - 1), signal, revision)) {
+      if (events.some(isAwaited)) return;
+    }
+  } catch (error) {
+    if (!hasCode(error, 'compacted') && !(error instanceof WentBack)) throw error;
+  }
+}
+
+/** The changes after a revision. `isSeen`: the store has had it. */
 export async function* changesAfter(
   backend: Backend,
   keys: Keys,
   revision: number,
   signal: AbortSignal,
+  isSeen: boolean,
 ): AsyncGenerator<WatchEvent> {
-  for await (const events of backend.watch(watchOf(keys, revision), signal)) yield* eventsOf(events);
+  const request = watchOf(keys, revision);
+  for await (const events of backend.watch(request, signal, isSeen ? revision : 0)) yield* eventsOf(events);
 }
 
 /** A put for each key of the listing, and then the changes. After a compaction it lists again, and yields the difference. */
@@ -90,7 +103,7 @@ export async function* stateAndChanges(
       const { kvs, revision }: Listing = listing ?? (await scan(backend, rangeOf(keys), { signal }));
       // The listing is emptied, or it would stay in memory for as long as the watch.
       yield* noted(differenceTo(kvs.splice(0)), revision);
-      for await (const events of backend.watch(watchOf(keys, revision), signal)) yield* noted(events);
+      for await (const events of backend.watch(watchOf(keys, revision), signal, revision)) yield* noted(events);
     } catch (error) {
       if (!hasCode(error, 'compacted')) throw error;
     }

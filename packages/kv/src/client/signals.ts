@@ -25,6 +25,19 @@ export function follow(
   return () => present.forEach((signal) => signal.removeEventListener('abort', abort));
 }
 
+/** Resolves after `ms`, or as soon as one of the signals fires. */
+export function sleepUnless(
+  clock: KvClock,
+  ms: number,
+  ...signals: readonly (AbortSignal | undefined)[]
+): Promise<void> {
+  const undo: (() => void)[] = [];
+  const slept = new Promise<void>((resolve) =>
+    undo.push(after(clock, ms, resolve), follow({ abort: () => resolve() }, ...signals)),
+  );
+  return slept.finally(() => undo.forEach((each) => each()));
+}
+
 /** Waits for `ready` within the limits of a call that has sent nothing yet. Resolves to the limits that are left. */
 export async function waitWithin(
   clock: KvClock,

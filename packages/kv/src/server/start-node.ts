@@ -3,11 +3,10 @@ import { SynodError } from '@synod/kernel';
 import { startReplica } from '@synod/replica';
 import { openClientPort, type ClientPort } from '@synod/server/embed';
 import { KvNode } from '../node/kv-node.js';
-import type { EmbeddedOptions } from '../options.js';
+import { defaults, type EmbeddedOptions } from '../options.js';
 import { commandCodec, format } from '../store/commands.js';
 import { EtcdServices } from './etcd-services.js';
 
-const defaults = { quotaBytes: 512 << 20, keepRevisions: 100_000 };
 /** etcd's clients keep a stream open for each watch, and expect the server to take them all. */
 const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemoryMiB: 512 };
 /** How long a stop waits for the calls of clients. */

@@ -23,6 +23,8 @@ export interface ConnectionOptions {
   readonly anyServer?: boolean;
   /** A call waits at most this long for the connection, so that the caller has time left for another server. */
   readonly connectTimeoutMs?: number;
+  /** A larger response fails its call with `resource_exhausted`. Default 64 MiB. */
+  readonly maxResponseBytes?: number;
   /** Told whenever the server can not be connected to for a call, or ends it as `UNAVAILABLE`. */
   readonly unreachable?: () => void;
 }

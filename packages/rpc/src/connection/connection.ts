@@ -22,7 +22,6 @@ import { defaultTimeoutMs, tlsOf, usesProxy, type CallOptions, type ConnectionOp
 
 /** What a client asks of its channel. grpc-js would wait up to two minutes before it tries a dead server again. */
 const channelOptions = {
-  'grpc.max_receive_message_length': 64 * 1024 * 1024,
   // With HTTP/2's own 64 KiB a far server sends no more than that in a round trip, and a near one waits at each.
   'grpc-node.flow_control_window': 4 * 1024 * 1024,
   'grpc.initial_reconnect_backoff_ms': 50,
@@ -53,6 +52,8 @@ export interface UnaryOptions extends CallOptions {
   readonly readOnly: boolean;
   /** Sent in place of the connection's own metadata. */
   readonly metadata?: Metadata | undefined;
+  /** The response has begun to arrive. */
+  readonly onBegin?: (() => void) | undefined;
 }
 
 /**
@@ -86,6 +87,7 @@ export class Connection {
     this.#client = new Client(address, this.#credentials ?? credentials.createInsecure(), {
       ...channelOptions,
       ...keepalive(lifeSignMs),
+      'grpc.max_receive_message_length': options.maxResponseBytes ?? 64 * 1024 * 1024,
       'grpc.enable_http_proxy': usesProxy(options) ? 1 : 0,
     });
     if (cluster !== undefined) writeMeant(this.#metadata, clusterKey, cluster);
@@ -100,7 +102,7 @@ export class Connection {
   async unary<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    { readOnly, timeoutMs = defaultTimeoutMs, signal, metadata = this.#metadata }: UnaryOptions,
+    { readOnly, timeoutMs = defaultTimeoutMs, signal, metadata = this.#metadata, onBegin }: UnaryOptions,
   ): Promise<Response> {
     const deadline = deadlineIn(timeoutMs);
     const giveUp = new GiveUp(this.#closed.signal, signal);
@@ -121,6 +123,7 @@ export class Connection {
           else resolve(response!);
         },
       );
+      if (onBegin) call.once('metadata', onBegin);
       const forget = giveUp.on(() => call.cancel());
     });
   }

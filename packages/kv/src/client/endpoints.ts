@@ -1,0 +1,187 @@
+import { SynodError } from '@synod/kernel';
+import { sleep, type KvClock } from '../clock.js';
+import type { RemoteOptions } from '../options.js';
+import type { Channel } from './channel.js';
+
+const timing = {
+  /** A connection that is left is replaced once it is this old, because a balancer may lead a new one elsewhere. */
+  renewMs: 500,
+  /** One that has never responded may still be connecting. It gets this long, and each further one twice as long. */
+  connectMs: 3_000,
+  maxConnectMs: 30_000,
+  /** The pause after all endpoints have failed. It grows by as much with each round, up to `maxPauses` times. */
+  pauseMs: 50,
+  maxPauses: 6,
+  learnEveryMs: 30_000,
+};
+
+/** A channel, and what the client knows of it. It is closed when it has been replaced and nothing uses it. */
+export interface Link {
+  readonly address: string;
+  readonly channel: Channel;
+  readonly openedAt: number;
+  /** How long it may go without any response before it is replaced. */
+  patienceMs: number;
+  /** How many requests that need a majority it has answered. */
+  answers: number;
+  users: number;
+}
+
+/** The endpoints of a remote client, and the one that its new requests go to. */
+export class Endpoints {
+  /** Called when the current link has changed. */
+  readonly listeners = new Set<() => void>();
+  readonly #clock: KvClock;
+  readonly #dial: (address: string) => Channel;
+  readonly #options: RemoteOptions;
+  readonly #given: readonly string[];
+  #addresses: readonly string[];
+  /** The link of each address, and all that are open, replaced ones included. */
+  readonly #links = new Map<string, Link>();
+  readonly #open = new Set<Link>();
+  #current: Link;
+  /** Whether the current link has answered since it became current. */
+  #isProven = false;
+  #learnedAt = -Infinity;
+  #isClosed = false;
+
+  /** Throws `SynodError` `config`. */
+  constructor(options: RemoteOptions, clock: KvClock, dial: (address: string) => Channel) {
+    const { endpoints, tls, learnEndpoints = false } = options;
+    const given: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
+    if (!Array.isArray(given) || given.length === 0) throw wrongEndpoint(endpoints, 'is not a list of host:port');
+    if (typeof learnEndpoints !== 'boolean') throw new SynodError('config', 'learnEndpoints: must be true or false');
+    [this.#options, this.#clock, this.#dial] = [options, clock, dial];
+    this.#addresses = this.#given = [...new Set(given.map((endpoint) => addressOf(endpoint, tls !== undefined)))];
+    this.#current = this.#connect(this.#given[0]!);
+  }
+
+  get count(): number {
+    return this.#addresses.length;
+  }
+
+  /** Throws `SynodError` `cancelled` once the client is closed. */
+  get current(): Link {
+    if (this.#isClosed) throw new SynodError('cancelled', 'the client is closed');
+    return this.#current;
+  }
+
+  /** Ends a use that began with `link.users++`. */
+  release(link: Link): void {
+    link.users--;
+    this.#closeIfUnused(link);
+  }
+
+  /** The server has sent anything, even a refusal. */
+  responded(link: Link): void {
+    link.patienceMs = timing.renewMs;
+  }
+
+  /** The server has answered a request that needs a majority. One that was left for being slow is taken back. */
+  answered(link: Link): void {
+    link.answers++;
+    if (this.#isClosed) return;
+    if (!this.#isProven && link !== this.#current) this.#turnTo(this.#install(link));
+    this.#isProven = true;
+    if (this.#options.learnEndpoints && this.#clock.now() >= this.#learnedAt + timing.learnEveryMs) this.#learn(link);
+  }
+
+  /** Turns to the next endpoint, unless another call has done so already. What is under way on this link goes on. */
+  leave(link: Link): void {
+    if (link !== this.#current || this.#isClosed) return;
+    const { address, openedAt, patienceMs } = link;
+    const next = this.#addresses[(this.#addresses.indexOf(address) + 1) % this.count]!;
+    if (this.#clock.now() - openedAt >= patienceMs) this.#connect(address, patienceMs * 2);
+    this.#learnedAt = -Infinity;
+    this.#turnTo(this.#links.get(next) ?? this.#connect(next));
+  }
+
+  /** Waits before a further attempt, if each endpoint has failed once more. */
+  async pause(failures: number): Promise<void> {
+    const rounds = failures / this.count;
+    if (Number.isInteger(rounds)) await sleep(this.#clock, timing.pauseMs * Math.min(rounds, timing.maxPauses));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { channel } of this.#open) channel.close();
+    this.#open.clear();
+  }
+
+  #connect(address: string, wantedMs = 0): Link {
+    const patienceMs = Math.min(Math.max(wantedMs, timing.connectMs), timing.maxConnectMs);
+    const link = {
+      address,
+      channel: this.#dial(address),
+      openedAt: this.#clock.now(),
+      patienceMs,
+      answers: 0,
+      users: 0,
+    };
+    this.#open.add(link);
+    return this.#install(link);
+  }
+
+  #install(link: Link): Link {
+    const replaced = this.#links.get(link.address);
+    this.#links.set(link.address, link);
+    if (replaced) this.#closeIfUnused(replaced);
+    return link;
+  }
+
+  #turnTo(link: Link): void {
+    const left = this.#current;
+    [this.#current, this.#isProven] = [link, false];
+    this.#closeIfUnused(left);
+    if (link !== left) for (const listener of this.listeners) listener();
+  }
+
+  #closeIfUnused(link: Link): void {
+    const isWanted = this.#links.get(link.address) === link && this.#addresses.includes(link.address);
+    if (link.users > 0 || isWanted || link === this.#current || !this.#open.delete(link)) return;
+    if (this.#links.get(link.address) === link) this.#links.delete(link.address);
+    link.channel.close();
+  }
+
+  /** The given endpoints always stay, because the members may name addresses that this client cannot reach. */
+  #learn(link: Link): void {
+    const hasTls = this.#options.tls !== undefined;
+    const take = (urls: readonly string[]): void => {
+      const usable = urls.flatMap((url) => (url.startsWith('https:') === hasTls && parse(url)?.address) || []);
+      this.#addresses = [...new Set([...this.#given, ...usable])];
+      for (const open of this.#open) this.#closeIfUnused(open);
+    };
+    this.#learnedAt = this.#clock.now();
+    link.channel.clientUrls().then(take, () => (this.#learnedAt = -Infinity));
+  }
+}
+
+/** Counts the endpoints that have refused one request for good, for a certificate or as the wrong kind of port. */
+export class Refusals {
+  last: SynodError | undefined;
+  readonly #addresses = new Set<string>();
+
+  /** Whether the error is such a refusal, and another endpoint may still take the request. */
+  leavesOthers(error: unknown, { address }: Link, { count }: Endpoints): boolean {
+    if (!(error instanceof SynodError && error.code === 'refused')) return false;
+    this.last = error;
+    return this.#addresses.add(address).size < count;
+  }
+}
+
+function parse(endpoint: unknown): { scheme: string | undefined; address: string } | undefined {
+  const pattern = /^(?:(https?):\/\/)?((?:[\w.-]+|\[[\da-f:.]+\]):(\d{1,5}))\/?$/i;
+  const [, scheme, address, port] = (typeof endpoint === 'string' && pattern.exec(endpoint.trim())) || [];
+  return address && Number(port) <= 65_535 ? { scheme, address } : undefined;
+}
+
+function addressOf(endpoint: unknown, hasTls: boolean): string {
+  const { scheme, address } = parse(endpoint) ?? {};
+  if (!address) throw wrongEndpoint(endpoint, 'is not host:port, for example 127.0.0.1:2379');
+  if (scheme === 'https' && !hasTls) throw wrongEndpoint(endpoint, 'needs the option tls');
+  return address;
+}
+
+function wrongEndpoint(endpoint: unknown, problem: string): SynodError {
+  return new SynodError('config', `endpoints: ${JSON.stringify(endpoint)} ${problem}`);
+}

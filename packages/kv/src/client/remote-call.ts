@@ -1,0 +1,171 @@
+import { SynodError } from '@synod/kernel';
+import { after, every, type KvClock } from '../clock.js';
+import { EtcdError, hasCode, isTransient } from '../errors.js';
+import { isLocal, isRead, type BackendOptions, type Method, type Request, type Response } from '../protocol.js';
+import { Refusals, type Endpoints, type Link } from './endpoints.js';
+import { follow } from './signals.js';
+
+const timing = {
+  /** A request that can be repeated also goes to the next server if this one answers nothing for so long. */
+  silenceMs: 1_500,
+  /** Silence is counted in so many timer ticks, so that a stall of this process counts as only one. */
+  silenceTicks: 5,
+  /** The same once a read's response has begun. Another copy of a long response would only slow it down. */
+  transferTicks: 40,
+  /** An attempt whose late result is wanted stays open at least this long. */
+  lateMs: 10_000,
+};
+
+interface Call<M extends Method> {
+  readonly method: M;
+  readonly request: Request<M>;
+  readonly options: BackendOptions<M>;
+  readonly timeoutMs: number;
+  readonly resolve: (response: Response<M>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/**
+ * The attempts of one request. A write is sent again only if it certainly had no effect. What can be repeated also goes
+ * to further servers while earlier attempts are open, and the first answer counts.
+ */
+export class RemoteCall<M extends Method> {
+  readonly #endpoints: Endpoints;
+  readonly #clock: KvClock;
+  readonly #call: Call<M>;
+  readonly #readOnly: boolean;
+  readonly #mayRepeat: boolean;
+  readonly #deadline: number;
+  /** The links with an open attempt, and whether its response has begun. */
+  readonly #open = new Map<Link, boolean>();
+  /** Cancels the attempts that are open when another has answered. */
+  readonly #controller: AbortController | undefined;
+  readonly #undo: (() => void)[] = [];
+  #stopTicks = (): void => {};
+  #refusals: Refusals | undefined;
+  #failure: SynodError | undefined;
+  #latest: Link | undefined;
+  #attempts = 0;
+  #failures = 0;
+  #definite = true;
+  #isOver = false;
+
+  constructor(endpoints: Endpoints, clock: KvClock, call: Call<M>) {
+    [this.#endpoints, this.#clock, this.#call] = [endpoints, clock, call];
+    this.#readOnly = isRead(call.method, call.request);
+    this.#mayRepeat = this.#readOnly || call.options.isIdempotent === true;
+    this.#deadline = clock.now() + call.timeoutMs;
+    this.#controller = this.#mayRepeat && !call.options.onLate ? new AbortController() : undefined;
+  }
+
+  start(): void {
+    const { options, timeoutMs } = this.#call;
+    if (this.#controller) this.#undo.push(follow(this.#controller, options.signal));
+    else if (options.onLate) {
+      // Its attempts go on, so the call must end by itself.
+      const expire = (): void =>
+        this.#giveUp(this.#failure ?? new SynodError('deadline', 'no server answered in time'));
+      const cancel = (cause: unknown): void => this.#giveUp(new SynodError('cancelled', 'cancelled', { cause }));
+      if (timeoutMs < 2 ** 31) this.#undo.push(after(this.#clock, timeoutMs, expire));
+      this.#undo.push(follow({ abort: cancel }, options.signal));
+    }
+    if (this.#isOver) this.#end();
+    else this.#attempt();
+  }
+
+  readonly #attempt = (): void => {
+    if (this.#isOver) return;
+    try {
+      const link = (this.#latest = this.#endpoints.current);
+      if (this.#mayRepeat) this.#watchSilence(link);
+      if (!this.#open.has(link)) this.#send(link);
+    } catch (error) {
+      this.#giveUp(error as SynodError);
+    }
+  };
+
+  #send(link: Link): void {
+    const { method, request, options } = this.#call;
+    const { answers } = link;
+    const sent = link.channel.call(method, request, {
+      signal: options.onLate ? undefined : (this.#controller?.signal ?? options.signal),
+      timeoutMs: Math.max(options.onLate ? timing.lateMs : 1, this.#deadline - this.#clock.now()),
+      mayRepeat: this.#mayRepeat,
+      onBegin: this.#readOnly ? () => this.#open.has(link) && this.#open.set(link, true) : undefined,
+    });
+    link.users++;
+    this.#open.set(link, false);
+    sent.then(
+      (response) => this.#answered(link, response),
+      (error: unknown) => this.#failed(link, error, link.answers > answers),
+    );
+  }
+
+  #answered(link: Link, response: Response<M>): void {
+    const { method, request, options, resolve } = this.#call;
+    this.#open.delete(link);
+    this.#endpoints.responded(link);
+    if (!this.#isOver && !isLocal(method, request)) this.#endpoints.answered(link);
+    this.#endpoints.release(link);
+    if (this.#isOver) return options.onLate?.(response);
+    this.#end();
+    resolve(response);
+  }
+
+  #failed(link: Link, error: unknown, answersOthers: boolean): void {
+    const endpoints = this.#endpoints;
+    this.#open.delete(link);
+    if (error instanceof EtcdError) endpoints.responded(link);
+    if (error instanceof EtcdError && !isTransient(error)) link.answers++;
+    const mayRetry = isTransient(error) || (this.#refusals ??= new Refusals()).leavesOthers(error, link, endpoints);
+    const isOnlyLate = hasCode(error, 'deadline') && answersOthers;
+    if (mayRetry && !isOnlyLate && !this.#isOver) endpoints.leave(link);
+    endpoints.release(link);
+    if (this.#isOver) return;
+    if (error instanceof SynodError) this.#definite &&= error.definite || this.#readOnly;
+    if (hasCode(error, 'cancelled')) return this.#giveUp(error as SynodError);
+    if (!mayRetry) return this.#fail(error);
+    this.#failure = error as SynodError;
+    if (this.#clock.now() >= this.#deadline || !(this.#definite || this.#mayRepeat)) this.#giveUp(this.#failure);
+    else if (link === this.#latest) {
+      this.#stopTicks();
+      void endpoints.pause(++this.#failures).then(this.#attempt);
+    }
+  }
+
+  /** A server that is only busy is not left, because repeating its requests elsewhere would multiply the load. */
+  #watchSilence(link: Link): void {
+    const round = Math.floor(this.#attempts++ / this.#endpoints.count);
+    const ms = Math.min(timing.silenceMs * 2 ** round, this.#call.options.maxSilenceMs ?? 30_000);
+    let [seen, ticks] = [link.answers, 0];
+    this.#stopTicks();
+    this.#stopTicks = every(this.#clock, ms / timing.silenceTicks, () => {
+      [seen, ticks] = [link.answers, link.answers === seen ? ticks + 1 : 0];
+      if (ticks < ([...this.#open.values()].includes(true) ? timing.transferTicks : timing.silenceTicks)) return;
+      this.#endpoints.leave(link);
+      this.#attempt();
+    });
+  }
+
+  /** Says whether any attempt may have had an effect. */
+  #giveUp(last: SynodError): void {
+    const error = (last.code !== 'cancelled' && this.#definite && this.#refusals?.last) || last;
+    const definite = this.#readOnly || (this.#definite && this.#open.size === 0);
+    const reason = error.message.replace(/; (nothing was done|the outcome is unknown)$/, '');
+    const message = `${this.#call.method} failed: ${reason}; ${definite ? 'nothing was done' : 'the outcome is unknown'}`;
+    const isAsGiven = error.code === 'cancelled' && error.definite === definite;
+    this.#fail(isAsGiven ? error : new SynodError(error.code, message, { definite, cause: error }));
+  }
+
+  #fail(error: unknown): void {
+    this.#end();
+    this.#call.reject(error);
+  }
+
+  #end(): void {
+    this.#isOver = true;
+    this.#stopTicks();
+    for (const undo of this.#undo.splice(0)) undo();
+    if (this.#open.size > 0) this.#controller?.abort();
+  }
+}

@@ -1,0 +1,196 @@
+import { crc32 } from 'node:zlib';
+import { SynodError } from '@synod/kernel';
+import { every, type KvClock } from '../clock.js';
+import { errorIn, EtcdError, isTransient, WentBack } from '../errors.js';
+import { EventType, noBytes, type Backend, type Event, type KeyValue, type pb } from '../protocol.js';
+import { Refusals, type Endpoints, type Link } from './endpoints.js';
+import { rangeOf, revisionOf, type Keys } from './requests.js';
+
+const limits = {
+  /** A stream that has been quiet for so long asks for the revision, unless its server tells that by itself. */
+  quietMs: 2_000,
+  /** After so many quiet periods the server may hang. One that tells the revision does so every 5 to 10 seconds. */
+  quietPeriods: 2,
+  quietPeriodsIfTold: 5,
+  streams: 3,
+};
+
+interface WatchContext extends Pick<Backend, 'call'> {
+  readonly endpoints: Endpoints;
+  readonly clock: KvClock;
+  /** Makes a request, so that the client leaves a server that hangs. */
+  probe(keys: Keys): void;
+}
+
+/**
+ * A watch across servers. When the client moves on, it opens a stream there too, and keeps the earlier one until the new
+ * one has delivered: that may only be slow. Each revision is taken from the stream that completes it first.
+ */
+export class RemoteWatch {
+  readonly #context: WatchContext;
+  readonly #request: pb.WatchCreateRequest;
+  readonly #streams = new Map<Link, AbortController>();
+  readonly #inbox: { readonly events: Event[]; readonly taken: () => void }[] = [];
+  #refusals = new Refusals();
+  /** The first revision that has not been delivered. */
+  #next: bigint;
+  /** The same by etcd's requested reports. Old versions can send one ahead of events, so it only saves a lost watch. */
+  #reported = 0n;
+  /** The highest revision that the store has shown, and the last event. */
+  #seen: bigint;
+  #last: { readonly key: Buffer; readonly revision: bigint; readonly digest: string } | undefined;
+  #hasBegun = false;
+  #failures = 0;
+  #failure: { readonly error: unknown } | undefined;
+  /** How many streams that have ended are waiting before the next attempt. */
+  #pauses = 0;
+  #wake = (): void => {};
+
+  constructor(context: WatchContext, request: pb.WatchCreateRequest, seen: number) {
+    this.#context = context;
+    this.#request = request;
+    this.#next = request.startRevision;
+    this.#seen = BigInt(seen);
+  }
+
+  async *events(signal: AbortSignal): AsyncGenerator<Event[]> {
+    const { endpoints } = this.#context;
+    const wake = (): void => this.#wake();
+    signal.addEventListener('abort', wake);
+    endpoints.listeners.add(wake);
+    try {
+      while (!signal.aborted) {
+        const delivery = this.#inbox.shift();
+        if (delivery) {
+          delivery.taken();
+          yield delivery.events;
+        } else if (this.#failure) throw this.#failure.error;
+        else if (this.#pauses === 0 && !this.#streams.has(endpoints.current)) void this.#follow(endpoints.current);
+        else await new Promise<void>((resolve) => (this.#wake = resolve));
+      }
+    } finally {
+      signal.removeEventListener('abort', wake);
+      endpoints.listeners.delete(wake);
+      this.#keepOnly(0);
+      for (const { taken } of this.#inbox) taken();
+    }
+  }
+
+  /** Ends all but the newest streams. */
+  #keepOnly(count: number, kept?: Link): void {
+    for (const [link, controller] of this.#streams) {
+      if (link !== kept && this.#streams.size > count && this.#streams.delete(link)) controller.abort();
+    }
+  }
+
+  async #follow(link: Link): Promise<void> {
+    const { endpoints } = this.#context;
+    const controller = new AbortController();
+    link.users++;
+    this.#streams.set(link, controller);
+    this.#keepOnly(limits.streams);
+    try {
+      await this.#read(link, controller.signal);
+    } catch (error) {
+      if (controller.signal.aborted) return;
+      if (error instanceof EtcdError) endpoints.responded(link);
+      const isOfEndpoint = !(error instanceof WentBack) && this.#refusals.leavesOthers(error, link, endpoints);
+      if (isTransient(error) || isOfEndpoint) endpoints.leave(link);
+      else this.#failure ??= { error };
+    } finally {
+      endpoints.release(link);
+    }
+    if (controller.signal.aborted) return;
+    this.#streams.delete(link);
+    this.#pauses++;
+    if (!this.#failure) await endpoints.pause(++this.#failures);
+    this.#pauses--;
+    this.#wake();
+  }
+
+  /** Returns when another stream should take over. */
+  async #read(link: Link, signal: AbortSignal): Promise<void> {
+    const { clock, endpoints } = this.#context;
+    const request = { ...this.#request, startRevision: this.#next, progressNotify: true, fragment: true };
+    const call = link.channel.watch(request, signal);
+    const reportedBefore = this.#reported;
+    let [events, report, quiet, isTold] = [[] as Event[], 0n, 0, false];
+    const tick = (): void => {
+      if (this.#inbox.length > 0) return; // the reader is behind
+      if (quiet++ > 0 && !isTold) call.requestProgress();
+      if (quiet > (isTold ? limits.quietPeriodsIfTold : limits.quietPeriods)) this.#context.probe(this.#ownKey);
+    };
+    const stopTicks = every(clock, limits.quietMs, tick, { background: true });
+    try {
+      for await (const response of call.responses) {
+        if (signal.aborted) return;
+        const { created, canceled, cancelReason, compactRevision, fragment, watchId } = response;
+        const revision = response.header?.revision ?? 0n;
+        endpoints.responded(link);
+        quiet = watchId === -1n ? 1 : 0;
+        if (compactRevision) return this.#passCompaction(compactRevision, reportedBefore);
+        if (canceled) return this.#cancelled(cancelReason);
+        if (created) await this.#checkHistory(revision, signal);
+        else if (watchId === -1n) [this.#reported, report] = [max(this.#reported, report), revision + 1n];
+        else if ((events = events.concat(response.events)).length === 0) isTold = true;
+        if (revision > this.#seen) this.#seen = revision;
+        if (!created && !fragment && watchId !== -1n) await this.#deliver(link, events.splice(0), revision);
+      }
+      throw new SynodError('unavailable', `${link.address} has ended the watch`);
+    } finally {
+      stopTicks();
+    }
+  }
+
+  /** `revision`: of the response. Without events, the server has sent everything up to it. */
+  #deliver(link: Link, all: readonly Event[], revision: bigint): Promise<void> | undefined {
+    const events = all.filter(({ kv }) => kv!.modRevision >= this.#next);
+    const { type, kv } = events.at(-1) ?? {};
+    this.#next = max(this.#next, (all.at(-1)?.kv!.modRevision ?? revision) + 1n);
+    this.#failures = 0;
+    if (link === this.#context.endpoints.current) this.#keepOnly(1, link);
+    if (!kv) return undefined;
+    const digest = digestOf(type === EventType.PUT ? kv : undefined);
+    this.#last = { key: Buffer.from(kv.key ?? noBytes), revision: kv.modRevision, digest };
+    this.#wake();
+    return new Promise((taken) => this.#inbox.push({ events, taken }));
+  }
+
+  #passCompaction(compacted: bigint, reported: bigint): void {
+    if (compacted > max(this.#next, reported)) throw new EtcdError('compacted');
+    this.#next = max(this.#next, compacted);
+  }
+
+  /** The watcher itself is refused, so no other endpoint is asked. */
+  #cancelled(reason: string): void {
+    const error = errorIn(reason.replace(/^.*desc = /, '')) ?? new SynodError('refused', reason);
+    if (isTransient(error)) throw error;
+    this.#failure ??= { error };
+  }
+
+  /** A store that was restored or founded anew would stay silent until it reached the revision again. */
+  async #checkHistory(ofServer: bigint, signal: AbortSignal): Promise<void> {
+    const [seen, last, isResumed] = [this.#seen, this.#last, this.#hasBegun];
+    [this.#hasBegun, this.#refusals] = [true, new Refusals()];
+    const read = (keys: Keys, fields: Partial<pb.RangeRequest>): Promise<pb.RangeResponse | undefined> =>
+      this.#context.call('range', rangeOf(keys, fields), { signal, timeoutMs: Infinity }).catch(() => undefined);
+    // The server may only be behind, so a majority is asked.
+    const current = ofServer < seen && (await read(this.#ownKey, { countOnly: true }));
+    const then = isResumed && last && (await read({ key: last.key, rangeEnd: noBytes }, { revision: last.revision }));
+    const isRewritten = then && digestOf(then.kvs[0]) !== last.digest;
+    if (isRewritten || (current && revisionOf(current) < seen)) throw new WentBack(seen);
+  }
+
+  /** A key that the client may read, because it may watch it. */
+  get #ownKey(): Keys {
+    return { key: this.#request.key, rangeEnd: noBytes };
+  }
+}
+
+function digestOf(kv: KeyValue | undefined): string {
+  return kv ? `${kv.modRevision} ${kv.version} ${crc32(kv.value)}` : '';
+}
+
+function max(a: bigint, b: bigint): bigint {
+  return a > b ? a : b;
+}
