@@ -51,9 +51,10 @@ const mayToSimulate = {
   register: ['simulator', 'linearizability'],
   ledger: ['simulator'],
   replica: ['simulator'],
+  kv: ['simulator', 'linearizability'],
 };
 /** What a published `testing` folder may import besides. The rest of the package must not load it. */
-const mayInTesting = { server: ['transport'], replica: ['simulator'] };
+const mayInTesting = { server: ['transport'], replica: ['simulator'], kv: [] };
 /** Libraries and internal modules, and the only packages that know them. The rule is named after the first. */
 const secrets = [
   { owners: ['transport', 'rpc', 'kv'], path: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/' },

@@ -1,5 +1,6 @@
 import { quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
+import { kvSystem } from '@synod/kv/simulation';
 import { ledgerLifecycle, ledgerSystem } from '@synod/ledger/simulation';
 import { registerLifecycle, registerSystem } from '@synod/register/simulation';
 import { replicaLifecycle, replicaSystem } from '@synod/replica/simulation';
@@ -10,6 +11,7 @@ export const systems: Readonly<Record<string, System>> = {
   register: registerSystem,
   ledger: ledgerSystem,
   replica: replicaSystem,
+  kv: kvSystem,
   'register-lifecycle': registerLifecycle,
   'ledger-lifecycle': ledgerLifecycle,
   'replica-lifecycle': replicaLifecycle,

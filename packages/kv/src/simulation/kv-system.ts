@@ -1,0 +1,240 @@
+import { inspect } from 'node:util';
+import { invariant, type Clock, type NodeId, type Random } from '@synod/kernel';
+import type { Replica } from '@synod/replica';
+import { OperatedCluster, replicaSystem } from '@synod/replica/simulation';
+import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simulator';
+import { KvClient } from '../client/kv-client.js';
+import { sleep } from '../clock.js';
+import { KvNode } from '../node/kv-node.js';
+import { commandCodec, knownLevel, type Command } from '../store/commands.js';
+import type { Lease } from '../store/state.js';
+import { ClientProcess } from '../testing/client-process.js';
+import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
+import { drawOperations, lockNames, longTtl, operationTypes, remoteClients, type KvOperation } from './operations.js';
+import { Workload, type Client } from './workload.js';
+
+type Operation = KvOperation | Parameters<OperatedCluster<Command>['operate']>[0];
+type Machine = ConstructorParameters<typeof OperatedCluster<Command>>[1]['machine'];
+
+/**
+ * The store, its lease clock and its clients, under the faults and the operator of the replica. Clients are cut off, slow,
+ * repeated, stalled and crashed. In all runs: linearizable keys, mutual exclusion, rising tokens, exact guards and gapless
+ * watches. After healing every call ends, each lock can be taken, and no key or lease of a living client is left over.
+ */
+export const kvSystem: System = {
+  ...replicaSystem,
+  name: 'kv',
+  isAsync: true,
+  operations: [...operationTypes, 'join', 'remove', 'replace', 'stop'],
+  answers: [
+    ...['read', 'write', 'cas', 'mismatch', 'watched', 'compacted', 'expired', 'failed', 'restored', 'enabled'],
+    ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced'],
+  ],
+  plan(seed, options = {}) {
+    const { limits, ...schedule } = OperatedCluster.plan(kvSystem, seed, options, drawOperations);
+    // Its commands and snapshots are larger than those of the replica's own system.
+    const [snapshotEvery, blockBytes] = [limits['snapshotEvery']! * 4, limits['blockBytes']! * 10];
+    return { ...schedule, limits: { ...limits, snapshotEvery, blockBytes, chunkBytes: 4_096 } };
+  },
+  start: (schedule, probe) => new Run(schedule as Schedule<Operation>, probe),
+};
+
+class Run implements RunningSystem<Operation> {
+  readonly simulation: RunningSystem['simulation'];
+  readonly #cluster: OperatedCluster<Command>;
+  readonly #workload: Workload;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #servers = new Map<NodeId, { node: KvNode; level: number; port?: MemoryPort; client?: Client }>();
+  readonly #remote: Client[];
+  /** The clients that have lived to the end. */
+  readonly #closed = new Set<Client>();
+  /** The index of the command that enabled level 2. */
+  #enabledAt = Infinity;
+
+  constructor(schedule: Schedule<Operation>, probe?: Probe) {
+    const application = {
+      machine: this.#machine,
+      onStarted: this.#started,
+      count: (answer: string) => this.#workload.count(answer),
+    };
+    this.#cluster = new OperatedCluster<Command>(schedule, application, probe);
+    const simulation = (this.simulation = this.#cluster.simulation);
+    this.#workload = new Workload(simulation);
+    this.#random = simulation.random('clients');
+    this.#clock = {
+      now: () => simulation.now,
+      soon: (task) => simulation.after(0, task),
+      at(time, task) {
+        let due: (() => void) | undefined = task;
+        simulation.after(time - simulation.now, () => due?.());
+        return () => (due = undefined);
+      },
+    };
+    this.#remote = Array.from({ length: remoteClients }, (_, i) => this.#connect(i));
+    this.#cluster.start();
+  }
+
+  get answers(): Readonly<Record<string, number>> {
+    return this.#workload.answers;
+  }
+
+  allows(fault: Fault): boolean {
+    const until = fault.kind === 'clock-rate' ? fault.forMs : fault.kind === 'clock-jump' ? 0 : -Infinity;
+    this.#workload.skewedUntil = Math.max(this.#workload.skewedUntil, this.simulation.now + until);
+    return this.#cluster.allows(fault);
+  }
+
+  operate(operation: Operation): boolean {
+    if ('server' in operation) return this.#cluster.operate(operation);
+    const { client: index } = operation;
+    const client = Number.isInteger(index) ? this.#remote[index] : this.#servers.get(this.#cluster.pick(index))?.client;
+    if (!client?.process.isAlive) return true; // a client that finds no server has made its attempt too
+    if (!('forMs' in operation)) return (this.#workload.start(client, operation), true);
+    const { type, ms, forMs } = operation;
+    if (type === 'delay') client.process.delay(ms / 4, ms);
+    else client.process[type](ms);
+    if (type === 'crash') this.#remote[index] = this.#connect(index);
+    this.simulation.after(forMs, () => client.process.heal());
+    return true;
+  }
+
+  async settle(): Promise<void> {
+    const [workload, janitor] = [this.#workload, this.#connect(0)];
+    for (const { process } of this.#remote) process.heal();
+    await this.#until('every change has ended', () => this.#cluster.isIdle && this.#cluster.intact !== undefined);
+    const intact = this.#cluster.intact!;
+    for (const [id, { client }] of this.#servers) if (!intact.includes(id)) client?.process.crash();
+    const open = (): unknown[] =>
+      [...workload.open].flatMap(({ client, operation, isDone }) =>
+        client.process.isAlive && !isDone?.() ? operation : [],
+      );
+    await this.#untilNone('every call ends, and every watch and registration is up to date', open, janitor);
+    const clients = [...this.#remote, ...[...this.#servers.values()].flatMap(({ client }) => client ?? [])];
+    const keys = (pattern: RegExp) => (): string[] =>
+      [...workload.truth.keys.keys()].filter((key) => pattern.test(key));
+    await this.#untilNone('a released lock is free', keys(/^lock/), janitor);
+    const taken = new Set<string>();
+    for (const name of lockNames) void janitor.kv.elect(name, () => taken.add(name), { ttl: 2, value: '' });
+    await this.#until('a free lock is granted', () => taken.size === lockNames.length, janitor);
+    // A client that closes tries for three seconds only.
+    await sleep(this.#clock, 2_000);
+    const living = clients.filter(({ process }) => process.isAlive);
+    for (const client of living) this.#closed.add(client);
+    await Promise.all(living.map(({ kv, process }) => kv.close().then(() => process.crash())));
+    const machines = intact.map((id) => this.#servers.get(id)!.node.machine);
+    await this.#untilNone('no key is left over', keys(/^(lock|ttl|service)/), janitor);
+    const leases = (): Lease[] => machines.flatMap(({ state }) => [...state.leases.values()]);
+    await this.#untilNone('no lease is left over', () => leases().filter((lease) => !this.#mayStay(lease)));
+    const sizes = (): Set<string> => new Set(machines.map(({ state, bytes }) => `${state.store.revision} ${bytes}`));
+    await this.#until('all states are equal', () => sizes().size === 1);
+    workload.checkLinearizable();
+  }
+
+  describe(node: NodeId): readonly string[] {
+    return this.#cluster.describe(node);
+  }
+
+  /** The answer to a grant can be lost. A crashed client leaves the lease of a `ttl` unless the server ends it. */
+  #mayStay({ id, ttl, renewal }: Lease): boolean {
+    const { truth } = this.#workload;
+    const change = truth.changes.find(({ lease }) => lease === id);
+    if (ttl < longTtl || !change) return ttl === longTtl;
+    return change.key.startsWith('ttl/')
+      ? renewal < this.#enabledAt
+      : !this.#closed.has(this.#workload.ownerOf(change)!.client);
+  }
+
+  #until(goal: string, holds: () => boolean, janitor?: Client): Promise<void> {
+    return this.#untilNone(goal, () => (holds() ? [] : ['']), janitor);
+  }
+
+  /** The janitor removes what dead clients have left under long leases, as their expiry would. */
+  async #untilNone(goal: string, left: () => readonly unknown[], janitor?: Client): Promise<void> {
+    for (const end = this.simulation.now + 180_000; left().length > 0; await sleep(this.#clock, 200)) {
+      invariant(this.simulation.now < end, () => `after healing ${goal}\n${inspect(left())}`);
+      for (const change of janitor ? [...this.#workload.truth.keys.values()] : []) {
+        const [{ key, lease }, owner] = [change, this.#workload.ownerOf(change)];
+        const isOrphan = owner && (key.startsWith('ttl/') || !owner.client.process.isAlive);
+        if (!isOrphan || (owner.ttl < longTtl && lease !== 0n)) continue;
+        this.#workload.giveUp(key);
+        const id = key.startsWith('lock/') ? BigInt(`0x${key.split('/')[2]}`) : lease;
+        await Promise.allSettled([janitor!.kv.delete(key), key.startsWith('ttl/') || janitor!.kv.revoke(id)]);
+      }
+    }
+  }
+
+  /** The last client has one endpoint, a balancer. The others know all servers, each in its own order. */
+  #connect(index: number): Client {
+    const { nodes } = this.simulation;
+    const process = new ClientProcess(this.#clock, this.#random, 0.96 + 0.08 * this.#random());
+    const portOf = (node: NodeId): MemoryPort | undefined => this.#servers.get(node)?.port;
+    const ports =
+      index === remoteClients - 1
+        ? [() => portOf(this.#cluster.pick(this.#random()))]
+        : nodes.map((_, i) => () => portOf(nodes[(i + index) % nodes.length]!));
+    return { process, kv: memoryClient(process, ports, { random: this.#random }) };
+  }
+
+  /** In one run of four the founders first run the earlier release, until they restart. */
+  readonly #machine: Machine = (address, clock, random) => {
+    const { seed, now } = this.simulation;
+    const level = seed % 4 === 0 && now === 0 && random() < 0.5 ? 1 : knownLevel;
+    const options = {
+      cluster: 'kv',
+      id: address.replace("'", ''),
+      quotaBytes: 1 << 30,
+      keepRevisions: seed % 3 ? 100 : 10,
+    };
+    const node = new KvNode({ ...options, clock, random, level });
+    this.#servers.get(address)?.client?.process.crash();
+    this.#servers.set(address, { node, level });
+    return {
+      codec: commandCodec,
+      snapshot: node.snapshot,
+      apply: (command, position) => {
+        const result = node.apply(command, position);
+        this.#workload.truth.applied(node.machine.state);
+        if (command.type === 'enable' && position.index < this.#enabledAt) this.#enabled(node, position.index);
+        return result;
+      },
+      restore: (chunks, done) => {
+        this.#workload.count('restored');
+        const data = (async function* (all) {
+          yield* all;
+        })([...chunks]);
+        node.restore(data).then(
+          () => clock.soon(() => done()),
+          (error: unknown) => done({ error }),
+        );
+      },
+    };
+  };
+
+  readonly #started = (address: NodeId, replica: Replica<Command, unknown>): void => {
+    const server = this.#servers.get(address)!;
+    const { node } = server;
+    node.attach(replica as KvNode['replica']);
+    const process = new ClientProcess(node.clock, this.#random);
+    server.port = new MemoryPort(node);
+    server.client = {
+      process,
+      kv: new KvClient(
+        node.backend(async () => {}),
+        undefined,
+        process,
+        this.#random,
+      ),
+    };
+    void replica.ended.then(() => process.crash());
+  };
+
+  #enabled(by: KvNode, index: number): void {
+    this.#enabledAt = index;
+    this.#workload.count('enabled');
+    for (const { address } of by.replica?.status().members ?? []) {
+      const isOld = this.#servers.get(address)?.level === 1 && this.simulation.isUp(address);
+      if (isOld) this.simulation.violation(`a level is enabled that the member ${address} does not know`);
+    }
+  }
+}

@@ -1,0 +1,63 @@
+import { drawIndex, type OperationDraw, type Timed } from '@synod/simulator';
+
+export const remoteClients = 4;
+export const lockNames = ['lock/a', 'lock/b', 'lock/c'];
+/** A lease with this TTL does not expire within a run, so only its client can end it. */
+export const longTtl = 3_600;
+
+/** What a client does. `client` is a remote one; a fraction selects the embedded client of a running server instead. */
+export type KvOperation = { readonly client: number } & (
+  | { readonly type: 'get' | 'put' | 'swap'; readonly key: string; readonly id: string }
+  | { readonly type: 'put-ttl' | 'register'; readonly key: string; readonly id: string; readonly ttl: number }
+  | { readonly type: 'watch' }
+  /** `permits` 0 is shared, and `waitMs` -1 is no limit. */
+  | (Record<'ttl' | 'permits' | 'waitMs' | 'holdMs', number> &
+      Record<'name' | 'id', string> & { type: 'lock' | 'elect' })
+  /** Somebody else writes or deletes a contender's key, or revokes its lease. */
+  | { readonly type: 'rewrite' | 'delete' | 'revoke'; readonly name: string; readonly which: number }
+  | {
+      readonly type: 'cut' | 'delay' | 'repeat' | 'stall' | 'reset' | 'crash';
+      readonly ms: number;
+      readonly forMs: number;
+    }
+);
+
+const troubles = ['cut', 'cut', 'delay', 'delay', 'repeat', 'repeat', 'stall', 'reset', 'crash'] as const;
+const intrusions = ['rewrite', 'rewrite', 'delete', 'revoke'] as const;
+export const operationTypes: readonly KvOperation['type'][] = [
+  ...(['get', 'put', 'swap', 'put-ttl', 'register', 'watch', 'lock', 'elect'] as const),
+  ...new Set([...intrusions, ...troubles]),
+];
+
+export function drawOperations({ random, scaled, moment }: OperationDraw): Timed<KvOperation>[] {
+  const oneOf = <T>(...items: readonly T[]): T => items[drawIndex(random, items.length)]!;
+  let count = 0;
+  const many = (times: number, draw: (client: number, id: string) => KvOperation): Timed<KvOperation>[] =>
+    Array.from({ length: scaled(times) }, () => {
+      const client = random() < 0.25 ? 0.01 + 0.98 * random() : drawIndex(random, remoteClients);
+      return { at: moment(), ...draw(client, `v${++count}`) };
+    });
+  const ttl = (): number => oneOf(2, 3, 5, longTtl, longTtl);
+  return [
+    ...many(146, (client, id) => ({
+      client,
+      id,
+      type: oneOf('get', 'get', 'put', 'swap'),
+      key: `data/${oneOf(1, 2, 3, 4)}`,
+    })),
+    ...many(12, (client, id) => ({ client, id, type: 'put-ttl', key: `ttl/${oneOf(1, 2, 3)}`, ttl: ttl() })),
+    ...many(2, (client, id) => ({ client, id, type: 'register', key: `service/${id}`, ttl: ttl() })),
+    ...many(4, (client) => ({ client, type: 'watch' })),
+    ...many(30, (client, id) => {
+      const [type, name] = [oneOf('lock', 'lock', 'lock', 'elect'), oneOf(...lockNames)] as const;
+      const permits = type === 'lock' && name === lockNames[0] ? oneOf(0, 0, 1, 2, 3) : 1;
+      const [waitMs, holdMs] = [oneOf(-1, -1, 0, 3, 500, 5_000), oneOf(0, 0, 50, 300, 3_000) * random()];
+      return { client, id, type, name, permits, waitMs, holdMs, ttl: ttl() };
+    }),
+    ...many(6, (client) => ({ client, type: oneOf(...intrusions), name: oneOf(...lockNames), which: random() })),
+    ...many(drawIndex(random, 20), () => {
+      const [ms, forMs] = [10 ** (1.5 + 2 * random()), 10 ** (2 + 2.2 * random())];
+      return { client: drawIndex(random, remoteClients), type: oneOf(...troubles), ms, forMs };
+    }),
+  ];
+}

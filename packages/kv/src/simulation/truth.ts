@@ -1,0 +1,36 @@
+import type { State } from '../store/state.js';
+import type { Change } from '../store/revisions.js';
+
+/** What has been committed, as the first server to apply it showed it. */
+export class Truth {
+  readonly changes: Change[] = [];
+  readonly keys = new Map<string, Change>();
+  compacted = -1;
+  revision = 1;
+  readonly #onDelete: (previous: Change) => void;
+
+  constructor(onDelete: (previous: Change) => void) {
+    this.#onDelete = onDelete;
+  }
+
+  /** A server has applied a command. */
+  applied({ store }: State): void {
+    this.compacted = Math.max(this.compacted, store.compacted);
+    if (store.revision <= this.revision) return;
+    for (const change of store.log.slice(store.placeOf(this.revision + 1))) {
+      const previous = this.keys.get(change.key);
+      this.changes.push(change);
+      if (change.version > 0) this.keys.set(change.key, change);
+      else if (this.keys.delete(change.key)) this.#onDelete(previous!);
+    }
+    this.revision = store.revision;
+  }
+
+  /** The keys below a prefix at a revision. */
+  keysAt(prefix: string, revision: number): Change[] {
+    const last = new Map(
+      this.changes.filter(({ key, mod }) => key.startsWith(prefix) && mod <= revision).map((each) => [each.key, each]),
+    );
+    return [...last.values()].filter(({ version }) => version > 0);
+  }
+}

@@ -1,0 +1,112 @@
+import type { Clock, Random, Time } from '@synod/kernel';
+
+/** What can go wrong with one client. Each fault lasts until `heal`. */
+export interface ClientFaults {
+  /** Nothing reaches the client or leaves it. What it sends meanwhile arrives late, after `heal`. */
+  cut(): void;
+  /** Each message takes so many milliseconds, or a random time up to `mostMs`. */
+  delay(ms: number, mostMs?: number): void;
+  /** Each request that may be repeated arrives again, so many milliseconds later. */
+  repeat(afterMs: number): void;
+  /** The client runs no timer and reads no response, as in a long garbage collection. */
+  stall(): void;
+  /** Ends all of these. */
+  heal(): void;
+  /** Breaks the client's connections once. The requests under way still arrive. */
+  reset(): void;
+  /** Ends the client for good, as `kill -9` does. Its calls never settle, and it releases nothing. */
+  crash(): void;
+}
+
+/** The clock and the network of one client. */
+export class ClientProcess implements Clock, ClientFaults {
+  /** Called by `reset` and `crash`. */
+  readonly onReset = new Set<() => void>();
+  isAlive = true;
+  repeatAfterMs: number | undefined;
+  readonly #world: Clock;
+  readonly #random: Random;
+  readonly #rate: number;
+  #delayMs: readonly [number, number] = [0, 0];
+  /** What waits for the end of a cut, and of a stall. */
+  #inTransit: (() => void)[] | undefined;
+  #due: (() => void)[] | undefined;
+
+  /** `rate`: the speed of its clock. */
+  constructor(world: Clock, random: Random, rate = 1) {
+    [this.#world, this.#random, this.#rate] = [world, random, rate];
+  }
+
+  get isCut(): boolean {
+    return this.#inTransit !== undefined;
+  }
+
+  now(): Time {
+    return this.#world.now() * this.#rate;
+  }
+
+  at(time: Time, task: () => void): () => void {
+    let isCancelled = false;
+    const cancel = this.#world.at(time / this.#rate, () => this.run(() => isCancelled || task()));
+    return () => ((isCancelled = true), cancel());
+  }
+
+  soon(task: () => void): void {
+    this.#world.soon(() => this.run(task));
+  }
+
+  /** Runs a task in this process: later if it is stalled, and never if it has crashed. */
+  run(task: () => void): void {
+    if (this.#due) this.#due.push(task);
+    else if (this.isAlive) task();
+  }
+
+  /** Carries a message in either direction. */
+  carry(arrive: () => void, afterMs = 0): void {
+    const [least, most] = this.#delayMs;
+    const ms = afterMs + least + (most - least) * this.#random();
+    const land = (): void => void (this.#inTransit ? this.#inTransit.push(arrive) : arrive());
+    if (ms === 0) this.#world.soon(land);
+    else this.#world.at(this.#world.now() + ms, land);
+  }
+
+  cut(): void {
+    this.#inTransit ??= [];
+  }
+
+  delay(ms: number, mostMs = ms): void {
+    if (!(ms >= 0 && mostMs >= ms && mostMs < Infinity)) throw new RangeError(`delay: ${ms} to ${mostMs} is no range`);
+    this.#delayMs = [ms, mostMs];
+  }
+
+  repeat(afterMs: number): void {
+    if (!(afterMs >= 0 && afterMs < Infinity)) throw new RangeError(`repeat: must be at least 0, got ${afterMs}`);
+    this.repeatAfterMs = afterMs;
+  }
+
+  stall(): void {
+    this.#due ??= [];
+  }
+
+  resume(): void {
+    for (const task of this.#due ?? []) this.soon(task);
+    this.#due = undefined;
+  }
+
+  heal(): void {
+    const inTransit = this.#inTransit ?? [];
+    this.#inTransit = this.repeatAfterMs = undefined;
+    this.#delayMs = [0, 0];
+    this.resume();
+    for (const arrive of inTransit) this.carry(arrive);
+  }
+
+  reset(): void {
+    for (const listener of [...this.onReset]) listener();
+  }
+
+  crash(): void {
+    this.isAlive = false;
+    this.reset();
+  }
+}

@@ -1,0 +1,100 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import { TestClock } from '@synod/kernel/testing';
+import { startTestCluster } from '@synod/replica/testing';
+import type { Kv } from '../api.js';
+import { optionCheck } from '../client/requests.js';
+import { KvNode } from '../node/kv-node.js';
+import { defaults } from '../options.js';
+import { commandCodec } from '../store/commands.js';
+import { ClientProcess, type ClientFaults } from './client-process.js';
+import { memoryClient, MemoryPort } from './memory-channel.js';
+
+/** After this time a new cluster has enabled all commands of its release. */
+const warmUpMs = 500;
+const checkOptions = optionCheck('startTestKv', 'servers');
+
+/** A remote client of a {@link TestKv}. Its `close` lets the time pass that it needs. */
+export interface TestClient extends Kv {
+  readonly faults: ClientFaults;
+}
+
+/** A store in memory whose time stands still. Calls need no time unless a fault delays them. */
+export interface TestKv {
+  /** The ids of the servers: `S1`, `S2` and so on. */
+  readonly servers: readonly string[];
+  /** A new client, which stands for one process of your application. `timeoutMs` is that of `openKv`. */
+  client(options?: { readonly timeoutMs?: number | undefined }): TestClient;
+  /** Lets so many milliseconds pass, for the servers and all clients. */
+  advance(ms: number): Promise<void>;
+  /** Lets time pass until the promise settles, and returns its result. Rejects after `withinMs`, by default a minute. */
+  advanceUntil<T>(promise: PromiseLike<T>, withinMs?: number): Promise<T>;
+  /** Ends a server at once. */
+  crash(server: string): void;
+  /** Starts a server from its disk, after crashing it if it is running. */
+  restart(server: string): Promise<void>;
+  /** Servers reach only those of their own group, and the rest form one more. Without groups, all reach each other. */
+  partition(...groups: readonly (readonly string[])[]): void;
+  /** Ends all servers and clients at once. */
+  stop(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/**
+ * Starts the real store and client on a test clock, without ports or files, so that a test loses a lock without waiting.
+ *
+ * @param options - `servers`: how many. Default 3.
+ *
+ * @example
+ * ```ts
+ * import { startTestKv } from '@synod/kv/testing';
+ *
+ * await using store = await startTestKv();
+ * const kv = store.client();
+ * const job = kv.lock('job', async ({ signal }) => {
+ *   kv.faults.cut();
+ *   await new Promise((lost) => signal.addEventListener('abort', lost));
+ * });
+ * await store.advanceUntil(job).catch(({ code }) => console.log(code)); // lock_lost
+ * ```
+ */
+export async function startTestKv(options: { readonly servers?: number | undefined } = {}): Promise<TestKv> {
+  checkOptions(options);
+  const clock = new TestClock();
+  const machine = (id: string): KvNode => new KvNode({ ...defaults, cluster: 'test', id, clock });
+  const starting = startTestCluster({ machine, clock, codec: commandCodec, servers: options.servers ?? 3 });
+  const cluster = await clock.advanceUntil(starting);
+  const [ports, processes] = [new Map<string, MemoryPort>(), new Set<ClientProcess>()];
+  const open = (id: string): void => {
+    cluster.machine(id).attach(cluster.replica(id));
+    ports.set(id, new MemoryPort(cluster.machine(id)));
+  };
+  cluster.ids.forEach(open);
+  await clock.advance(warmUpMs);
+  const stop = (): Promise<void> => (processes.forEach((process) => process.crash()), cluster.stop());
+  return {
+    servers: cluster.ids,
+    client({ timeoutMs } = {}) {
+      const faults = new ClientProcess(clock, Math.random);
+      processes.add(faults);
+      // A follower hears of another server's last write only when time passes.
+      const leader = cluster.replicas[0]?.status().leader;
+      const ids = cluster.ids.sort((a, b) => Number(b === leader) - Number(a === leader));
+      const kv = memoryClient(
+        faults,
+        ids.map((id) => () => ports.get(id)),
+        { random: Math.random, timeoutMs },
+      );
+      const closeNow = kv.close.bind(kv);
+      const close = async (): Promise<void> =>
+        faults.isAlive ? (faults.resume(), clock.advanceUntil(closeNow())) : undefined;
+      return Object.assign(kv, { faults, close });
+    },
+    advance: (ms) => clock.advance(ms),
+    advanceUntil: (promise, withinMs) => clock.advanceUntil(promise, withinMs),
+    crash: (id) => cluster.crash(id),
+    restart: (id) => clock.advanceUntil(cluster.restart(id)).then(() => open(id)),
+    partition: (...groups) => cluster.partition(...groups),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
