@@ -132,7 +132,7 @@ export const mutants = [
     file: multi('reconfiguration'),
     find: 'height >= Math.max(since, this.recentHeight)',
     replace: 'height >= 0',
-    killedBy: membership('has no vote until it has caught up'),
+    killedBy: members('is promoted only when its log is near the head'),
   },
   {
     name: 'a change that loses the majority',

@@ -102,6 +102,7 @@ test('the empty disk of a sole founder is refused by the servers that joined', (
   s.simulation.start(['S2', 'S3']);
   s.until(() => roles(s, 'S3').filter((role) => role.endsWith('voter')).length === 3);
   s.submit('S3');
+  expect(s.cluster.head.config.members[0]!.disk).toBe(s.cluster.stored('S1', 'identity')!.disk);
   s.simulation.crash('S1');
   s.simulation.loseDisk('S1');
   s.simulation.restart('S1');

@@ -111,9 +111,23 @@ describe('a server that joins', () => {
     const s = new LoneServer();
     s.learn({ members: s.membersWith('S4', { role: 'learner', since: 1 }) });
     s.learn();
-    s.lead();
+    s.receive('S4', { type: 'ack', ballot: s.lead(), round: 1, delayMs: 0 });
     s.tick();
     expect(proposed(s)).toEqual([]);
+  });
+
+  test('is promoted only when its log is near the head', () => {
+    const s = new LoneServer();
+    s.learn({ members: s.membersWith('S4', { role: 'joining', since: 1 }) });
+    for (let i = 0; i < 4; i++) s.learn();
+    const ack = { type: 'ack', ballot: s.lead(), round: 1, delayMs: 0 } as const;
+    s.tick();
+    s.receive('S4', ack, { height: 1 });
+    s.tick();
+    expect(proposed(s)).toEqual([]);
+    s.receive('S4', ack);
+    s.tick();
+    expect(proposed(s)[0]!.at(-1)).toMatchObject({ id: 'S4', role: 'voter' });
   });
 
   test("cannot take a founder's id, or come back by a delayed request after its removal", () => {
