@@ -1,5 +1,6 @@
 import { readOptions } from '@synod/kernel';
 import { runOptionNames, startServer, type GivenRunOptions, type RunningServer } from '@synod/server';
+import { checkKeyRules } from '@synod/tokens';
 import { nodeIn, type RegisterServerOptions } from './options.js';
 import { registerApplication } from './register-application.js';
 
@@ -14,6 +15,7 @@ export async function startRegisterServer(given: GivenRunOptions<RegisterServerO
   const options = given as RegisterServerOptions;
   const id = nodeIn(options);
   return startServer({ ...readOptions(options, runOptionNames, 'tls'), cluster: options.config, id }, (instruments) => {
+    checkKeyRules(options.access ?? options.config.access, 'options of the server');
     return registerApplication(options, instruments);
   });
 }

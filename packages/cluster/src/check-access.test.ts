@@ -25,6 +25,11 @@ test('clients and admins may be named by a URI or a long DNS name', () => {
   }
 });
 
+test('a key rule may name keys below token/, which are ordinary keys of the key-value store', () => {
+  const { access } = read(`${secure}access: { clients: { a: { read: [token/1], write: ['token/a/*'] } } }`);
+  expect(access?.clients).toEqual({ a: { read: ['token/1'], write: ['token/a/*'] } });
+});
+
 test('an access section needs tls', () => {
   expect(() => read(`${plain}access: { admins: [ops] }`)).toThrow('cluster.yaml: access: needs tls');
 });
@@ -42,7 +47,6 @@ test.each([
   ['{ clients: { a: { debits: [S1] } } }', 'access.clients.a: unknown key "debits"'],
   ['{ clients: { a: { debit: [S1, B] } } }', 'access.clients.a.debit[1]: "B" is not an account'],
   ['{ clients: { a: { read: ["a*b"] } } }', 'access.clients.a.read[0]: "a*b" is not a key, or a prefix followed by *'],
-  ['{ clients: { a: { write: [token/1] } } }', '"token/1" is a key of tokens: list their ids in tokens.write'],
 ])('access: %s is refused', (section, message) => {
   expect(() => read(`${secure}access: ${section}`)).toThrow(message);
 });

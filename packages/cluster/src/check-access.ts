@@ -1,9 +1,6 @@
 import type { AccessConfig } from './cluster.js';
 import { quote, type FieldPath } from './config-error.js';
 
-/** The keys in which tokens are stored. */
-const tokenPrefix = 'token/';
-
 interface Known {
   readonly servers: readonly { readonly id: string }[];
   /** Undefined if the accounts are not known. */
@@ -26,16 +23,10 @@ export function checkRoles(
   const accountIds = accounts && new Set(accounts.map(({ id }) => id));
   for (const [name, client] of Object.entries(clients)) {
     assign(name, 'a client', ['clients', name]);
-    const forbid = (right: 'debit' | 'balance' | 'read' | 'write', is: (rule: string) => boolean, what: string) => {
-      const rules = client[right] ?? [];
-      const i = rules.findIndex(is);
-      if (i >= 0) throw refuse(['access', 'clients', name, right, i], `${quote(rules[i])} ${what}`);
-    };
     for (const right of ['debit', 'balance'] as const) {
-      forbid(right, (rule) => !rule.endsWith('*') && accountIds?.has(rule) === false, 'is not an account');
-    }
-    for (const right of ['read', 'write'] as const) {
-      forbid(right, (rule) => rule.startsWith(tokenPrefix), `is a key of tokens: list their ids in tokens.${right}`);
+      const rules = client[right] ?? [];
+      const i = rules.findIndex((rule) => !rule.endsWith('*') && accountIds?.has(rule) === false);
+      if (i >= 0) throw refuse(['access', 'clients', name, right, i], `${quote(rules[i])} is not an account`);
     }
   }
 }

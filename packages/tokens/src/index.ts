@@ -17,7 +17,13 @@ export type { SearchOptions } from './cancelled.js';
 export { hashOf } from './hash-of.js';
 export { LoopRegisters, type InvokeRegister } from './loop-registers.js';
 export { MemoryRegisters } from './memory-registers.js';
-export { loadRegisterConfig, registerFingerprint, replicationIn, type RegisterConfig } from './register-config.js';
+export {
+  checkKeyRules,
+  loadRegisterConfig,
+  registerFingerprint,
+  replicationIn,
+  type RegisterConfig,
+} from './register-config.js';
 export type { RegisterPort, RegisterState, RegisterTag } from './register-port.js';
 export type { TokenConfig, TokenScheme } from './scheme.js';
 export type { SearchPoolOptions } from './search-pool.js';

@@ -199,3 +199,10 @@ describe('the fingerprint', () => {
     expect(other).not.toBe(print(base));
   });
 });
+
+test.each(['read', 'write'])('a %s rule for keys below token/ is refused', async (right) => {
+  const rest = 'registers: [{ key: a, writer: S1, readers: [S1] }]\ntls: { ca: a, cert: b, key: c }';
+  expect(await refusal(`${servers}${rest}\naccess: { clients: { a: { ${right}: [t*, token/1] } } }`)).toContain(
+    `access.clients.a.${right}[1]: "token/1" is a key of tokens: list their ids in tokens.${right}`,
+  );
+});

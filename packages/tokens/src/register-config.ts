@@ -4,6 +4,7 @@ import {
   checkCluster,
   configError,
   loadText,
+  quote,
   readYaml,
   type AccessConfig,
   type Cluster,
@@ -44,6 +45,7 @@ export async function loadRegisterConfig(path: string): Promise<RegisterConfig> 
   if (!isCluster(documents)) return ofScheme(checkScheme(documents, path));
   if (documents.length > 1) throw configError(path, [], 'found a second YAML document: only one is allowed');
   const cluster = checkCluster(documents[0], path);
+  checkKeyRules(cluster.access, path);
   if (cluster.registers.length === 0 && cluster.tokens === undefined) {
     throw configError(path, [], 'names neither registers nor tokens, for example tokens: tokens.yaml');
   }
@@ -52,6 +54,22 @@ export async function loadRegisterConfig(path: string): Promise<RegisterConfig> 
   const scheme = await loadScheme(file);
   const { notes } = scheme;
   return { ...ofCluster(cluster, withServerIds(scheme, cluster.servers, file)), ...(notes && { notes }) };
+}
+
+/**
+ * Refuses a key rule below `token/`. It would match nothing on a register server, where the token rules govern those
+ * keys. Throws `SynodError` `config`; `file` begins its message.
+ */
+export function checkKeyRules(access: AccessConfig | undefined, file: string): void {
+  for (const [name, client] of Object.entries(access?.clients ?? {})) {
+    for (const right of ['read', 'write'] as const) {
+      const rules = client[right] ?? [];
+      const i = rules.findIndex((rule) => tokenIn(rule) !== undefined);
+      if (i < 0) continue;
+      const problem = `${quote(rules[i])} is a key of tokens: list their ids in tokens.${right}`;
+      throw configError(file, ['access', 'clients', name, right, i], problem);
+    }
+  }
 }
 
 /** Who holds and writes the register of a key; undefined: it is not configured. */
