@@ -13,7 +13,8 @@ const rows = {
   duplicateKey: [status.INVALID_ARGUMENT, 'duplicate key given in txn request', 'invalid_argument'],
   tooManyOps: [status.INVALID_ARGUMENT, 'too many operations in txn request', 'invalid_argument', 'the limit is 128'],
   tooLarge: [status.INVALID_ARGUMENT, 'request is too large', 'invalid_argument', "Synod's limit is 1 MiB"],
-  // These two are Synod's own.
+  // These three are Synod's own.
+  tooDeep: [status.INVALID_ARGUMENT, 'txn is nested too deeply', 'invalid_argument', 'the limit is 49 levels'],
   tooManyKeys: [status.INVALID_ARGUMENT, 'txn scans too many keys', 'invalid_argument', 'the limit is 10 million'],
   resultTooLarge: [
     status.INVALID_ARGUMENT,

@@ -1,5 +1,6 @@
 import { keysOf, putOf, rangeOf, txnOf } from '../src/client/requests.js';
 import type { Transaction } from '../src/index.js';
+import { pb } from '../src/protocol.js';
 import type { Command } from '../src/store/commands.js';
 import { KvMachine } from '../src/store/kv-machine.js';
 
@@ -21,6 +22,21 @@ export const commands = {
   grant: (ID: bigint): Command => ({ type: 'leaseGrant', request: { ID, TTL: 60n }, quotaBytes }),
   renew: (ID: bigint): Command => ({ type: 'leaseKeepAlive', request: { ID }, quotaBytes }),
   revoke: (ID: bigint): Command => ({ type: 'leaseRevoke', request: { ID }, quotaBytes }),
+};
+
+// Parts of transactions that the client cannot make.
+export const txn = (success: pb.RequestOp[], failure: pb.RequestOp[] = []): pb.TxnRequest => {
+  return { compare: [], success, failure };
+};
+export const nest = (success: pb.RequestOp[], failure?: pb.RequestOp[]): pb.RequestOp => {
+  return { request: { $case: 'requestTxn', value: txn(success, failure) } };
+};
+export const write = (key: string, value = ''): pb.RequestOp => {
+  return { request: { $case: 'requestPut', value: putOf(key, value, undefined) } };
+};
+export const remove = (key: string, rangeEnd = ''): pb.RequestOp => {
+  const value = pb.DeleteRangeRequest.create({ key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) });
+  return { request: { $case: 'requestDeleteRange', value } };
 };
 
 /** A machine that numbers its own commands. */

@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import { SynodError, type Random } from '@synod/kernel';
 import type { CallOptions, FullPosition, Replica } from '@synod/replica';
 import { realClock, type KvClock } from '../clock.js';
-import { EtcdError, hasCode, type Refusal } from '../errors.js';
+import { EtcdError, type Refusal } from '../errors.js';
 import { isRead, isTtlLease, newLeaseId } from '../protocol.js';
 import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../protocol.js';
 import type { Command, LoggedMethod } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
-import { validateKey, validatePut, validateRange, validateTxn } from '../store/validate.js';
+import { validateKey, validatePut, validateRange, validateSize, validateTxn } from '../store/validate.js';
 import { Upkeep, type UpkeepOptions } from './upkeep.js';
 import { WatchIndex } from './watch-index.js';
 import { WatchStream } from './watch-stream.js';
@@ -74,6 +74,7 @@ export class KvNode implements Omit<Backend, 'close'> {
   };
 
   async call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
+    validateSize(method, request, this.#options.quotaBytes);
     const response = await this.#handlers[method](request, options);
     response.header = this.header(Number(response.header?.revision ?? this.machine.state.store.revision));
     return response;
@@ -194,14 +195,7 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   #submit<M extends LoggedMethod>(type: M, request: Request<M>, options: CallOptions): Promise<Response<M>> {
     const command = { type, request, quotaBytes: this.#options.quotaBytes } as Command;
-    return this.#replica.submit(command, options).then(
-      (result) => accepted(result as Response<M> | Refusal),
-      (error: Error) => {
-        throw hasCode(error, 'invalid_argument') && error.message.includes('too large')
-          ? new EtcdError('tooLarge')
-          : error;
-      },
-    );
+    return this.#replica.submit(command, options).then((result) => accepted(result as Response<M> | Refusal));
   }
 
   #idOf(server: string): bigint {

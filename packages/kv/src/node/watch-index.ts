@@ -1,5 +1,5 @@
-import { includes, type Span } from '../protocol.js';
-import type { Revisions } from '../store/revisions.js';
+import type { Span } from '../protocol.js';
+import { countBefore, type Revisions } from '../store/revisions.js';
 
 export interface Subscriber {
   readonly span: Span;
@@ -40,13 +40,19 @@ export class WatchIndex {
     this.revision = store.revision;
     if (this.#ofKey.size + this.#ofRange.size === 0) return;
     const touched = new Set<Subscriber['flush']>();
-    for (const { key, mod } of store.log.slice(store.placeOf(revision + 1))) {
+    for (let mod = revision + 1; mod <= store.revision; mod++) {
+      const keys = store.log.slice(store.placeOf(mod), store.placeOf(mod + 1)).map(({ key }) => key);
       const touch = (subscriber: Subscriber): void => {
         subscriber.changed(mod);
         touched.add(subscriber.flush);
       };
-      this.#ofKey.get(key)?.forEach(touch);
-      for (const subscriber of this.#ofRange) if (includes(subscriber.span, key)) touch(subscriber);
+      for (const key of keys) this.#ofKey.get(key)?.forEach(touch);
+      // One transaction can change many keys, so they are not compared with each range one by one.
+      if (this.#ofRange.size > 0) keys.sort();
+      for (const subscriber of this.#ofRange) {
+        const first = keys[countBefore(keys, subscriber.span.from)];
+        if (first !== undefined && first < subscriber.span.to) touch(subscriber);
+      }
     }
     for (const flush of touched) flush();
   };

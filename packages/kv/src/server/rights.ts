@@ -19,12 +19,13 @@ export function demandKeys(rights: Rights, right: 'read' | 'write', { key, range
 }
 
 /** Checks both branches of a transaction. Returns the leases that it may attach keys to. */
-export function demandTxn(rights: Rights, { compare, success, failure }: pb.TxnRequest): bigint[] {
+export function demandTxn(rights: Rights, txn: pb.TxnRequest, leases: bigint[] = []): bigint[] {
+  const { compare, success, failure } = txn;
   for (const keys of compare) demandKeys(rights, 'read', keys);
-  return [...success, ...failure].flatMap(({ request }) => {
-    if (!request) return [];
-    if (request.$case === 'requestTxn') return demandTxn(rights, request.value);
-    demandKeys(rights, request.$case === 'requestRange' ? 'read' : 'write', request.value);
-    return request.$case === 'requestPut' ? [request.value.lease] : [];
-  });
+  for (const { request } of [...success, ...failure]) {
+    if (request?.$case === 'requestTxn') demandTxn(rights, request.value, leases);
+    else if (request) demandKeys(rights, request.$case === 'requestRange' ? 'read' : 'write', request.value);
+    if (request?.$case === 'requestPut') leases.push(request.value.lease);
+  }
+  return leases;
 }

@@ -215,6 +215,10 @@ export class KvMachine {
   }
 }
 
-function stepsOf({ steps }: Plan): Step[] {
-  return steps.flatMap((step) => (step.$case === 'requestTxn' ? stepsOf(step.value) : [step]));
+function stepsOf({ steps }: Plan, all: Step[] = []): Step[] {
+  for (const step of steps) {
+    if (step.$case === 'requestTxn') stepsOf(step.value, all);
+    else all.push(step);
+  }
+  return all;
 }

@@ -30,6 +30,17 @@ export function toKeyValue({ key, value, create, mod, version, lease }: Change, 
   };
 }
 
+/** How many of the sorted keys are before this one. */
+export function countBefore(keys: readonly string[], key: string): number {
+  let [low, high] = [0, keys.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (keys[middle]! < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** All keys at all revisions since the last compaction. */
 export class Revisions {
   revision = 1;

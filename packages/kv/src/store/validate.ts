@@ -1,8 +1,40 @@
 // The checks that need no state. They run before a request is logged, in etcd's order.
 import { EtcdError } from '../errors.js';
-import { includes, pb, spanOf, type Span } from '../protocol.js';
+import { isRead, pb, type Method } from '../protocol.js';
+import { commandCodec, type Command } from './commands.js';
+import { hasDuplicateKey } from './duplicate-keys.js';
 
-const maxOperations = 128;
+export const maxOperations = 128;
+/** The most that a replica takes as one command. */
+export const maxWriteBytes = 1 << 20;
+/** The levels of a transaction that may have operations. The generated code cannot decode a deeper one from the log. */
+export const maxDepth = 49;
+
+/** Refuses a request that the log cannot hold. It comes before all other checks, whose work it bounds. */
+export function validateSize(type: Method, request: object, quotaBytes: number): void {
+  if (type === 'txn') validateDepth(request as pb.TxnRequest, 1);
+  else if (type !== 'put' && type !== 'deleteRange') return;
+  if (weightOf(request) < maxWriteBytes || isRead(type, request)) return;
+  if (commandCodec.encode({ type, request, quotaBytes } as Command).length > maxWriteBytes) {
+    throw new EtcdError('tooLarge');
+  }
+}
+
+/** About the memory that a message takes. It is more than the size of its encoding, and much cheaper to find. */
+export function weightOf(message: unknown): number {
+  if (typeof message !== 'object' || message === null) return 0;
+  if (message instanceof Uint8Array) return message.length;
+  let bytes = 192;
+  for (const field of Array.isArray(message) ? message : Object.values(message)) bytes += weightOf(field);
+  return bytes;
+}
+
+function validateDepth({ success, failure }: pb.TxnRequest, depth: number): void {
+  for (const { request } of success.concat(failure)) {
+    if (depth > maxDepth) throw new EtcdError('tooDeep');
+    if (request?.$case === 'requestTxn') validateDepth(request.value, depth + 1);
+  }
+}
 
 export function validateRange({ key, sortOrder, sortTarget }: pb.RangeRequest): void {
   validateKey(key);
@@ -24,8 +56,7 @@ export function validateKey(key: Buffer): void {
 
 export function validateTxn(request: pb.TxnRequest): void {
   validateOperations(request, maxOperations);
-  writesOf(request.success);
-  writesOf(request.failure);
+  if (hasDuplicateKey(request.success) || hasDuplicateKey(request.failure)) throw new EtcdError('duplicateKey');
 }
 
 function validateOperations({ compare, success, failure }: pb.TxnRequest, limit: number): void {
@@ -39,30 +70,4 @@ function validateOperations({ compare, success, failure }: pb.TxnRequest, limit:
     else if (request.$case === 'requestDeleteRange') validateKey(request.value.key);
     else validateOperations(request.value, limit - count);
   }
-}
-
-/** The keys that a branch may put and delete. Throws if it may put a key twice, or both put and delete it. */
-function writesOf(operations: readonly pb.RequestOp[]): { puts: Set<string>; deletes: Span[] } {
-  const puts = new Set<string>();
-  const deletes: Span[] = [];
-  const addPut = (key: string): void => {
-    if (puts.has(key) || deletes.some((span) => includes(span, key))) throw new EtcdError('duplicateKey');
-    puts.add(key);
-  };
-  for (const { request } of operations) {
-    // etcd does not count a delete of all keys from one on.
-    if (request?.$case === 'requestDeleteRange' && request.value.rangeEnd.toString('latin1') !== '\0') {
-      deletes.push(spanOf(request.value));
-    }
-  }
-  for (const { request } of operations) {
-    if (request?.$case !== 'requestTxn') continue;
-    const [success, failure] = [writesOf(request.value.success), writesOf(request.value.failure)];
-    for (const key of new Set([...success.puts, ...failure.puts])) addPut(key);
-    deletes.push(...success.deletes, ...failure.deletes);
-  }
-  for (const { request } of operations) {
-    if (request?.$case === 'requestPut') addPut(request.value.key.toString('latin1'));
-  }
-  return { puts, deletes };
 }
