@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { TestCa } from '@synod/server/testing';
 import { Workspace } from '../test/workspace.js';
 
 let workspace: Workspace;
@@ -115,4 +116,10 @@ test('help and version go to standard output', async () => {
   expect(help.stdout).toMatch(/^Usage: synod-register-server \[options\]\n/);
   expect(version.stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
   expect(help.stderr + version.stderr).toBe('');
+});
+
+test('a key rule below token/ is refused in the option `access` too', async () => {
+  const access = { clients: { a: { write: ['token/a/*'] } } };
+  const tls = new TestCa().server('S1');
+  await expect(workspace.start('S1', { access, tls })).rejects.toThrow('"token/a/*" is a key of tokens');
 });
