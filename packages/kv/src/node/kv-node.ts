@@ -16,7 +16,9 @@ import { WatchStream } from './watch-stream.js';
 const etcdVersion = '3.5.13';
 
 type Result = ReturnType<KvMachine['apply']>;
-type Handlers = { readonly [M in Method]: (request: Request<M>, options: BackendOptions<M>) => Promise<Response<M>> };
+/** `beforeRead` delays a range or a read-only transaction once the state is current. */
+type NodeOptions<M extends Method> = BackendOptions<M> & { readonly beforeRead?: () => Promise<void> };
+type Handlers = { readonly [M in Method]: (request: Request<M>, options: NodeOptions<M>) => Promise<Response<M>> };
 
 export interface KvNodeOptions extends UpkeepOptions {
   readonly cluster: string;
@@ -73,7 +75,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     this.index.replace(this.machine.state.store);
   };
 
-  async call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
+  async call<M extends Method>(method: M, request: Request<M>, options: NodeOptions<M>): Promise<Response<M>> {
     validateSize(method, request, this.#options.quotaBytes);
     const response = await this.#handlers[method](request, options);
     response.header = this.header(Number(response.header?.revision ?? this.machine.state.store.revision));
@@ -84,7 +86,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     const queue: [pb.WatchResponse, () => void][] = [];
     let wake = (): void => {};
     const onAbort = (): void => wake();
-    const stream = new WatchStream(this, { send: (...sent) => void (queue.push(sent), wake()) });
+    const stream = new WatchStream(this, { send: (response, taken) => void (queue.push([response, taken]), wake()) });
     signal.addEventListener('abort', onAbort);
     try {
       stream.create({ ...request, fragment: false });
@@ -131,6 +133,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     range: async (request, options) => {
       validateRange(request);
       if (!request.serializable) await this.#replica.sync(options);
+      await options.beforeRead?.();
       return accepted(this.machine.range(request));
     },
     put: (request, options) => {
@@ -146,6 +149,7 @@ export class KvNode implements Omit<Backend, 'close'> {
       if (!isRead('txn', request)) return this.#submit('txn', request, options);
       const ranges = [...request.success, ...request.failure].map((each) => each.request!.value as pb.RangeRequest);
       if (ranges.length === 0 || !ranges.every(({ serializable }) => serializable)) await this.#replica.sync(options);
+      await options.beforeRead?.();
       return accepted(this.machine.txn(request));
     },
     compact: (request, options) => this.#submit('compact', request, options),

@@ -165,3 +165,25 @@ test('a watcher that is behind gets no periodic progress, which would make it sk
   await nextTurn();
   expect(sent.at(-1)).toMatchObject({ events: [{ kv: { modRevision: BigInt(node.index.revision) } }] });
 });
+
+test('the watchers of all streams share a bound, which long keys cannot use up and a cancellation frees', () => {
+  const { node } = setUp();
+  const [watchers, sent] = [{ bytes: 0 }, [] as pb.WatchResponse[]];
+  const open = () => new WatchStream(node, { watchers, send: (response, taken) => (sent.push(response), taken()) });
+  const [first, second] = [open(), open()];
+  const refusalOf = (stream: WatchStream, key: string) => {
+    stream.create(pb.WatchCreateRequest.create(keysOf(key)));
+    return sent.pop()!.cancelReason;
+  };
+  let count = 0;
+  while (count < 100 && !refusalOf(first, large)) count++;
+  expect(count).toBe(27);
+  expect(refusalOf(second, large)).toBe('etcdserver: too many requests');
+  first.cancel(0n);
+  expect(refusalOf(second, large)).toBe('');
+  for (count = 0; count < 200_000 && !refusalOf(second, `key/${count}`);) count++;
+  expect(count).toBeGreaterThan(60_000);
+  expect(count).toBeLessThan(110_000);
+  for (const stream of [first, second]) stream.close();
+  expect(watchers.bytes).toBe(0);
+});

@@ -3,6 +3,8 @@ import { EventType, includes, pb, spanOf, type Event } from '../protocol.js';
 import { sizeOf, toKeyValue, type Change } from '../store/revisions.js';
 import type { Subscriber, WatchIndex } from './watch-index.js';
 
+const { NOPUT, NODELETE } = pb.WatchCreateRequest_FilterType;
+
 const limits = {
   /** A response ends at the first end of a revision after this size. A fragment ends at once. */
   responseBytes: 512 << 10,
@@ -10,14 +12,28 @@ const limits = {
   unreadBytes: 1 << 20,
   /** The event loop gets a turn after a stream has looked at so many changes. */
   scannedChanges: 100_000,
+  /** What a stream may leave unread while its sink is pressed. */
+  pressedBytes: 2 << 10,
+  /** The memory of all watchers of a port. Those with long keys get only a part, so that they cannot keep others out. */
+  watcherBytes: 80 << 20,
+  longWatcherBytes: 32 << 20,
+  longKeyBytes: 1 << 10,
 };
+/** What a watcher counts for beside its keys. */
+const watcherOverhead = 768;
 /** What a response counts for beside its events. */
-const responseOverhead = 256;
+const responseOverhead = 512;
 
 /** The client's end of a stream. */
 export interface WatchSink {
   /** Calls `taken` once the response no longer takes memory here. */
-  send(response: pb.WatchResponse, taken: () => void): void;
+  send(response: pb.WatchResponse, taken: () => void, bytes: number): void;
+  /** Whether events of this size may be sent now. If not, it calls `retry` when they may. Default: always. */
+  admits?(bytes: number, retry: () => void): boolean;
+  /** Whether other streams have too much unread. */
+  isPressed?(): boolean;
+  /** The memory of the watchers of all streams that share this object. Without it, there is no limit. */
+  readonly watchers?: { bytes: number };
 }
 
 /** What a stream needs from its server. */
@@ -29,7 +45,9 @@ export interface WatchSource {
 
 interface Watcher extends Subscriber {
   readonly id: bigint;
-  readonly request: pb.WatchCreateRequest;
+  /** Its options, without the keys. */
+  readonly request: Pick<pb.WatchCreateRequest, 'prevKv' | 'fragment' | 'progressNotify' | 'filters'>;
+  readonly bytes: number;
   /** It needs no revision before this one. */
   next: number;
   /** Whether it has had no events since the last periodic progress report. */
@@ -51,6 +69,11 @@ export class WatchStream {
   #nextId = 0n;
   #unreadBytes = 0;
   #progressRequests = 0;
+  #latestStart = 0;
+  /** Whether the sink will call back when there is room. */
+  #isWaiting = false;
+  /** Whether something is to be sent once the client has read more. */
+  #wasFull = false;
 
   constructor(source: WatchSource, sink: WatchSink) {
     this.#source = source;
@@ -59,17 +82,16 @@ export class WatchStream {
 
   /** Whether the client has too much to read, so that its requests should wait too. */
   get isFull(): boolean {
-    return this.#unreadBytes >= limits.unreadBytes;
+    return this.#unreadBytes >= (this.#sink.isPressed?.() ? limits.pressedBytes : limits.unreadBytes);
   }
 
   get isEmpty(): boolean {
     return this.#watchers.size === 0;
   }
 
-  /** Whether a watcher starts after the next revision. Its client may have seen a newer state on another server. */
+  /** Whether a watcher was to start after the next revision. Its client may have seen a newer state on another server. */
   get isAhead(): boolean {
-    const { revision } = this.#source.index.store;
-    return [...this.#watchers.values()].some(({ next }) => next > revision + 1);
+    return this.#latestStart > this.#source.index.store.revision + 1;
   }
 
   create(request: pb.WatchCreateRequest): void {
@@ -79,14 +101,25 @@ export class WatchStream {
     if (request.watchId !== 0n && this.#watchers.has(request.watchId)) {
       return this.refuse('mvcc: duplicate watch ID provided on the WatchStream');
     }
+    const keyBytes = span.from.length + span.to.length;
+    const bytes = keyBytes + watcherOverhead;
+    const { watchers } = this.#sink;
+    if (watchers) {
+      const limit = keyBytes > 2 * limits.longKeyBytes ? limits.longWatcherBytes : limits.watcherBytes;
+      if (watchers.bytes + bytes > limit) return this.refuse('etcdserver: too many requests');
+      watchers.bytes += bytes;
+    }
     index.notify();
+    const { prevKv, fragment, progressNotify } = request;
+    const filters = [NOPUT, NODELETE].filter((filter) => request.filters.includes(filter));
     let id = request.watchId;
     if (id === 0n)
       do id = this.#nextId++;
       while (this.#watchers.has(id));
     const watcher: Watcher = {
       id,
-      request,
+      request: { prevKv, fragment, progressNotify, filters },
+      bytes,
       span,
       next: request.startRevision === 0n ? index.revision + 1 : Number(request.startRevision),
       isIdle: true,
@@ -99,6 +132,7 @@ export class WatchStream {
       },
     };
     this.#watchers.set(id, watcher);
+    this.#latestStart = Math.max(this.#latestStart, watcher.next);
     index.add(watcher);
     this.#send(index.revision, { watchId: id, created: true });
     if (watcher.next <= index.revision) this.#behind.add(watcher);
@@ -113,16 +147,15 @@ export class WatchStream {
   cancel(watchId: bigint): void {
     const watcher = this.#watchers.get(watchId);
     if (!watcher) return;
-    this.#stop(watcher);
-    this.#watchers.delete(watchId);
+    this.#remove(watcher);
     this.#send(this.#source.index.store.revision, { watchId, canceled: true });
     this.#flush();
   }
 
-  /** Sends a response with the id -1 as soon as all watchers have caught up. */
-  requestProgress(): void {
+  /** Sends `count` responses with the id -1 as soon as all watchers have caught up. */
+  requestProgress(count = 1): void {
     this.#source.index.notify();
-    this.#progressRequests++;
+    this.#progressRequests += count;
     this.#flush();
   }
 
@@ -139,22 +172,27 @@ export class WatchStream {
   }
 
   close(): void {
-    for (const watcher of this.#watchers.values()) this.#stop(watcher);
-    this.#watchers.clear();
+    for (const watcher of this.#watchers.values()) this.#remove(watcher);
     this.#progressRequests = 0;
   }
 
   readonly #flush = (): void => {
     let scanned = 0;
     for (const watcher of this.#behind) {
-      if (this.isFull) return;
+      this.#wasFull ||= this.isFull;
+      if (this.isFull || this.#isWaiting) return;
       if (scanned >= limits.scannedChanges) return this.#source.clock.soon(this.#flush);
-      this.#behind.delete(watcher);
       scanned += this.#sendEvents(watcher);
     }
     for (; this.#progressRequests > 0 && !this.isFull; this.#progressRequests--) {
       this.#send(this.#source.index.revision, { watchId: -1n });
     }
+    this.#wasFull ||= this.#progressRequests > 0;
+  };
+
+  readonly #retry = (): void => {
+    this.#isWaiting = false;
+    this.#flush();
   };
 
   /** Sends one response, if there are events. Returns how many changes it has looked at. */
@@ -168,7 +206,7 @@ export class WatchStream {
     }
     const { log } = store;
     const [start, end] = [store.placeOf(watcher.next), store.placeOf(revision + 1)];
-    const parts = [{ events: [] as Event[], bytes: 0 }];
+    const parts = [{ changes: [] as [Change, Change | undefined][], bytes: 0 }];
     let [at, total] = [start, 0];
     for (; at < end; at++) {
       const change = log[at]!;
@@ -178,12 +216,17 @@ export class WatchStream {
       const { prevKv, fragment } = watcher.request;
       const hasPrevious = change.create !== change.mod && change.mod > store.compacted;
       const previous = prevKv && hasPrevious ? store.get(change.key, change.mod - 1) : undefined;
-      if (fragment && parts.at(-1)!.bytes >= limits.responseBytes) parts.push({ events: [], bytes: 0 });
+      if (fragment && parts.at(-1)!.bytes >= limits.responseBytes) parts.push({ changes: [], bytes: 0 });
       const [part, bytes] = [parts.at(-1)!, sizeOf(change) + sizeOf(previous)];
-      part.events.push({ type: typeOf(change), kv: toKeyValue(change), prevKv: previous && toKeyValue(previous) });
+      part.changes.push([change, previous]);
       part.bytes += bytes;
       total += bytes;
     }
+    if (total > 0 && this.#sink.admits?.(total + responseOverhead, this.#retry) === false) {
+      this.#isWaiting = true;
+      return 0;
+    }
+    this.#behind.delete(watcher);
     // Some clients resume after the revision in the header, so it must not pass an event that is still to come.
     const reached = at < end ? log[at - 1]!.mod : revision;
     watcher.next = reached + 1;
@@ -191,7 +234,8 @@ export class WatchStream {
     if (total === 0) return at - start;
     watcher.isIdle = false;
     for (const part of parts) {
-      this.#send(reached, { watchId: watcher.id, events: part.events, fragment: part !== parts.at(-1) }, part.bytes);
+      const events = part.changes.map(toEvent);
+      this.#send(reached, { watchId: watcher.id, events, fragment: part !== parts.at(-1) }, part.bytes);
     }
     return at - start;
   }
@@ -199,11 +243,20 @@ export class WatchStream {
   #send(revision: number, fields: Partial<pb.WatchResponse>, eventBytes = 0): void {
     const bytes = eventBytes + responseOverhead;
     this.#unreadBytes += bytes;
-    this.#sink.send({ ...pb.WatchResponse.create(), header: this.#source.header(revision), ...fields }, () => {
-      const wasFull = this.isFull;
+    const taken = (): void => {
       this.#unreadBytes -= bytes;
-      if (wasFull && !this.isFull) this.#source.clock.soon(this.#flush);
-    });
+      if (!this.#wasFull || this.isFull) return;
+      this.#wasFull = false;
+      this.#source.clock.soon(this.#flush);
+    };
+    const response = { ...pb.WatchResponse.create(), header: this.#source.header(revision), ...fields };
+    this.#sink.send(response, taken, bytes);
+  }
+
+  #remove(watcher: Watcher): void {
+    this.#stop(watcher);
+    this.#watchers.delete(watcher.id);
+    if (this.#sink.watchers) this.#sink.watchers.bytes -= watcher.bytes;
   }
 
   #stop(watcher: Watcher): void {
@@ -212,11 +265,11 @@ export class WatchStream {
   }
 }
 
-function typeOf({ version }: Change): EventType {
-  return version === 0 ? EventType.DELETE : EventType.PUT;
+function toEvent([change, previous]: [Change, Change | undefined]): Event {
+  const type = change.version === 0 ? EventType.DELETE : EventType.PUT;
+  return { type, kv: toKeyValue(change), prevKv: previous && toKeyValue(previous) };
 }
 
 function wants({ span, request }: Watcher, change: Change): boolean {
-  const { NOPUT, NODELETE } = pb.WatchCreateRequest_FilterType;
   return includes(span, change.key) && !request.filters.includes(change.version === 0 ? NODELETE : NOPUT);
 }

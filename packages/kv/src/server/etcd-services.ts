@@ -1,29 +1,37 @@
 import type { handleUnaryCall, Metadata, ServerDuplexStream, ServiceDefinition } from '@grpc/grpc-js';
 import { status } from '@grpc/grpc-js';
-import { rightsOf, type Rights } from '@synod/rpc/internal/access/rights';
-import type { GrpcService } from '@synod/rpc/server';
+import { rightsOf } from '@synod/rpc/internal/access/rights';
+import type { Backlog, GrpcService } from '@synod/rpc/server';
 import { every } from '../clock.js';
 import { EtcdError, statusOf } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import { WatchStream } from '../node/watch-stream.js';
-import { pb, type Method, type Request, type Response } from '../protocol.js';
+import { pb, type Method } from '../protocol.js';
 import { demandKeys, demandTxn } from './rights.js';
+import { EncodedTxn } from './sizes.js';
+import { Turns, type Account } from './turns.js';
+import { callOptions, unary, type Check } from './unary-call.js';
 
-/** How long a request waits for a majority, as in etcd. */
-const callOptions = { timeoutMs: 7_000 };
 /** How often an idle watcher that asked for it gets the revision. */
 const progressMs = 5_000;
 /** A stream is not read while so many of its requests wait for their response. */
 const maxWaiting = 1_024;
+/** The memory of a renewal until its response is read. */
+const renewalBytes = 2 << 10;
+
+const kvService = {
+  ...pb.KVService,
+  txn: { ...pb.KVService.txn, requestDeserialize: (bytes: Buffer) => new EncodedTxn(bytes) },
+};
 
 type Duplex = ServerDuplexStream<unknown, unknown>;
-/** Throws if the caller may not make the request. Returns the leases whose keys it must have the same right for. */
-type Check<M extends Method> = (rights: Rights, request: Request<M>) => readonly bigint[] | void;
 
 /** Serves etcd's protocol from a node. */
 export class EtcdServices {
   readonly services: readonly GrpcService[];
   readonly #node: KvNode;
+  readonly #turns: Turns;
+  readonly #watchers = { bytes: 0 };
   readonly #streams = new Map<Duplex, WatchStream | undefined>();
   readonly #stopProgress: () => void;
   #hasMajority: boolean;
@@ -31,6 +39,7 @@ export class EtcdServices {
   /** `scheme`: that of the links between the servers. */
   constructor(node: KvNode, scheme: string) {
     this.#node = node;
+    this.#turns = new Turns(node.clock);
     this.#hasMajority = node.replica.status().hasMajority;
     node.replica.on('majority', ({ hasMajority }) => {
       this.#hasMajority = hasMajority;
@@ -49,7 +58,7 @@ export class EtcdServices {
       else respond({ code: status.UNIMPLEMENTED, details: 'Synod has no alarms to raise or clear' });
     };
     this.services = [
-      service('KV', pb.KVService, {
+      service('KV', kvService, {
         range: this.#unary('range', (rights, request) => demandKeys(rights, 'read', request)),
         put: this.#unary('put', (rights, request) => (demandKeys(rights, 'write', request), [request.lease])),
         deleteRange: this.#unary('deleteRange', (rights, request) => demandKeys(rights, 'write', request)),
@@ -69,62 +78,72 @@ export class EtcdServices {
     ];
   }
 
+  /** What the calls hold. The host resets clients that do not read sooner while it is full. */
+  get backlog(): Backlog {
+    return this.#turns.backlog;
+  }
+
   /** Ends all streams, so that their clients go to another server. */
   close(): void {
     this.#stopProgress();
     for (const call of this.#streams.keys()) this.#fail(call, new EtcdError('noLeader'));
   }
 
-  #unary<M extends Method>(method: M, check?: Check<M>): handleUnaryCall<Request<M>, Response<M>> {
-    const handle = async (call: Parameters<handleUnaryCall<Request<M>, unknown>>[0]): Promise<Response<M>> => {
-      if (this.#lacksLeader(call)) throw new EtcdError('noLeader');
-      const rights = rightsOf(call);
-      const leases = (!rights.allows('write', '*') && check?.(rights, call.request)) || [];
-      for (const ID of new Set(leases)) {
-        if (ID === 0n) continue;
-        const { keys } = await this.#node.call('leaseTimeToLive', { ID, keys: true }, callOptions);
-        for (const key of keys) demandKeys(rights, method === 'leaseTimeToLive' ? 'read' : 'write', { key });
-      }
-      return this.#node.call(method, call.request, callOptions);
-    };
-    return (call, respond) => {
-      handle(call).then(
-        (response) => respond(null, response),
-        (error) => respond(statusOf(error)),
-      );
-    };
+  #unary<M extends Method>(method: M, check?: Check<M>): ReturnType<typeof unary<M>> {
+    return unary(
+      { node: this.#node, turns: this.#turns, lacksLeader: (call) => this.#lacksLeader(call) },
+      method,
+      check,
+    );
   }
 
   readonly #watch = (call: ServerDuplexStream<pb.WatchRequest, pb.WatchResponse>): void => {
+    const account = this.#turns.open(call, 'stream');
     const stream: WatchStream = new WatchStream(this.#node, {
-      send: (response, taken) => {
+      watchers: this.#watchers,
+      isPressed: account.isPressed,
+      admits: account.admits,
+      send: (response, taken, bytes) => {
         if (!this.#streams.has(call)) return;
+        const release = account.hold(bytes);
         call.write(response, () => {
+          release();
           taken();
           if (!stream.isFull) call.resume();
         });
       },
     });
-    if (!this.#open(call, stream)) return;
+    if (!this.#open(call, account, stream)) return;
+    let unsynced = 0;
+    const syncProgress = async (): Promise<void> => {
+      while (unsynced > 0) {
+        const count = unsynced;
+        await this.#node.replica.sync(callOptions).then(
+          () => stream.requestProgress(count),
+          () => {},
+        );
+        unsynced -= count;
+      }
+    };
+    const create = (request: pb.WatchCreateRequest): void => {
+      try {
+        demandKeys(rightsOf(call), 'read', request);
+      } catch (error) {
+        return stream.refuse(`rpc error: code = PermissionDenied desc = ${statusOf(error).details}`);
+      }
+      stream.create(request);
+    };
     // The watchers go on after the client's last request.
     call.on('end', () => void (stream.isEmpty && this.#streams.delete(call) && call.end()));
     call.on('data', ({ requestUnion: request }: pb.WatchRequest) => {
       if (!this.#streams.has(call)) return;
       if (request?.$case === 'createRequest') {
-        try {
-          demandKeys(rightsOf(call), 'read', request.value);
-        } catch (error) {
-          return stream.refuse(`rpc error: code = PermissionDenied desc = ${statusOf(error).details}`);
-        }
-        stream.create(request.value);
+        create(request.value);
       } else if (request?.$case === 'cancelRequest') {
         stream.cancel(request.value.watchId);
       } else if (request && stream.isAhead) {
         // A revision that the client has passed on another server would make it resume too early.
-        this.#node.replica.sync(callOptions).then(
-          () => stream.requestProgress(),
-          () => {},
-        );
+        if (++unsynced === 1) void syncProgress();
       } else if (request) {
         stream.requestProgress();
       }
@@ -133,12 +152,20 @@ export class EtcdServices {
   };
 
   readonly #keepAlive = (call: ServerDuplexStream<pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse>): void => {
-    if (!this.#open(call)) return;
+    const account = this.#turns.open(call, 'stream');
+    if (!this.#open(call, account)) return;
     let responded = Promise.resolve();
     let waiting = 0;
-    const taken = (): void => void (--waiting < maxWaiting && call.resume());
+    const isFull = (): boolean => waiting >= maxWaiting || (waiting > 1 && account.isPressed());
     call.on('data', (request: pb.LeaseKeepAliveRequest) => {
-      if (++waiting >= maxWaiting) call.pause();
+      const release = account.hold(renewalBytes);
+      const taken = (): void => {
+        release();
+        waiting--;
+        if (!isFull()) call.resume();
+      };
+      waiting++;
+      if (isFull()) call.pause();
       const renewed = this.#node.call('leaseKeepAlive', request, callOptions).catch((error) => this.#fail(call, error));
       responded = Promise.all([renewed, responded]).then(([response]) => {
         if (response && this.#streams.has(call)) call.write(response, taken);
@@ -148,11 +175,12 @@ export class EtcdServices {
   };
 
   /** Returns false if the call was refused. */
-  #open(call: Duplex, stream?: WatchStream): boolean {
+  #open(call: Duplex, account: Account, stream?: WatchStream): boolean {
     this.#streams.set(call, stream);
     call.once('cancelled', () => {
       this.#streams.delete(call);
       stream?.close();
+      account.close();
     });
     if (this.#lacksLeader(call)) this.#fail(call, new EtcdError('noLeader'));
     return this.#streams.has(call);
@@ -174,5 +202,5 @@ function service(
   definition: ServiceDefinition,
   implementation: GrpcService['implementation'],
 ): GrpcService {
-  return { name: `etcdserverpb.${name}`, definition, implementation };
+  return { name: `etcdserverpb.${name}`, definition, implementation, countsPausedCalls: true };
 }

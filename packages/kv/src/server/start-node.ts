@@ -61,7 +61,7 @@ export async function startNode(options: Omit<EmbeddedOptions, 'timeoutMs'>): Pr
       await replica.stop();
     })());
   try {
-    const host = { address: client, services: etcd.services, limits, acceptsUrlAuthority: true };
+    const host = { address: client, services: etcd.services, backlog: etcd.backlog, limits, acceptsUrlAuthority: true };
     port = await openClientPort({ ...host, id, tls, access, clientCertificate, events });
   } catch (error) {
     await stop();

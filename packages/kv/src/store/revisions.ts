@@ -64,13 +64,17 @@ export class Revisions {
     return changes && liveAt(changes, revision);
   }
 
-  /** Visits the keys that existed at a revision, in order. `visit` must not change the store. */
-  forEach({ from, to }: Span, revision: number, visit: (change: Change) => void): void {
-    if (from >= to) return;
+  /**
+   * Visits the keys that existed at a revision, in order. `visit` must not change the store. It stops once
+   * `scanned` has passed `scanLimit`.
+   */
+  forEach({ from, to }: Span, revision: number, visit: (change: Change) => void, scanLimit = Infinity): void {
+    if (from >= to || this.scanned > scanLimit) return;
     (revision === this.revision ? this.#live : this.#index).forRange(from, to, false, (_, changes) => {
       this.scanned++;
       const change = liveAt(changes, revision);
       if (change) visit(change);
+      return this.scanned > scanLimit ? { break: 0 } : undefined;
     });
   }
 

@@ -1,4 +1,5 @@
 import { constants, type Http2Session, type ServerHttp2Stream } from 'node:http2';
+import type { Readable } from 'node:stream';
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { PassingMap, SynodError } from '@synod/kernel';
 import type { Backlog } from '../session/backlog.js';
@@ -10,6 +11,10 @@ import type { GrpcLimits } from './limits.js';
 
 /** How often it looks who reads nothing and who sends nothing more. */
 const lookMs = 1_000;
+/** A large response gets more time, because nothing shows how much of it has been read. */
+const pressedBytesPerLook = 8 << 20;
+/** A piece whose messages take more than this when decoded is a burst: some hundreds of them. */
+const burstBytes = 128 << 10;
 
 type GuardLimits = Pick<GrpcLimits, 'maxCalls' | 'maxUnfinishedBytes' | 'messageMs' | 'pressedMessageMs'>;
 
@@ -40,10 +45,10 @@ export class CallGuard {
     this.#look = setInterval(() => this.#cutIdle(), lookMs).unref();
   }
 
-  readonly watcher: CallWatcher = ({ path }, call) => {
+  readonly watcher: CallWatcher = ({ path, requestStream }, call) => {
     const isCounted = !this.#essential.some((name) => path.startsWith(name));
     if (isCounted && this.#counted >= this.#limits.maxCalls) return { arrived: () => tooMany(this.#limits.maxCalls) };
-    const guarded = new GuardedCall(streamOf(call), (of, before) => this.#arrived(of, before));
+    const guarded = new GuardedCall(streamOf(call), (of, before) => this.#arrived(of, before), !requestStream);
     this.#calls.set(guarded.stream, guarded);
     if (isCounted) this.#counted++;
     guarded.stream.once('close', () => {
@@ -54,6 +59,21 @@ export class CallGuard {
     });
     return guarded;
   };
+
+  /** Counts what arrives for a call while its service does not read it. */
+  countWhilePaused(call: Readable): void {
+    const guarded = this.#calls.get(http2StreamOf(call) as ServerHttp2Stream);
+    if (!guarded) return;
+    call.on('pause', () => guarded.setPaused(true));
+    // Its queued messages flow after this event, and may pause it again.
+    call.on('resume', () => process.nextTick(() => guarded.setPaused(call.isPaused())));
+    // grpc-js decodes all messages of a piece at once. Cutting older calls for them would not save that work.
+    guarded.stream.on('data', () => {
+      const { decodedBytes } = guarded;
+      const hasRoom = this.#unfinishedBytes + 2 * decodedBytes <= this.#limits.maxUnfinishedBytes;
+      if (decodedBytes > burstBytes && !hasRoom) this.#cut(guarded);
+    });
+  }
 
   /** The connections of all open calls. */
   get connections(): ReadonlySet<Http2Session | undefined> {
@@ -94,9 +114,11 @@ export class CallGuard {
     for (const call of this.#calls.values()) unread += call.unread;
     const isPressed =
       this.#backlog !== undefined && (this.#backlog.isUnread || unread >= this.#backlog.limits.unreadBytes);
-    const patience = isPressed ? this.#limits.pressedMessageMs : this.#limits.messageMs;
+    const { messageMs, pressedMessageMs } = this.#limits;
     const now = performance.now();
     for (const call of this.#calls.values()) {
+      const pressedMs = pressedMessageMs + Math.floor(call.unread / pressedBytesPerLook) * lookMs;
+      const patience = isPressed ? Math.min(pressedMs, Math.max(messageMs, pressedMessageMs)) : messageMs;
       if (call.standsStillMs(now) >= patience) this.#cut(call);
     }
   }

@@ -77,7 +77,7 @@ export class GrpcHost {
     this.#server = new Server({ ...channelOptions(limits), interceptors: [watchCalls(watchers)] });
     const served = [...services, this.#health.service];
     for (const service of served) {
-      this.#server.addService(readable(service.definition), handlersOf(service, limits, authoriser));
+      this.#server.addService(readable(service.definition), handlersOf(service, limits, authoriser, this.#guard));
     }
     addReflection(
       this.#server,
@@ -173,9 +173,10 @@ type Handler = (call: ServerDuplexStream<unknown, unknown>, callback?: unknown) 
 
 /** Its implementation, with the authoriser's preludes, and the fast path for calls that stream both ways. */
 function handlersOf(
-  { definition, implementation }: GrpcService,
+  { definition, implementation, countsPausedCalls }: GrpcService,
   limits: GrpcLimits,
   authoriser: Authoriser | undefined,
+  guard: CallGuard,
 ): GrpcService['implementation'] {
   const fast = Object.create(implementation) as GrpcService['implementation'];
   for (const [name, { path, requestStream, responseStream, requestDeserialize }] of Object.entries(definition)) {
@@ -184,6 +185,7 @@ function handlersOf(
     const prelude = authoriser?.preludeOf(path);
     fast[name] = (call: Parameters<Handler>[0], callback?: unknown) => {
       prelude?.(call);
+      if (requestStream && countsPausedCalls) guard.countWhilePaused(call);
       if (requestStream && responseStream) readFast(call, requestDeserialize, limits.maxReceiveBytes);
       handle(call, callback);
     };

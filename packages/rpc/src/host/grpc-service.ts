@@ -15,6 +15,8 @@ export interface GrpcService {
    * round trip.
    */
   readonly windowBytes?: number;
+  /** What arrives on a stream that the service has paused counts as partly received messages. */
+  readonly countsPausedCalls?: boolean;
   /** Ends the streams that would otherwise last for ever; called when the host closes. */
   close?(): void;
 }

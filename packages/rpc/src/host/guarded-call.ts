@@ -3,12 +3,24 @@ import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { CallWatch } from './call-watch.js';
 import { UnfinishedMessage } from '../stream/unfinished-message.js';
 
+/** A whole request up to this size is not counted: it takes less memory than its call. */
+const tinyBytes = 2 << 10;
+/** A paused call holds up to HTTP/2's window, the messages of its last piece, and those in Node's queue. */
+const paused = { windowBytes: 64 << 10, messageBytes: 512, queuedMessages: 16 };
+
 /** One open call, as far as it takes memory below the service. */
 export class GuardedCall implements CallWatch {
   readonly stream: ServerHttp2Stream;
   /** Answers that were given to the stream; each only when the one before was taken. */
   #sent = 0;
   readonly #message = new UnfinishedMessage();
+  readonly #arrived: (call: GuardedCall, before: number) => void;
+  /** Why whole messages do not reach the service: a request does so only when the client ends its stream. */
+  #waitsFor: 'end' | 'service' | undefined;
+  /** The bytes that have arrived with the current batch of `queuedMessages`, and with the one before. */
+  #recent = { current: 0, previous: 0 };
+  /** The memory of the messages that the last piece has completed, beside their bytes. */
+  decodedBytes = 0;
   #isCut = false;
   #seen = { sent: 0, unread: 0, began: 0 };
   #since = performance.now();
@@ -16,13 +28,18 @@ export class GuardedCall implements CallWatch {
   #began = 0;
 
   /** `arrived`: something has, and what it is unfinished may differ from what it was before, bytes. */
-  constructor(stream: ServerHttp2Stream, arrived: (call: GuardedCall, before: number) => void) {
+  constructor(stream: ServerHttp2Stream, arrived: (call: GuardedCall, before: number) => void, isUnary = false) {
     this.stream = stream;
+    this.#arrived = arrived;
+    if (isUnary) {
+      this.#waitsFor = 'end';
+      stream.on('end', () => this.setPaused(false));
+    }
     // grpc-js listens and pauses already: a second listener does not make the stream flow.
     stream.on('data', (piece: Uint8Array) => {
       if (this.#isCut) return;
       const before = this.unfinished;
-      this.#message.take(piece);
+      this.#take(piece);
       if (before === 0 || this.unfinished === 0) this.#began++;
       if (before > 0 || this.unfinished > 0) arrived(this, before);
     });
@@ -32,9 +49,19 @@ export class GuardedCall implements CallWatch {
     this.#sent++;
   }
 
-  /** What has arrived of a message that is not complete, bytes. */
+  /** Whether the service has stopped reading the call. */
+  setPaused(isPaused: boolean): void {
+    if (this.#isCut || this.stream.destroyed) return;
+    const before = this.unfinished;
+    this.#waitsFor = isPaused ? 'service' : undefined;
+    if (this.unfinished !== before) this.#arrived(this, before);
+  }
+
+  /** What has arrived of a message that is not complete, and of messages that the service has not taken, bytes. */
   get unfinished(): number {
-    return this.#message.bytes;
+    const recent = this.#recent.current + this.#recent.previous;
+    if (this.#waitsFor === 'service') return this.#message.bytes + recent + this.decodedBytes + paused.windowBytes;
+    return Math.max(this.#message.bytes, this.#waitsFor === 'end' && recent > tinyBytes ? recent : 0);
   }
 
   /** What of its answers waits to be taken, bytes. */
@@ -68,6 +95,16 @@ export class GuardedCall implements CallWatch {
   cut(): void {
     this.#isCut = true;
     this.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  }
+
+  #take(piece: Uint8Array): void {
+    const before = this.#message.finished;
+    this.#message.take(piece);
+    const { finished } = this.#message;
+    this.decodedBytes = (finished - before) * paused.messageBytes;
+    this.#recent.current += piece.length;
+    if (Math.floor(finished / paused.queuedMessages) === Math.floor(before / paused.queuedMessages)) return;
+    this.#recent = { current: 0, previous: this.#recent.current };
   }
 }
 

@@ -71,3 +71,13 @@ test('calls beyond a number are refused, and served again when others have ended
   // The server hears of that end when it reads the reset, which comes before any later call.
   expect(await good.balance('S1')).toMatchObject({ spendable: 100n });
 });
+
+test('whole requests whose streams are never ended count as unfinished, and the oldest are cut', async () => {
+  const { host, good } = await serve({ maxUnfinishedBytes: 100 * KiB });
+  const raw = opened(new RawStreams(host.address));
+  const unknownField = Buffer.concat([Buffer.of(0x7a, 0x80, 0xc0, 0x02), Buffer.alloc(40 * KiB)]);
+  const streams = Array.from({ length: 3 }, () => raw.open(ledger.balanceMap.path));
+  for (const stream of streams) await new Promise((resolve) => stream.write(grpcMessage(unknownField), resolve));
+  expect(await codeAtEnd(streams[0]!)).toBe(calm);
+  expect(await good.balance('S1')).toMatchObject({ spendable: 100n });
+});

@@ -1,0 +1,108 @@
+// How much memory a request and its response will take, found before they take it.
+import { ByteReader } from '@synod/kernel';
+import { EtcdError } from '../errors.js';
+import { noBytes, spanOf, type Method, type pb } from '../protocol.js';
+import { overheadBytes, sizeOf } from '../store/revisions.js';
+import type { State } from '../store/state.js';
+import { maxDepth, maxOperations, maxWriteBytes } from '../store/validate.js';
+
+/** A request that walks over more keys counts as large, whatever it returns. */
+const maxProbedKeys = 10_000;
+/** What a key counts for that is walked over, so that many such requests wait for each other too. */
+const scannedKeyBytes = 4;
+/** The memory of a decoded comparison or operation, beside its keys and value. */
+const operationBytes = 512;
+
+/** A transaction as it has arrived. Decoded, it can take a hundred times as much memory, so that waits for its turn. */
+export class EncodedTxn {
+  readonly bytes: Buffer;
+
+  constructor(bytes: Buffer) {
+    this.bytes = bytes;
+  }
+
+  /** About its size when decoded. Throws `EtcdError` if it is too large or too deep, or has too many operations. */
+  measure(): number {
+    let [operations, hasWrite] = [0, false];
+    let refusal: EtcdError | undefined;
+    const visit = (txn: Uint8Array, depth: number): void => {
+      let count = 0;
+      forEachField(txn, (field, operation) => {
+        if (field > 3) return;
+        count++;
+        if (field === 1) return; // a comparison
+        if (depth > maxDepth) return void (refusal ??= new EtcdError('tooDeep'));
+        forEachField(operation, (kind, request) => {
+          if (kind === 4) visit(request, depth + 1);
+          hasWrite ||= kind === 2 || kind === 3;
+        });
+      });
+      if (count > 3 * maxOperations) refusal ??= new EtcdError('tooManyOps');
+      operations += count;
+    };
+    try {
+      visit(this.bytes, 1);
+    } catch {
+      operations = this.bytes.length; // the decoder will judge it
+    }
+    if (hasWrite && this.bytes.length > maxWriteBytes) throw new EtcdError('tooLarge');
+    if (refusal) throw refusal;
+    return this.bytes.length + operations * operationBytes;
+  }
+}
+
+/** Throws at a Protobuf field without a length, which no transaction has. */
+function forEachField(message: Uint8Array, visit: (field: number, content: Uint8Array) => void): void {
+  for (const reader = new ByteReader(message); reader.hasMore;) {
+    const tag = reader.number();
+    if (tag % 8 !== 2) throw new RangeError(`unexpected tag ${tag}`);
+    visit(tag >>> 3, reader.bytes());
+  }
+}
+
+/** About the most that the response would take in this state. Infinity if it would take long to find out. */
+export function responseBytes({ store, leases }: State, method: Method, request: object): number {
+  const scanLimit = store.scanned + maxProbedKeys;
+  let [bytes, putBytes, ranges] = [0, 0, 0];
+  const addRange = (range: Partial<pb.RangeRequest>, returnsKeys: boolean): void => {
+    const { key = noBytes, rangeEnd = noBytes, revision = 0n, limit = 0n, keysOnly } = range;
+    let [sum, largest] = [0, 0];
+    const at = revision > 0 ? Number(revision) : store.revision;
+    store.forEach(
+      spanOf({ key, rangeEnd }),
+      at,
+      (change) => {
+        const size = returnsKeys ? sizeOf(change) - (keysOnly ? change.value.length : 0) : 0;
+        sum += size;
+        largest = Math.max(largest, size);
+      },
+      scanLimit,
+    );
+    bytes += limit > 0 ? Math.min(sum, Number(limit) * largest) : sum;
+  };
+  const addTxn = ({ compare, success, failure }: pb.TxnRequest): void => {
+    for (const each of compare) addRange(each, false);
+    const operations = success.concat(failure).flatMap(({ request }) => request ?? []);
+    for (const { $case, value } of operations) {
+      bytes += overheadBytes;
+      if ($case === 'requestTxn') addTxn(value);
+      else add(value, $case === 'requestRange');
+      if ($case === 'requestPut') putBytes += value.key.length + value.value.length + overheadBytes;
+      if ($case === 'requestRange') ranges++;
+    }
+  };
+  const add = (each: Partial<pb.RangeRequest & pb.PutRequest>, isRange: boolean): void => {
+    if (isRange || each.prevKv) addRange(each, !each.countOnly);
+  };
+  if (method === 'txn') addTxn(request as pb.TxnRequest);
+  else if (method === 'leaseLeases') bytes = leases.size * overheadBytes;
+  else if (method !== 'leaseTimeToLive') add(request, method === 'range');
+  else if ((request as pb.LeaseTimeToLiveRequest).keys) {
+    const keys = leases.get((request as pb.LeaseTimeToLiveRequest).ID)?.keys ?? new Set<string>();
+    if (keys.size > maxProbedKeys) return Infinity;
+    for (const key of keys) bytes += key.length + overheadBytes;
+  }
+  if (store.scanned > scanLimit) return Infinity;
+  // A range may return what its transaction puts.
+  return bytes + ranges * putBytes + (maxProbedKeys - (scanLimit - store.scanned)) * scannedKeyBytes;
+}
