@@ -27,6 +27,9 @@ const comparedFields: Partial<Record<number, readonly [keyof Change, string]>> =
 const maxResultBytes = 160 << 20;
 export const maxScannedKeys = 10_000_000;
 
+/** For a range of a transaction, the place of each change in the order of values. Equal values have the same one. */
+const valueRanks = new WeakMap<pb.RangeRequest, ReadonlyMap<Change, number>>();
+
 const missing: Change = { key: '', value: '', create: 0, mod: 0, version: 0, lease: 0n };
 
 /** Why the revision of a range cannot be read, if it cannot. A negative one means the latest, except in a transaction. */
@@ -52,6 +55,7 @@ export function refuseRanges(
   scanLimit: number,
 ): Refusal | undefined {
   if (ranges.length < 2) return undefined; // one range costs no more than the store holds
+  rankValues(store, ranges, scanLimit);
   let bytes = 0;
   for (const request of ranges) {
     bytes += putBytes;
@@ -61,6 +65,23 @@ export function refuseRanges(
     if (store.scanned > scanLimit) return 'tooManyKeys';
   }
   return undefined;
+}
+
+/** Sorts the values once for all ranges that sort by them, because comparing two long values takes long. */
+function rankValues(store: Revisions, ranges: readonly pb.RangeRequest[], scanLimit: number): void {
+  const sorting = ranges.filter(({ sortTarget }) => sortTarget === SortTarget.VALUE);
+  if (sorting.length < 2) return;
+  const ranks = new Map<Change, number>();
+  const { scanned } = store;
+  for (const request of sorting) {
+    store.forEach(spanOf(request), revisionOf(store, request), (change) => ranks.set(change, 0), scanLimit);
+    valueRanks.set(request, ranks);
+  }
+  store.scanned = scanned; // servers that do not rank must reach the limit at the same point
+  const sorted = [...ranks.keys()].sort((a, b) => order(a.value, b.value));
+  for (const [i, change] of sorted.entries()) {
+    ranks.set(change, sorted[i - 1]?.value === change.value ? ranks.get(sorted[i - 1]!)! : i);
+  }
 }
 
 function select(store: Revisions, request: pb.RangeRequest): { changes: Change[]; more: boolean; count: number } {
@@ -73,7 +94,7 @@ function select(store: Revisions, request: pb.RangeRequest): { changes: Change[]
   const wanted = request.countOnly ? 0 : needsAll ? Infinity : limit + 1;
   const found: Change[] = [];
   let count = 0;
-  store.forEach(spanOf(request), request.revision > 0 ? Number(request.revision) : store.revision, (change) => {
+  store.forEach(spanOf(request), revisionOf(store, request), (change) => {
     count++;
     const isWithin =
       !isBounded ||
@@ -82,7 +103,10 @@ function select(store: Revisions, request: pb.RangeRequest): { changes: Change[]
     if (isWithin && found.length < wanted) found.push(change);
   });
   const direction = sortOrder === Order.DESCEND ? -1 : 1;
-  if (field) found.sort((a, b) => direction * order(a[field], b[field]));
+  const ranks = valueRanks.get(request);
+  const byRank = (a: Change, b: Change): number | undefined =>
+    ranks?.has(a) && ranks.has(b) ? ranks.get(a)! - ranks.get(b)! : undefined;
+  if (field) found.sort((a, b) => direction * (byRank(a, b) ?? order(a[field], b[field])));
   else if (direction < 0) found.reverse();
   return { changes: found.slice(0, limit), more: found.length > limit, count };
 }
@@ -102,6 +126,10 @@ export function holds(store: Revisions, compare: pb.Compare): boolean {
   let all: boolean | undefined;
   store.forEach(spanOf(compare), store.revision, (change) => (all = all !== false && passes(change)));
   return all ?? (field !== 'value' && passes(missing));
+}
+
+function revisionOf(store: Revisions, request: pb.RangeRequest): number {
+  return request.revision > 0 ? Number(request.revision) : store.revision;
 }
 
 function within(revision: number, min: bigint, max: bigint): boolean {
