@@ -13,6 +13,10 @@ test.each([422360471, 422360654])(
   },
 );
 
+test.each([829771306, 829772118])('a disk that was replaced or superseded need not serve again (%i)', (seed) => {
+  simulate(registerLifecycle, { from: seed, to: seed, complete: false });
+});
+
 test('(large) the same for more seeds, in which every kind of fault and answer occurs', () => {
   simulate(registerLifecycle, { from: 11, to: 200 });
 }, 300_000);

@@ -49,8 +49,10 @@ export class Histories {
     return parent === disk ? disk : this.historyOf(parent);
   }
 
-  hasWords(disk: Disk): boolean {
-    return this.#words.has(disk);
+  /** Whether anything shows the history of a disk. */
+  isPlaced(disk: Disk): boolean {
+    const words = [...(this.#words.get(disk)?.keys() ?? [])];
+    return words.some((word) => this.#restored.has(disk) || !this.#backedUp.has(word));
   }
 
   /** What a history must never lose: the words of its backup, and those that it has acknowledged. */

@@ -49,6 +49,8 @@ interface Disk {
   /** As it was last unmounted. */
   image: DiskImage;
   options: StartOptions;
+  /** It has recorded that a later disk has taken its place. */
+  isSuperseded?: boolean;
 }
 
 class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
@@ -72,7 +74,12 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
         stepped: (...step) => this.#servers.observer(node).stepped?.(...step),
         released: (...step) => this.#servers.observer(node).released?.(...step),
       }),
-      expected: (error) => error instanceof SynodError && refusals.includes(error.code) && this.#count('refused'),
+      expected: (error, node) => {
+        if (!(error instanceof SynodError && refusals.includes(error.code))) return false;
+        const disk = this.#diskAt(node);
+        disk.isSuperseded ||= error.code === 'disk_cut' && this.#disks.findLast((each) => each.node === node) !== disk;
+        return this.#count('refused');
+      },
     });
     this.simulation = simulation;
     this.#servers = subject.create({
@@ -138,13 +145,15 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
     simulation.run({ for: 2_000 }); // real links lose what is in flight when a process ends
     const history = histories.historyOf(member);
     const isOwn = ({ image }: Disk): boolean => histories.historyOf(image.name) === history;
-    const own = new Map(this.#disks.filter(isOwn).map((disk) => [disk.node, disk]));
+    const own = new Map(
+      this.#disks.filter((disk) => isOwn(disk) && !disk.isSuperseded).map((disk) => [disk.node, disk]),
+    );
     const serverWithout = (absent: NodeId | undefined): NodeId | undefined => {
       const disks = [...own].filter(([node]) => node !== absent);
       return this.#servers.serverAmong(new Map(disks.map(([node, disk]) => [node, this.#recordsOf(disk)])));
     };
     const other = this.#disks.find(
-      (disk) => !isOwn(disk) && histories.hasWords(disk.image.name) && serverWithout(disk.node),
+      (disk) => !isOwn(disk) && histories.isPlaced(disk.image.name) && serverWithout(disk.node),
     );
     const server = serverWithout(other?.node);
     if (server === undefined) return;
