@@ -1,7 +1,9 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { openKv, type Entry, type Kv, type WatchEvent } from '@synod/kv';
 import { freeAddresses } from '@synod/server/testing';
+import { ForeignClient } from '../test/foreign-client.js';
 import { places, type Place } from '../test/places.js';
 import { Servers } from '../test/servers.js';
 
@@ -114,6 +116,43 @@ for (const { name, start, isAvailable } of places) {
       await expect(lost).rejects.toMatchObject({ code: 'lock_lost' });
     });
 
+    test('shares a lock, shows its holder, and lets another client break it', async () => {
+      const leaders = kv.observe('s');
+      expect((await leaders.next()).value).toBeUndefined();
+      const shared = { ...long, mode: 'shared', value: 'reader' } as const;
+      const broken = kv.lock(
+        's',
+        async ({ signal, setValue }) => {
+          await setValue('reading');
+          expect(await kv.lock('s', () => 'both', { ...shared, timeoutMs: 0 })).toBe('both');
+          await expect(kv.lock('s', () => {}, { ...long, timeoutMs: 0 })).rejects.toMatchObject({ busy: true });
+          await Promise.all([once(signal, 'abort'), kv.breakLock('s')]);
+        },
+        shared,
+      );
+      await expect(broken).rejects.toMatchObject({ code: 'lock_lost', cause: undefined });
+      const values: unknown[] = [];
+      for await (const leader of leaders) if (values.push(leader?.value) === 3) break;
+      expect(values).toEqual(['reader', 'reading', undefined]);
+    });
+
+    test('puts a registered key again, and leaves no lease of it or of a rewritten TTL', async () => {
+      const [before, watch] = [new Set(await kv.leases()), kv.watch('r')];
+      const registration = await kv.register('r', '', long);
+      await kv.delete('r');
+      expect(await take(watch, 3)).toMatchObject([{ type: 'put' }, { type: 'delete' }, { type: 'put' }]);
+      await registration.close();
+      for (let i = 0; i < 3; i++) await kv.put('r', '', long);
+      await kv.delete('r');
+      await until(async () => (await kv.leases()).every((id) => before.has(id)), 'no new lease is left');
+    });
+
+    test('(large) reports a transaction that deletes more than 64 MiB as done', async () => {
+      for (let i = 0; i < 70; i++) await kv.put(`big/${i}`, Buffer.alloc(1_000_000));
+      const { results } = await kv.transaction({ then: [{ delete: 'big/', prefix: true }] });
+      expect(results[0]).toHaveLength(70);
+    });
+
     test('refuses compacted revisions and large values with their codes', async () => {
       const old = await kv.put('old', '');
       await kv.compact(await kv.put('old', ''));
@@ -148,6 +187,27 @@ test('a watch and a lock go on while the servers are killed in turn', async () =
     const expected = servers.ids.flatMap((id) => [`before ${id}`, `after ${id}`]);
     expect((await events).map(({ entry }) => entry?.value)).toEqual(expected);
   } finally {
+    await kv.close();
+    await servers.close();
+  }
+});
+
+test('a client that knows one endpoint learns the others, and goes on without the first', async () => {
+  const servers = await Servers.start(3);
+  const kv = await openKv({ endpoints: servers.endpoints.slice(0, 1), learnEndpoints: true, timeoutMs: 60_000 });
+  const member = new ForeignClient(servers.endpoints[0]!);
+  try {
+    const listed = async () => JSON.stringify(await member.call('Cluster.MemberList'));
+    await until(
+      async () => await listed().then((text) => servers.endpoints.every((each) => text.includes(each))),
+      'all are listed',
+    );
+    await kv.put('k', 'v');
+    await kv.revision(); // the member list was asked for before it
+    await servers.kill(servers.ids[0]!);
+    expect((await kv.get('k'))?.value).toBe('v');
+  } finally {
+    member.close();
     await kv.close();
     await servers.close();
   }

@@ -91,3 +91,10 @@ export function isTransient(error: unknown): error is SynodError {
 export function hasCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof SynodError && error.code === code;
 }
+
+/** A handler for `catch` that throws every error but those with this code. */
+export function ignoring(code: ErrorCode): (error: unknown) => void {
+  return (error) => {
+    if (!hasCode(error, code)) throw error;
+  };
+}

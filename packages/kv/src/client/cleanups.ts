@@ -1,5 +1,5 @@
 import { after, sleep, type KvClock } from '../clock.js';
-import { EtcdError, hasCode, isTransient } from '../errors.js';
+import { EtcdError, ignoring, isTransient } from '../errors.js';
 import type { Backend, BackendOptions } from '../protocol.js';
 
 const timing = {
@@ -45,21 +45,19 @@ export class Cleanups {
     return this.#attempt({ work, end: this.hold() }, timeoutMs);
   }
 
-  revoke(ID: bigint, timeoutMs?: number): Promise<void> {
-    const ignoreEnded = (error: unknown): void => {
-      if (!hasCode(error, 'unknown_lease')) throw error;
-    };
-    return this.run((options) => this.#backend.call('leaseRevoke', { ID }, options).catch(ignoreEnded), timeoutMs);
+  /** `then` runs once the lease has ended, after whichever attempt. */
+  revoke(ID: bigint, timeoutMs?: number, then?: () => void): Promise<void> {
+    const work: Job['work'] = (options) =>
+      this.#backend.call('leaseRevoke', { ID }, options).catch(ignoring('unknown_lease')).then(then);
+    return this.run(work, timeoutMs);
   }
 
-  /** Waits up to a second for jobs, which go on afterwards. Resolves to whether they have succeeded. */
-  briefly(...jobs: readonly Promise<unknown>[]): Promise<boolean> {
+  /** Waits up to a second for a job, which goes on afterwards. Resolves to whether it has succeeded. */
+  briefly(job: Promise<unknown>): Promise<boolean> {
     return new Promise((resolve) => {
       const cancel = after(this.#clock, timing.briefMs, () => resolve(false));
-      void Promise.allSettled(jobs).then((results) => {
-        cancel();
-        resolve(results.every(({ status }) => status === 'fulfilled'));
-      });
+      const end = (hasSucceeded: boolean) => (): void => (cancel(), resolve(hasSucceeded));
+      job.then(end(true), end(false));
     });
   }
 

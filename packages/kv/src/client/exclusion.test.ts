@@ -44,13 +44,13 @@ describe('a server', () => {
     expect(await a.get('k')).toBeDefined();
   });
 
-  test('gives each lease its whole TTL when it regains a majority', async () => {
+  test('does not count the time without a majority', async () => {
     const { clock, cluster, a, b } = await startCluster();
     await a.put('k', '', { ttl: 2 });
     cluster.partition([a.id], [b.id]);
     await clock.advance(3_000);
     cluster.heal();
-    await clock.advance(1_900);
+    await clock.advance(1_200);
     expect(await clock.advanceUntil(a.get('k'))).toBeDefined();
   });
 });

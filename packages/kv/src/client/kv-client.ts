@@ -2,7 +2,7 @@ import { SynodError, type Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
 import { realClock, type KvClock } from '../clock.js';
-import { hasCode } from '../errors.js';
+import { ignoring } from '../errors.js';
 import { pb, type Backend, type Method } from '../protocol.js';
 import { Cleanups, type ClientContext } from './cleanups.js';
 import { RenewedLease } from './lease.js';
@@ -200,9 +200,7 @@ export class KvClient implements api.Kv {
     const request = { ID: leaseIdOf(lease ?? null!) };
     await this.#backend
       .call('leaseRevoke', request, { signal, timeoutMs, isIdempotent: true })
-      .catch((error: unknown) => {
-        if (!hasCode(error, 'unknown_lease')) throw error;
-      });
+      .catch(ignoring('unknown_lease'));
   }
 
   async register(key: api.Key, value: api.Value, options: api.LeaseOptions = {}): Promise<api.Registration> {

@@ -52,12 +52,14 @@ export class RenewedLease implements Lease {
   #cancelDeadline = (): void => {};
   #cancelRenewal = (): void => {};
   #revoked: Promise<void> | undefined;
+  readonly #onRevoked: (() => void) | undefined;
 
   /** Closing the client waits until it is revoked. */
-  constructor(context: ClientContext, ttl = defaultTtl) {
+  constructor(context: ClientContext, ttl = defaultTtl, onRevoked?: () => void) {
     const { clock, cleanups, closing } = context;
     closing.throwIfAborted();
     this.#context = context;
+    this.#onRevoked = onRevoked;
     this.#clock = clock;
     this.#renewedAt = now(clock);
     this.ttl = checkTtl(ttl);
@@ -99,7 +101,8 @@ export class RenewedLease implements Lease {
     this.lose('was revoked');
     if (this.#revoked) return this.#revoked;
     const timeoutMs = Math.min(this.#ttlMs, 10_000);
-    this.#revoked = this.id === 0n ? Promise.resolve() : this.#context.cleanups.revoke(this.id, timeoutMs);
+    this.#revoked =
+      this.id === 0n ? Promise.resolve() : this.#context.cleanups.revoke(this.id, timeoutMs, this.#onRevoked);
     for (const undo of this.#undo) undo();
     return this.#revoked;
   }

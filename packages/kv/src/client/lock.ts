@@ -104,13 +104,14 @@ class Contender {
   readonly #controller = checkedController(() => this.isLost);
   readonly #unfollow: () => void;
   #token = 0;
+  #deleted: Promise<void> | undefined;
 
   constructor(context: ClientContext, name: string, options: LockOptions, limit: AbortSignal) {
     this.#context = context;
     this.#name = name;
     this.#prefix = prefixOf(name);
     this.#permits = permitsOf(options);
-    this.#lease = new RenewedLease(context, options.ttl);
+    this.#lease = new RenewedLease(context, options.ttl, this.#deleteKey);
     this.#unfollow = follow(this.#controller, this.#lease.signal, context.closing, options.signal, limit);
   }
 
@@ -172,16 +173,21 @@ class Contender {
     }
   }
 
-  /** Resolves to whether the store has confirmed it within a second. The key is deleted too, in case it has left the lease. */
+  /** Resolves to whether the store has confirmed it within a second. */
   release(): Promise<boolean> {
-    const { backend, cleanups } = this.#context;
+    const wasLost = this.isLost;
     if (!this.signal.aborted) this.#controller.abort(new SynodError('cancelled', `the lock ${this.#name} is released`));
     this.#unfollow();
-    const remove = (options: CallOptions): Promise<unknown> =>
-      backend.call('deleteRange', { ...keysOf(this.#key), prevKv: false }, options);
-    const deleted = this.#token === 0 ? [] : [cleanups.run(remove)];
-    return cleanups.briefly(...deleted, this.#lease.revoke());
+    return this.#context.cleanups.briefly(this.#lease.revoke().then(() => (wasLost ? this.#deleted : undefined)));
   }
+
+  /** For a key that somebody has written without its lease. Once that has ended, no late request can put the key again. */
+  readonly #deleteKey = (): void => {
+    const request = { ...keysOf(this.#key), prevKv: false };
+    this.#deleted = this.#context.cleanups.run((options) =>
+      this.#context.backend.call('deleteRange', request, options),
+    );
+  };
 
   get #key(): string {
     return this.#prefix + this.#lease.id.toString(16);

@@ -1,7 +1,7 @@
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { PutOptions } from '../api.js';
-import { hasCode } from '../errors.js';
+import { ignoring } from '../errors.js';
 import { isTtlLease, newLeaseId, type KeyValue } from '../protocol.js';
 import type { ClientContext } from './cleanups.js';
 import { checkTtl } from './lease.js';
@@ -39,14 +39,11 @@ export class TtlLeases {
     this.#isUsed = true;
     let ID = 0n;
     // An id that exists belongs to a repeat of this grant, or by rare chance to another key.
-    const retryIfTaken = (error: unknown): void => {
-      if (!hasCode(error, 'exists')) throw error;
-    };
     for (let granted: unknown; !granted;) {
       ID = newLeaseId(this.#random, true);
       granted = await backend
         .call('leaseGrant', { ID, TTL }, { signal, timeoutMs, isIdempotent: true })
-        .catch(retryIfTaken);
+        .catch(ignoring('exists'));
     }
     const result = await write(ID).catch(async (error: { readonly definite?: boolean }) => {
       if (error.definite) await cleanups.briefly(cleanups.revoke(ID));

@@ -62,6 +62,7 @@ export class KvNode implements Omit<Backend, 'close'> {
   readonly apply = (command: Command, position: FullPosition): Result => {
     if (command.type === 'compact') this.index.notify();
     const result = this.machine.apply(command, position);
+    if (command.type === 'compact' && typeof result !== 'string') this.index.compacted();
     this.#upkeep.applied(command, position.index);
     if (position.last) queueMicrotask(this.index.notify);
     return result;

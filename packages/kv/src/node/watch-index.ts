@@ -5,6 +5,8 @@ export interface Subscriber {
   readonly span: Span;
   /** Its keys may have changed, first at this revision. It must only take note. */
   changed(revision: number): void;
+  /** The history before this revision is gone, so its client must not resume from there. */
+  compacted(revision: number): void;
   /** Called after a round of `changed`. */
   readonly flush: () => void;
 }
@@ -62,8 +64,17 @@ export class WatchIndex {
     this.notify();
     const first = this.revision + 1;
     [this.store, this.revision] = [store, store.revision];
-    const all = [...this.#ofRange, ...[...this.#ofKey.values()].flatMap((set) => [...set])];
+    const all = this.#all;
     if (first <= store.revision) for (const subscriber of all) subscriber.changed(first);
     for (const { flush } of all) flush();
+  }
+
+  /** Tells the subscribers of a compaction. */
+  compacted(): void {
+    for (const subscriber of this.#all) subscriber.compacted(this.store.compacted);
+  }
+
+  get #all(): Subscriber[] {
+    return [...this.#ofRange, ...[...this.#ofKey.values()].flatMap((set) => [...set])];
   }
 }

@@ -52,6 +52,8 @@ interface Watcher extends Subscriber {
   next: number;
   /** Whether it has had no events since the last periodic progress report. */
   isIdle: boolean;
+  /** The revision of its last progress report, or the one before its start. */
+  reported: number;
   /** Its history was compacted. As in etcd, its id stays taken until the client cancels it. */
   isCompacted: boolean;
 }
@@ -123,6 +125,8 @@ export class WatchStream {
       span,
       next: request.startRevision === 0n ? index.revision + 1 : Number(request.startRevision),
       isIdle: true,
+      reported: (Number(request.startRevision) || index.revision + 1) - 1,
+      compacted: (revision) => watcher.reported < revision && this.#report(watcher),
       isCompacted: false,
       flush: this.#flush,
       changed: (revision) => {
@@ -161,12 +165,8 @@ export class WatchStream {
 
   /** Sends the revision to the idle watchers that asked for it, so that they can resume from there. */
   reportProgress(): void {
-    const { revision } = this.#source.index;
     for (const watcher of this.#watchers.values()) {
-      const isCurrent = !watcher.isCompacted && !this.#behind.has(watcher) && watcher.next <= revision + 1;
-      if (watcher.request.progressNotify && watcher.isIdle && isCurrent && !this.isFull) {
-        this.#send(revision, { watchId: watcher.id });
-      }
+      if (watcher.isIdle) this.#report(watcher);
       watcher.isIdle = true;
     }
   }
@@ -257,6 +257,14 @@ export class WatchStream {
     this.#stop(watcher);
     this.#watchers.delete(watcher.id);
     if (this.#sink.watchers) this.#sink.watchers.bytes -= watcher.bytes;
+  }
+
+  #report(watcher: Watcher): void {
+    const { revision } = this.#source.index;
+    const isCurrent = !watcher.isCompacted && !this.#behind.has(watcher) && watcher.next <= revision + 1;
+    if (!watcher.request.progressNotify || !isCurrent || this.isFull) return;
+    watcher.reported = revision;
+    this.#send(revision, { watchId: watcher.id });
   }
 
   #stop(watcher: Watcher): void {

@@ -135,14 +135,16 @@ class Run implements RunningSystem<Operation> {
     return this.#cluster.describe(node);
   }
 
-  /** The answer to a grant can be lost. A crashed client leaves the lease of a `ttl` unless the server ends it. */
+  /**
+   * A long lease without keys stays if the answer to its grant was lost, if a late copy has granted it again, or if its
+   * client has died. That of a `ttl` needs its client only before level 2.
+   */
   #mayStay({ id, ttl, renewal }: Lease): boolean {
     const { truth } = this.#workload;
     const change = truth.changes.find(({ lease }) => lease === id);
     if (ttl < longTtl || !change) return ttl === longTtl;
-    return change.key.startsWith('ttl/')
-      ? renewal < this.#enabledAt
-      : !this.#closed.has(this.#workload.ownerOf(change)!.client);
+    if (change.key.startsWith('ttl/')) return renewal < this.#enabledAt || renewal !== truth.usedAfter.get(id);
+    return !this.#closed.has(this.#workload.ownerOf(change)!.client);
   }
 
   #until(goal: string, holds: () => boolean, janitor?: Client): Promise<void> {

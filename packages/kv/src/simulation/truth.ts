@@ -5,6 +5,8 @@ import type { Change } from '../store/revisions.js';
 export class Truth {
   readonly changes: Change[] = [];
   readonly keys = new Map<string, Change>();
+  /** For each lease that has had a key: the index of its last grant or renewal at that time. */
+  readonly usedAfter = new Map<bigint, number | undefined>();
   compacted = -1;
   revision = 1;
   readonly #onDelete: (previous: Change) => void;
@@ -14,12 +16,13 @@ export class Truth {
   }
 
   /** A server has applied a command. */
-  applied({ store }: State): void {
+  applied({ store, leases }: State): void {
     this.compacted = Math.max(this.compacted, store.compacted);
     if (store.revision <= this.revision) return;
     for (const change of store.log.slice(store.placeOf(this.revision + 1))) {
       const previous = this.keys.get(change.key);
       this.changes.push(change);
+      this.usedAfter.set(change.lease, leases.get(change.lease)?.renewal);
       if (change.version > 0) this.keys.set(change.key, change);
       else if (this.keys.delete(change.key)) this.#onDelete(previous!);
     }

@@ -1,0 +1,116 @@
+// The ends of leases across restarts, and the switch that enables the commands for them.
+import { describe, expect, test } from '@jest/globals';
+import { startCluster } from '../../test/cluster.js';
+import { startStore } from '../../test/store.js';
+import type { Kv } from '../api.js';
+import { KvClient } from '../client/kv-client.js';
+import { commandCodec, type Command } from '../store/commands.js';
+import { KvMachine } from '../store/kv-machine.js';
+import { LevelPoll } from './level-poll.js';
+
+test.each([1, 3])('a TTL runs on while %d servers restart in turn, and never ends early', async (count) => {
+  const { store, kv } = await startStore(count);
+  await kv.put('k', '', { ttl: 20 });
+  let seconds = 0;
+  for (; await store.advanceUntil(kv.get('k')); seconds += 2.5) {
+    expect(seconds).toBeLessThan(30);
+    await store.advance(2_500);
+    await store.restart(store.servers[(seconds / 2.5) % count]!);
+  }
+  expect(seconds).toBeGreaterThanOrEqual(17.5);
+});
+
+test('an age counts once, and not for a lease that was renewed within it', async () => {
+  const machine = new KvMachine();
+  const lease = (type: 'leaseGrant' | 'leaseKeepAlive', ID: bigint): Command => ({
+    type,
+    request: { ID, TTL: 9n },
+    quotaBytes: 1e6,
+  });
+  const commands: Command[] = [
+    ...[lease('leaseGrant', 1n), lease('leaseGrant', 2n), { type: 'enable', level: 2 } as const],
+    ...[{ type: 'age', since: 3, ms: 10 } as const, lease('leaseKeepAlive', 2n)],
+    ...[{ type: 'age', since: 4, ms: 100 } as const, { type: 'age', since: 4, ms: 1_000 } as const],
+  ];
+  commands.forEach((command, i) => machine.apply(commandCodec.decode(commandCodec.encode(command)), { index: i + 1 }));
+  const copy = new KvMachine();
+  await copy.restore(machine.snapshot());
+  expect([...copy.state.leases.values()].map(({ ageMs }) => ageMs)).toEqual([110, 0]);
+  expect(copy.state).toMatchObject({ level: 2, agedAt: 6 });
+});
+
+describe('a level', () => {
+  const advertise = (server: string, question?: number, level = 2) =>
+    ({ type: 'advertise', server, url: '', poll: question === undefined ? undefined : { question, level } }) as const;
+
+  test('is enabled only when every member has answered the last question', () => {
+    let now = 0;
+    const poll = new LevelPoll({ now: () => now, at: () => () => {}, soon() {} }, 2);
+    const due = () => poll.due(advertise('S1'), 1, ['S1', 'S2', 'S3']);
+    const round = (question: number, ...answers: [string, number][]) => {
+      expect(due()).toEqual(advertise('S1', 0));
+      poll.applied(advertise('S1', 0), question, 'S1');
+      for (const [server, to] of answers) poll.applied(advertise(server, to), question + 1, 'S1');
+      return due();
+    };
+    expect(round(10, ['S2', 10])).toBeUndefined();
+    now += 5_000;
+    expect(round(20, ['S3', 20], ['S2', 10])).toBeUndefined();
+    now += 5_000;
+    expect(round(30, ['S3', 30], ['S2', 30])).toEqual({ type: 'enable', level: 2 });
+  });
+
+  test('stays at 1 while a member is out of reach, and is asked for in a form that level 1 reads', async () => {
+    const { clock, cluster, a, c } = await startCluster();
+    cluster.partition([c.id]);
+    await a.put('k', '', { ttl: 600 });
+    await clock.advance(6_000);
+    expect(a.node.endsTtlLeases()).toBe(false);
+    cluster.heal();
+    await clock.advance(6_000);
+    expect([a.node.endsTtlLeases(), c.node.endsTtlLeases()]).toEqual([true, true]);
+    await a.delete('k');
+    expect(await a.leases()).toEqual([]);
+    const plain = commandCodec.encode(advertise('S1'));
+    expect(commandCodec.encode(advertise('S1', 7)).subarray(0, plain.length)).toEqual(plain);
+  });
+});
+
+describe.each([
+  ['the server', 2],
+  ['the client, on a store that does not do it', 1],
+])("the lease of a write's TTL is ended by %s", (_, level) => {
+  const long = { ttl: 600 };
+  async function leasesAfter(write: (kv: Kv) => Promise<unknown>) {
+    const { clock, a } = await startCluster({ level });
+    await clock.advance(500);
+    const kv = new KvClient(a.backend, undefined, clock);
+    await kv.put('k', '', long);
+    await write(kv);
+    await clock.advanceUntil(kv.close());
+    return [await a.leases(), [...new Set((await a.list('')).flatMap(({ lease }) => lease ?? []))]];
+  }
+
+  test.each<[string, (kv: Kv) => Promise<unknown>]>([
+    ['a put', (kv) => kv.put('k', '', long)],
+    ['a compareAndSet', (kv) => kv.compareAndSet('k', '', 'new', long)],
+    ['a delete', (kv) => kv.delete('', { prefix: true })],
+    ['a transaction', (kv) => kv.transaction({ then: [{ put: 'k', value: '' }] })],
+    ['a write that is refused', (kv) => kv.put('k', Buffer.alloc(2 << 20), long).catch(() => {})],
+  ])('after %s', async (_, write) => {
+    const [all, used] = await leasesAfter(write);
+    expect(all).toEqual(used);
+  });
+
+  test('but not while another key has it, nor if the program made the lease itself', async () => {
+    const [all, used] = await leasesAfter(async (kv) => {
+      const lease = (await kv.get('k'))!.lease!;
+      await kv.transaction({ then: [{ delete: 'k' }, { put: 'moved', value: '', lease }] });
+      const own = await kv.lease(long);
+      await kv.put('k', '', { lease: own });
+      await kv.delete('k');
+      await kv.put('k', '', { lease: own });
+    });
+    expect([all!.length, used]).toEqual([1, all]);
+  });
+});

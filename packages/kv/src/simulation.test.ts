@@ -1,0 +1,25 @@
+import { expect, test } from '@jest/globals';
+import { missing, noCoverage, simulateSeed, simulateSeedAsync, Tape } from '@synod/simulator';
+import { kvSystem } from './simulation/index.js';
+
+async function simulate(from: number, to: number) {
+  const coverage = noCoverage();
+  for (let seed = from; seed <= to; seed++) await simulateSeedAsync(kvSystem, seed, {}, coverage);
+  return coverage;
+}
+
+test('keys, locks, leases and watches keep their guarantees through the faults of servers and clients', async () => {
+  expect((await simulate(1, 6)).answers['guarded']).toBeGreaterThan(0);
+}, 300_000);
+
+test('a seed gives the same run each time, although its code awaits promises', async () => {
+  const schedule = kvSystem.plan(7, { forMs: 3_000 });
+  const tape = await Tape.of(kvSystem, schedule);
+  const [last, again] = [await tape.seek(tape.length), await Tape.of(kvSystem, schedule)];
+  expect([tape.violation, again.length, await again.seek(again.length)]).toEqual([undefined, tape.length, last]);
+  expect(() => simulateSeed(kvSystem, 7, {}, noCoverage())).toThrow('simulateSeedAsync');
+}, 60_000);
+
+test('(large) the same for more seeds, in which every kind of fault and answer occurs', async () => {
+  expect(missing(await simulate(7, 150), kvSystem)).toEqual([]);
+}, 900_000);
