@@ -88,7 +88,7 @@ export async function* leaders(
     if (!last) continue;
     let first: Entry | undefined;
     for (const each of queue.values()) if (!first || each.createRevision < first.createRevision) first = each;
-    if (first !== told) yield (told = first) && unmarked(first!);
+    if (first !== told) yield (told = first) && unmarked(first);
   }
 }
 

@@ -22,11 +22,8 @@ test.each([1, 3])('a TTL runs on while %d servers restart in turn, and never end
 
 test('an age counts once, and not for a lease that was renewed within it', async () => {
   const machine = new KvMachine();
-  const lease = (type: 'leaseGrant' | 'leaseKeepAlive', ID: bigint): Command => ({
-    type,
-    request: { ID, TTL: 9n },
-    quotaBytes: 1e6,
-  });
+  const lease = (type: 'leaseGrant' | 'leaseKeepAlive', ID: bigint) =>
+    ({ type, request: { ID, TTL: 9n }, quotaBytes: 1e6 }) as Command;
   const commands: Command[] = [
     ...[lease('leaseGrant', 1n), lease('leaseGrant', 2n), { type: 'enable', level: 2 } as const],
     ...[{ type: 'age', since: 3, ms: 10 } as const, lease('leaseKeepAlive', 2n)],
