@@ -45,7 +45,7 @@ const landmarkKinds: ReadonlySet<TraceKind> = new Set([
 
 /** What one whole run leaves. */
 interface Recording extends Pick<Tape<unknown>, 'trace' | 'violation'> {
-  /** Of each frame: how many events the run had had, and which lines of the trace are its own. */
+  /** For each frame: the run's event count, and the number of trace lines that belong to the frame. */
   readonly marks: readonly { readonly events: number; readonly lines: number }[];
 }
 

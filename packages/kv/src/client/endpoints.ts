@@ -86,7 +86,7 @@ export class Endpoints {
     if (this.#options.learnEndpoints && this.#clock.now() >= this.#learnedAt + timing.learnEveryMs) this.#learn(link);
   }
 
-  /** Turns to the next endpoint, unless another call has done so already. What is under way on this link goes on. */
+  /** Turns to the next endpoint, unless another call has done so already. Requests in flight on this link continue. */
   leave(link: Link): void {
     if (link !== this.#current || this.#isClosed) return;
     const { address, openedAt, patienceMs } = link;

@@ -17,7 +17,7 @@ function behindBalancer(clock: TestClock, port: MemoryPort | undefined) {
   return { process, balancer, kv: memoryClient(process, [() => balancer.port], { random: Math.random }) };
 }
 
-test('behind a balancer, a client connects anew when its server is cut off, and keeps its lock and its watch', async () => {
+test('behind a balancer, a client reconnects when its server is cut off, and keeps its lock and its watch', async () => {
   const { clock, cluster, a, c } = await startCluster();
   const { kv, balancer } = behindBalancer(clock, new MemoryPort(c.node));
   const changed = kv.watch('k').next();

@@ -168,7 +168,7 @@ export class RemoteWatch {
     this.#failure ??= { error };
   }
 
-  /** A store that was restored or founded anew would stay silent until it reached the revision again. */
+  /** On a restored or re-created store, the watch would get no events until the store reached its revision. */
   async #checkHistory(ofServer: bigint, signal: AbortSignal): Promise<void> {
     const [seen, last, isResumed] = [this.#seen, this.#last, this.#hasBegun];
     [this.#hasBegun, this.#refusals] = [true, new Refusals()];

@@ -8,7 +8,7 @@ import { checkTtl } from './lease.js';
 import { invalid, rangeOf, type Keys } from './requests.js';
 import { scan } from './scans.js';
 
-/** Of a larger delete, the other leases are left to expire. */
+/** After a delete, only the leases of this many keys are revoked. The rest expire. */
 const maxSweptKeys = 10_000n;
 
 /**

@@ -98,7 +98,7 @@ export class KvMachine {
       }
       case 'age':
         if (command.since !== this.state.agedAt) return undefined;
-        // Of a lease that was renewed meanwhile, nobody knows for which part of the time.
+        // A lease that was renewed in this interval is skipped, because the time of its renewal is unknown.
         for (const lease of leases.values()) if (lease.renewal < command.since) lease.ageMs! += command.ms;
         this.state.agedAt = index;
         return undefined;

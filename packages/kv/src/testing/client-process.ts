@@ -12,7 +12,7 @@ export interface ClientFaults {
   stall(): void;
   /** Ends all of these. */
   heal(): void;
-  /** Breaks the client's connections once. The requests under way still arrive. */
+  /** Breaks the client's connections once. Requests in flight still arrive. */
   reset(): void;
   /** Ends the client for good, as `kill -9` does. Its calls never settle, and it releases nothing. */
   crash(): void;
