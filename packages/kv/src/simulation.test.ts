@@ -12,6 +12,17 @@ test('keys, locks, leases and watches keep their guarantees through the faults o
   expect((await simulate(1, 6)).answers['guarded']).toBeGreaterThan(0);
 }, 300_000);
 
+test.each([
+  ['a refused contender whose key was written without its lease has left the queue', 570132821],
+  ['the client in a server that has lost its disk leaves no registration behind', 570130308],
+])(
+  '%s',
+  async (_, seed) => {
+    expect((await simulate(seed, seed)).answers['held']).toBeGreaterThan(0);
+  },
+  60_000,
+);
+
 test('a seed gives the same run each time, although its code awaits promises', async () => {
   const schedule = kvSystem.plan(7, { forMs: 3_000 });
   const tape = await Tape.of(kvSystem, schedule);

@@ -54,7 +54,7 @@ async function acquire(context: ClientContext, name: string, task: unknown, opti
       const isLost = contender.isLost || hasCode(failure, 'unknown_lease');
       const isOver = closing.aborted || signal?.aborted || limit.signal.aborted;
       outage = isTransient(failure) ? failure : contender.isBlocked ? undefined : outage;
-      const released = contender.release();
+      const released = contender.release({ awaitsDelete: true });
       if (!isOver && (isLost || (isTransient(failure) && options.timeoutMs))) {
         // A store that is too slow for the renewals would only get slower by new leases.
         const ms = isLost ? Math.min(retryMs * (2 ** losses++ - 1), maxRetryMs) : retryMs;
@@ -169,16 +169,15 @@ class Contender {
       throw error;
     } finally {
       cancelWatch();
-      await this.release();
+      await this.release({ awaitsDelete: this.isLost });
     }
   }
 
-  /** Resolves to whether the store has confirmed it within a second. */
-  release(): Promise<boolean> {
-    const wasLost = this.isLost;
+  /** Resolves to whether the store has confirmed it within a second. The delete costs another round trip. */
+  release({ awaitsDelete }: { awaitsDelete: boolean }): Promise<boolean> {
     if (!this.signal.aborted) this.#controller.abort(new SynodError('cancelled', `the lock ${this.#name} is released`));
     this.#unfollow();
-    return this.#context.cleanups.briefly(this.#lease.revoke().then(() => (wasLost ? this.#deleted : undefined)));
+    return this.#context.cleanups.briefly(this.#lease.revoke().then(() => (awaitsDelete ? this.#deleted : undefined)));
   }
 
   /** For a key that somebody has written without its lease. Once that has ended, no late request can put the key again. */

@@ -104,7 +104,12 @@ class Run implements RunningSystem<Operation> {
     for (const { process } of this.#remote) process.heal();
     await this.#until('every change has ended', () => this.#cluster.isIdle && this.#cluster.intact !== undefined);
     const intact = this.#cluster.intact!;
-    for (const [id, { client }] of this.#servers) if (!intact.includes(id)) client?.process.crash();
+    for (const [id, { client }] of this.#servers) {
+      if (intact.includes(id)) continue;
+      client?.process.crash();
+      // Its server may still be running, and would go on waking its registrations.
+      void client?.kv.close();
+    }
     const open = (): unknown[] =>
       [...workload.open].flatMap(({ client, operation, isDone }) =>
         client.process.isAlive && !isDone?.() ? operation : [],
