@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
-import { openKv, type Entry, type Kv, type WatchEvent } from '@synod/kv';
+import { openKv, type Entry, type FullKv, type WatchEvent } from '@synod/kv';
 import { freeAddresses } from '@synod/server/testing';
 import { ForeignClient } from '../test/foreign-client.js';
 import { places, type Place } from '../test/places.js';
@@ -19,7 +19,7 @@ async function take(watch: AsyncIterable<WatchEvent>, count: number) {
 for (const { name, start, isAvailable } of places) {
   (isAvailable ? describe : describe.skip)(`the client ${name}`, () => {
     let place: Place;
-    let kv: Kv;
+    let kv: FullKv;
     beforeAll(async () => {
       place = await start(1);
       kv = await openKv(place.options[0]!);

@@ -176,11 +176,12 @@ export interface Registration {
 }
 
 /**
- * A key-value store with leases, locks and elections. Reads and writes are linearizable.
+ * A key-value store with leases, locks and elections. Reads and writes are linearizable. A program may implement this
+ * interface, for example as a fake, so it never gains a method; {@link FullKv} does.
  *
  * Calls reject with a `SynodError`. If its `definite` is false, a write may have happened or may still.
  */
-export interface Kv {
+export interface Kv<H extends Held = Held> {
   /** Resolves to undefined if the key does not exist. */
   get(key: Key, options?: ReadOptions): Promise<Entry | undefined>;
   /** The keys that begin with a prefix, all at one revision. The prefix may be empty. */
@@ -213,13 +214,6 @@ export interface Kv {
   /** Discards the history before a revision. */
   compact(revision: number, options?: CallOptions): Promise<void>;
   lease(options?: LeaseOptions): Promise<Lease>;
-  /** Ends any lease, and deletes its keys. It also resolves if the lease has ended before. */
-  revoke(lease: Lease | bigint, options?: CallOptions): Promise<void>;
-  /**
-   * Puts a key that is deleted when this process ends, for service discovery. It is put again after an outage, and if
-   * somebody deletes it. Resolves after the first put. The signal also ends the registration.
-   */
-  register(key: Key, value: Value, options?: LeaseOptions): Promise<Registration>;
   /** The ids of all leases in the store, in no particular order. */
   leases(options?: CallOptions): Promise<bigint[]>;
   /** The granted and the remaining TTL of any lease, in whole seconds. Resolves to undefined if it does not exist. */
@@ -231,18 +225,32 @@ export interface Kv {
    * @returns What `task` returned.
    * @throws `SynodError` `lock_lost` if the lock was lost before `task` ended; otherwise whatever `task` threw.
    */
-  lock<T>(name: string, task: (held: Holding) => T | PromiseLike<T>, options?: LockOptions): Promise<T>;
+  lock<T>(name: string, task: (held: H) => T | PromiseLike<T>, options?: LockOptions): Promise<T>;
   /**
    * Runs `lead` whenever this client is the leader. If the leadership is lost, it waits until `lead` has ended, and
    * campaigns again. It also outlasts outages of the cluster. It ends when `lead` ends while it still leads.
    */
   elect<T>(
     name: string,
-    lead: (held: Holding) => T | PromiseLike<T>,
+    lead: (held: H) => T | PromiseLike<T>,
     options?: Omit<LockOptions, 'timeoutMs' | 'mode' | 'permits'>,
   ): Promise<T>;
   /** The current holder of a lock or leader of an election: its `value`, and its token as `createRevision`. */
   holder(name: string, options?: CallOptions): Promise<Entry | undefined>;
+  /** Ends all watches and leases, fires the signals of locks, waits up to three seconds for their tasks, and disconnects. */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** What `openKv` returns. Later releases may add methods. */
+export interface FullKv extends Kv<Holding> {
+  /** Ends any lease, and deletes its keys. It also resolves if the lease has ended before. */
+  revoke(lease: Lease | bigint, options?: CallOptions): Promise<void>;
+  /**
+   * Puts a key that is deleted when this process ends, for service discovery. It is put again after an outage, and if
+   * somebody deletes it. Resolves after the first put. The signal also ends the registration.
+   */
+  register(key: Key, value: Value, options?: LeaseOptions): Promise<Registration>;
   /** Yields what `holder` resolves to: at once, and whenever the holder or its value changes. It ends as a watch does. */
   observe(name: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<Entry | undefined>;
   /**
@@ -250,13 +258,10 @@ export interface Kv {
    * signals fire, so only `guard` and `token` keep them apart.
    */
   breakLock(name: string, options?: CallOptions): Promise<Entry[]>;
-  /** Ends all watches and leases, fires the signals of locks, waits up to three seconds for their tasks, and disconnects. */
-  close(): Promise<void>;
-  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** A client whose store runs in this process. Closing it stops that server. */
-export interface EmbeddedKv extends Kv {
+export interface EmbeddedKv extends FullKv {
   /** For membership, status and events. */
   readonly replica: Omit<Replica<never, unknown>, 'submit'>;
   /** The `host:port` at which it speaks etcd's protocol, if the option `client` was given. */

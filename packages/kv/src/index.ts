@@ -10,6 +10,7 @@ export type {
   DeleteOptions,
   EmbeddedKv,
   Entry,
+  FullKv,
   Held,
   Holding,
   Key,

@@ -1,5 +1,5 @@
 import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
-import type { EmbeddedKv, Kv } from './api.js';
+import type { EmbeddedKv, FullKv } from './api.js';
 import { KvClient } from './client/kv-client.js';
 import { RemoteBackend } from './client/remote-backend.js';
 import { embeddedOptionNames, remoteOptionNames, type EmbeddedOptions, type RemoteOptions } from './options.js';
@@ -23,8 +23,8 @@ type TlsMayBeOff<O extends { readonly tls?: unknown }> = GivenOptions<O, never>;
  * ```
  */
 export async function openKv(options: TlsMayBeOff<EmbeddedOptions>): Promise<EmbeddedKv>;
-export async function openKv(options: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<Kv>;
-export async function openKv(given: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<Kv> {
+export async function openKv(options: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<FullKv>;
+export async function openKv(given: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<FullKv> {
   const isRemote = (given as Partial<RemoteOptions> | undefined)?.endpoints !== undefined;
   const plain = readOptions(given, isRemote ? remoteOptionNames : embeddedOptionNames, 'tls');
   const options = { ...plain, tls: plain.tls === false ? undefined : plain.tls };

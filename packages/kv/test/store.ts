@@ -1,5 +1,5 @@
 import { afterEach } from '@jest/globals';
-import type { Holding, Kv, LockOptions } from '../src/api.js';
+import type { Holding, FullKv, LockOptions } from '../src/api.js';
 import { startTestKv, type TestKv } from '../src/testing/index.js';
 import { gate } from './cluster.js';
 
@@ -16,7 +16,7 @@ export async function startStore(servers = 3) {
 }
 
 /** Asks for a lock whose task runs until `release`. */
-export function contend(kv: Kv, name: string, options: LockOptions = {}) {
+export function contend(kv: FullKv, name: string, options: LockOptions = {}) {
   const [begun, done] = [gate<Holding>(), gate()];
   const contender = { isHolding: false, begun, release: () => (done.open(), ended) };
   const task = async (held: Holding) => {

@@ -43,8 +43,8 @@ const check = {
   elect: optionCheck('elect', 'signal', 'ttl', 'value'),
 };
 
-/** Implements {@link api.Kv} on any backend. */
-export class KvClient implements api.Kv {
+/** Implements {@link api.FullKv} on any backend. */
+export class KvClient implements api.FullKv {
   readonly #backend: Backend;
   readonly #context: ClientContext;
   readonly #closing = new AbortController();

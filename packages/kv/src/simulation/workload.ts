@@ -1,7 +1,7 @@
 import { invariant, SynodError } from '@synod/kernel';
 import { checkHistory, type Operation } from '@synod/linearizability';
 import type { SimulationControls } from '@synod/simulator';
-import type { Holding, Kv } from '../api.js';
+import type { Holding, FullKv } from '../api.js';
 import { sleep } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
 import type { Change } from '../store/revisions.js';
@@ -10,7 +10,7 @@ import type { KvOperation } from './operations.js';
 import { Truth } from './truth.js';
 
 export interface Client {
-  readonly kv: Kv;
+  readonly kv: FullKv;
   readonly process: ClientProcess;
 }
 

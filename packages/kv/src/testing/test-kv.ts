@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
-import type { Kv } from '../api.js';
+import type { FullKv } from '../api.js';
 import { optionCheck } from '../client/requests.js';
 import { KvNode } from '../node/kv-node.js';
 import { defaults } from '../options.js';
@@ -14,7 +14,7 @@ const warmUpMs = 500;
 const checkOptions = optionCheck('startTestKv', 'servers');
 
 /** A remote client of a {@link TestKv}. Its `close` lets the time pass that it needs. */
-export interface TestClient extends Kv {
+export interface TestClient extends FullKv {
   readonly faults: ClientFaults;
 }
 
