@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { systems } from '../apps/cli/src/verify/simulate/systems.js';
+import { systems } from '../packages/lab/src/simulate/systems.js';
 import { repository } from './shipped.mjs';
 
 const count = Number(process.env.SEEDS ?? 5000);

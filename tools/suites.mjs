@@ -23,7 +23,7 @@ const rules = [
   { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/torture\.)/ },
   { suite: 'processes', path: /^(tools|\w+\/[^/]+)\/e2e\// },
   { suite: 'tooling', path: /^tools\/(boundaries|check-types|mutation|purity)\./ },
-  { suite: 'tooling', path: /^apps\/cli\/src\/(bench|verify\/(nemesis|record))\// },
+  { suite: 'tooling', path: /^packages\/lab\/src\/(bench|nemesis|record)\// },
   { suite: 'test', path: /^/ },
 ];
 

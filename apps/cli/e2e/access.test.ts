@@ -13,7 +13,7 @@ import { startReplica, type ReplicaOptions } from '@synod/replica';
 import { firstReport, TestCa } from '@synod/server/testing';
 import { loadRegisterConfig } from '@synod/tokens';
 import { ServerConnection } from '@synod/transport/client';
-import { StatusBoard } from '../src/cluster/status-board.js';
+import { StatusBoard } from '@synod/lab/internal/cluster';
 import { runMain } from '../test/run-main.js';
 
 const ids = ['S1', 'S2', 'S3'];

@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { BenchReport } from '../src/bench/bench-report.js';
+import type { BenchReport } from '@synod/lab/internal/bench';
 import { exitCodes } from '../src/exit-codes.js';
 import { runMain } from '../test/run-main.js';
 

@@ -5,11 +5,10 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { freeAddresses } from '@synod/cluster';
 import { readHistory } from '@synod/linearizability';
 import { loadRegisterConfig } from '@synod/tokens';
-import type { Judgement } from '../src/verify/check/judgement.js';
+import { LocalRegisters, type RecordingSummary } from '@synod/lab';
+import type { Judgement } from '@synod/lab/internal/check';
 import { exitCodes } from '../src/exit-codes.js';
-import { LocalRegisters } from '../src/cluster/local-cluster/local-registers.js';
 import { main } from '../src/main.js';
-import type { RecordingSummary } from '../src/verify/record/summary.js';
 import { captureOutput } from '../test/captured-output.js';
 import { Workbench } from '../test/workbench.js';
 

@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { temporaryCluster, type TemporaryCluster } from '../src/cluster/local-cluster/temporary-cluster.js';
+import { temporaryCluster, type TemporaryCluster } from '@synod/lab/internal/cluster';
 import { RemoteLedger } from '../src/cluster/remote-cluster/remote-ledger.js';
 
 let temporary: TemporaryCluster;

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { readSchedule } from '@synod/simulator';
+import type { SimulationReport } from '@synod/lab/internal/simulate';
 import { exitCodes } from '../src/exit-codes.js';
-import type { SimulationReport } from '../src/verify/simulate/simulation-report.js';
 import { runMain } from '../test/run-main.js';
 
 const before = process.cwd();

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { failpointNames as ledgerFailpoints } from '@synod/paxos-server';
 import { failpointNames as registerFailpoints } from '@synod/register-server';
+import { faultClasses, faultClassNames, type FaultClass } from '@synod/lab';
+import type { TortureReport } from '@synod/lab/internal/torture';
 import { exitCodes } from '../src/exit-codes.js';
 import { main } from '../src/main.js';
-import { faultClasses, faultClassNames, type FaultClass } from '../src/verify/nemesis/fault.js';
 import { captureOutput } from '../test/captured-output.js';
 import { Workbench } from '../test/workbench.js';
-import type { TortureReport } from '../src/verify/torture/report.js';
 
 /** `SECONDS=600 SEED=7 npm run soak`. */
 const isSoak = process.env['npm_lifecycle_event'] === 'soak';

@@ -3,6 +3,5 @@
  *
  * @packageDocumentation
  */
-export { figuresOf } from './bench/bench-report.js';
-export { measure, onStage } from './bench/run-bench.js';
+export { figuresOf, measure, onStage } from '@synod/lab/internal/bench';
 export { planOfArguments } from './commands/bench-options.js';

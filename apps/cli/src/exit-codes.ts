@@ -1,5 +1,5 @@
 import type { SynodError } from '@synod/kernel';
-import type { Judgement } from './verify/check/judgement.js';
+import type { Judgement } from '@synod/lab/internal/check';
 import type { Failure } from './failure.js';
 
 /** What the process of `synod` ends with. Its meanings stand here, and nowhere else in the code. */

@@ -4,12 +4,46 @@
  *
  * @packageDocumentation
  */
-export { LedgerCluster, type InitialBalance, type KnownLedger } from './cluster/ledger-cluster.js';
-export { LedgerView, type ServerState } from './cluster/ledger-view.js';
-export { RegisterCluster, type KnownRegisters } from './cluster/register-cluster.js';
-export { LocalCluster, type LocalClusterOptions } from './cluster/local-cluster/local-cluster.js';
-export { LocalRegisters, type LocalRegistersOptions } from './cluster/local-cluster/local-registers.js';
-export { LocalServers, type Ending, type LocalServersOptions } from './cluster/local-cluster/local-servers.js';
+export {
+  dumpLedger,
+  faultClasses,
+  faultClassNames,
+  faultKinds,
+  FaultyServers,
+  LedgerCluster,
+  LedgerView,
+  LocalCluster,
+  LocalRegisters,
+  LocalServers,
+  Nemesis,
+  record,
+  Recorder,
+  RegisterCluster,
+  summarise,
+  Workload,
+  type Breakable,
+  type Ending,
+  type Fault,
+  type FaultClass,
+  type FaultEvent,
+  type FaultKind,
+  type FaultyServersOptions,
+  type InitialBalance,
+  type KnownLedger,
+  type KnownRegisters,
+  type LedgerDump,
+  type LocalClusterOptions,
+  type LocalMachines,
+  type LocalRegistersOptions,
+  type LocalServersOptions,
+  type NemesisOptions,
+  type Outcomes,
+  type RecordingOptions,
+  type RecordingSummary,
+  type ServerState,
+  type Subject,
+  type WorkloadOptions,
+} from '@synod/lab';
 export { main } from './main.js';
 export type { Argument, Command, CommandOptions } from './shell/menu/command.js';
 export { commands } from './shell/menu/commands.js';
@@ -22,21 +56,5 @@ export { parseLine, type ParsedLine } from './shell/menu/parse.js';
 export { RegisterOperator, type RegisterOperatorOptions } from './shell/menu/register-operator.js';
 export type { Processes, ServerCommands, ServerForecast } from './shell/menu/server-commands.js';
 export type { BegunSet, Fate, FateRow, PlayedTransfer, PlayObserver } from './shell/play/fates.js';
-export { dumpLedger, type LedgerDump } from './shell/play/ledger-dump.js';
 export { Player, type PlayerOptions } from './shell/play/player.js';
 export type { RunResult, SetResult } from './shell/play/run-result.js';
-export {
-  faultClasses,
-  faultClassNames,
-  faultKinds,
-  type Fault,
-  type FaultClass,
-  type FaultKind,
-} from './verify/nemesis/fault.js';
-export { FaultyServers, type FaultyServersOptions } from './verify/nemesis/faulty-servers.js';
-export type { LocalMachines } from './verify/nemesis/local-machines.js';
-export { Nemesis, type Breakable, type FaultEvent, type NemesisOptions } from './verify/nemesis/nemesis.js';
-export { record, type RecordingOptions } from './verify/record/recording.js';
-export { Recorder } from './verify/record/recorder.js';
-export { summarise, type Outcomes, type RecordingSummary } from './verify/record/summary.js';
-export { Workload, type Subject, type WorkloadOptions } from './verify/record/workload.js';

@@ -1,7 +1,7 @@
 import type { LedgerClient } from '@synod/client';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { AdminConnection } from '@synod/transport/client';
-import { LedgerCluster, type InitialBalance } from '../src/cluster/ledger-cluster.js';
+import { LedgerCluster, type InitialBalance } from '@synod/lab';
 
 /** A ledger of S1 to S3, each the home of an account of its name, on servers that are not there. */
 export class StandInLedger extends LedgerCluster {

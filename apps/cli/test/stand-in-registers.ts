@@ -1,6 +1,6 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { ServerConnection } from '@synod/transport/client';
-import { RegisterCluster } from '../src/cluster/register-cluster.js';
+import { RegisterCluster } from '@synod/lab';
 
 /** Token 101 on R1, which writes it, and R2, on servers that are not there. */
 export class StandInRegisters extends RegisterCluster {

@@ -2,9 +2,8 @@ import type { NodeId, PerformanceReport } from '@synod/kernel';
 import type { Cell } from '@synod/register';
 import { tokenKey } from '@synod/tokens';
 import type { RegisterReport, SilenceReport } from '@synod/transport/client';
-import type { ServerState } from './ledger-view.js';
-import { naming, outOfReach } from './out-of-reach.js';
-import type { RegisterCluster } from './register-cluster.js';
+import type { RegisterCluster, ServerState } from '@synod/lab';
+import { naming, outOfReach } from '@synod/lab/internal/cluster';
 
 /** How long a server may take to tell what it holds. */
 const waitLimitMs = 2000;

@@ -11,7 +11,7 @@ import {
   type BenchSystem,
   type LedgerLoad,
   type WriterChoice,
-} from '../bench/plan.js';
+} from '@synod/lab/internal/bench-plan';
 import { share, wholeNumberFrom } from './arguments.js';
 import { addressesIn } from './target-options.js';
 

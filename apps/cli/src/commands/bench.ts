@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { BenchReport } from '../bench/bench-report.js';
-import type { BenchSystem } from '../bench/plan.js';
+import type { BenchReport } from '@synod/lab/internal/bench';
+import type { BenchSystem } from '@synod/lab/internal/bench-plan';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { untilSignal } from '../signals.js';
 import { writeErr, writeFound } from './write-out.js';
@@ -16,8 +16,8 @@ export function addBench(program: Command, end: (code: ExitCode) => void): void 
 async function bench(system: BenchSystem, choices: BenchChoices): Promise<ExitCode> {
   const plan = planOf(system, choices);
   // What it takes is of no use to any other command.
-  const { runBench } = await import('../bench/run-bench.js');
-  const { renderReport } = await import('../bench/render-report.js');
+  const { runBench } = await import('@synod/lab/internal/bench');
+  const { renderReport } = await import('@synod/lab/internal/bench');
   const command = ['synod', ...process.argv.slice(2)].join(' ');
   const tell = (line: string) => writeErr(`${line}\n`);
   const report = await runBench({ plan, command, interrupted: untilSignal(), tell });

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import type { Judgement } from '../verify/check/judgement.js';
+import type { Judgement } from '@synod/lab/internal/check';
 import { exitCodes } from '../exit-codes.js';
 import { main } from '../main.js';
 import { captureOutput, type CapturedOutput } from '../../test/captured-output.js';

@@ -1,7 +1,6 @@
 import type { Value } from '@synod/linearizability';
 import { InvalidArgumentError, type Command } from 'commander';
-import { judge } from '../verify/check/judge.js';
-import { renderJudgement } from '../verify/check/render-judgement.js';
+import { judge, renderJudgement } from '@synod/lab/internal/check';
 import { exitCodeOfJudgement, exitCodes, type ExitCode } from '../exit-codes.js';
 import { writeFound } from './write-out.js';
 import { wholeNumber } from './arguments.js';
@@ -72,7 +71,7 @@ async function checkHistory(
 
 async function checkDump(dump: string, { json }: CheckChoices): Promise<ExitCode> {
   // Histories need none of its schema, which takes longer to load than most of them to check.
-  const { judgeDump, renderDumpJudgement } = await import('../verify/check/judge-dump.js');
+  const { judgeDump, renderDumpJudgement } = await import('@synod/lab/internal/audit');
   const judgement = await judgeDump(dump);
   await writeFound(judgement, { json, render: renderDumpJudgement });
   return judgement.verdict === 'sound' ? exitCodes.done : exitCodes.failed;

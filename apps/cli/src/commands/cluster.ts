@@ -1,12 +1,12 @@
 import { Option, type Command } from 'commander';
 import { addressPattern, quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
+import { replaceServer } from '@synod/lab/internal/cluster';
 import { renderAdded, renderMembers } from './answers/member-answers.js';
 import { renderReplaced } from './answers/replace-answer.js';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
 import { addServer, removeServer } from '../cluster/change-members.js';
 import { listMembers } from '../cluster/list-members.js';
-import { replaceServer } from '../cluster/replace-server.js';
 import { writeFound } from './write-out.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';

@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { quote } from '@synod/cluster/vocabulary';
-import { faultClassNames, type FaultClass } from '../verify/nemesis/fault.js';
+import { faultClassNames, type FaultClass } from '@synod/lab';
 import { share, wholeNumber, wholeNumberFrom } from './arguments.js';
 import { addressesIn } from './target-options.js';
 

@@ -3,12 +3,12 @@ import { quote } from '@synod/cluster/vocabulary';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { readTextFile } from '@synod/kernel/text';
 import { readSchedule, Tape, type Schedule } from '@synod/simulator';
+import { systemNamed } from '@synod/lab/internal/simulate';
+import { inFile } from '@synod/lab/internal/text';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { isStandardOutput, saveFile } from '../files/output-file.js';
-import { inFile } from './in-file.js';
-import { stepThrough } from '../verify/simulate/step-through.js';
-import { systemNamed } from '../verify/simulate/systems.js';
-import { timelineOf } from '../verify/simulate/timeline-of.js';
+import { stepThrough } from '../shell/replay/step-through.js';
+import { timelineOf } from '../shell/replay/timeline-of.js';
 import { writeErr, writeOut } from './write-out.js';
 
 interface ReplayChoices {

@@ -2,8 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { defaultCluster, freeAddresses, loadCluster, maxServers, type Cluster } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
-import { homesIn } from '../cluster/local-cluster/homes-in.js';
-import { refuseTaken } from '../cluster/local-cluster/refuse-taken.js';
+import { homesIn, refuseTaken } from '@synod/lab/internal/cluster';
 import { exampleFor, readTransactions, type Transactions } from './transaction-source.js';
 
 /** What is said of the cluster that `synod up` and `synod run` start. */

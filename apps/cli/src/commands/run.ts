@@ -2,21 +2,20 @@ import type { Command } from 'commander';
 import { toJson } from '@synod/client';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { emptied, ensureWritable, openWritable } from '@synod/server/writable';
-import { LedgerView } from '../cluster/ledger-view.js';
+import { dumpLedger, LedgerView } from '@synod/lab';
+import { startLedger, type Place } from '@synod/lab/internal/cluster';
 import { isStandardOutput, withOutputFile } from '../files/output-file.js';
 import { Interpreter } from '../shell/menu/interpreter.js';
 import { LedgerOperator } from '../shell/menu/ledger-operator.js';
 import { Menu } from '../shell/menu/menu.js';
 import { Operator } from '../shell/menu/operator.js';
-import { dumpLedger } from '../shell/play/ledger-dump.js';
 import { narrator } from '../shell/play/narrator.js';
 import { Player } from '../shell/play/player.js';
 import type { SetResult } from '../shell/play/run-result.js';
 import { setUp } from './run-setup.js';
 import { Screen } from '../shell/screen.js';
-import { startLedger } from '../cluster/start-servers.js';
 import { notesOn } from './transaction-source.js';
-import { withServers, type Place } from './with-servers.js';
+import { withServers } from './with-servers.js';
 import { withPlayOptions, type PlayChoices } from './play-options.js';
 
 interface RunChoices extends PlayChoices {

@@ -5,8 +5,8 @@ import { PassThrough } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { afterAll, expect, test } from '@jest/globals';
 import { loadCluster } from '@synod/cluster';
-import { judge } from '../verify/check/judge.js';
-import { readDump } from '../verify/check/read-dump.js';
+import { readDump } from '@synod/lab/internal/audit';
+import { judge } from '@synod/lab/internal/check';
 import { readTransactions } from './transaction-source.js';
 import { pipedText } from './up.js';
 

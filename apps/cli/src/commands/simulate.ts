@@ -3,12 +3,19 @@ import { Argument, InvalidArgumentError, Option, type Command } from 'commander'
 import { quote } from '@synod/cluster/vocabulary';
 import { faultKinds, missing, writeSchedule, type Coverage, type FaultKind, type PlanOptions } from '@synod/simulator';
 import { openWritable } from '@synod/server/writable';
+import {
+  grouped,
+  renderSimulation,
+  simulateSeeds,
+  systemNamed,
+  systems,
+  type SeedRange,
+  type SeedsResult,
+  type SimulationReport,
+} from '@synod/lab/internal/simulate';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { isStandardOutput, withOutputFile } from '../files/output-file.js';
 import { untilSignal } from '../signals.js';
-import { simulateSeeds, type SeedRange, type SeedsResult } from '../verify/simulate/seed-pool.js';
-import { grouped, renderSimulation, type SimulationReport } from '../verify/simulate/simulation-report.js';
-import { systemNamed, systems } from '../verify/simulate/systems.js';
 import { writeFound } from './write-out.js';
 import { milliseconds, wholeNumber } from './arguments.js';
 

@@ -23,7 +23,7 @@ export function addTlsFlags(command: Command): void {
       const isRemote = !isLocal || command.getOptionValue('connect') !== undefined;
       const isCaGiven = command.getOptionValueSource('ca') === 'cli';
       const ca = (isRemote && !isCaGiven ? await caIn(text('config')) : undefined) ?? text('ca');
-      const { useTls } = await import('../tls/client-tls.js');
+      const { useTls } = await import('@synod/lab/internal/tls');
       useTls({ ca, cert: text('cert'), key: text(key.attributeName()) }, isRemote);
     });
 }

@@ -1,16 +1,20 @@
 import { randomInt } from 'node:crypto';
 import { Argument, Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
+import { faultClassNames, type FaultClass } from '@synod/lab';
+import {
+  renderReport,
+  replicaFaultClasses,
+  tortureKv,
+  tortureLedger,
+  tortureRegisters,
+  tortureReplica,
+  type ReplicaFaultClass,
+  type TortureVerdict,
+} from '@synod/lab/internal/torture';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
 import { isStandardOutput, withOutputFile } from '../files/output-file.js';
-import { faultClassNames, type FaultClass } from '../verify/nemesis/fault.js';
 import { untilSignal } from '../signals.js';
-import { tortureKv } from '../verify/torture/kv/kv-torture.js';
-import { tortureLedger } from '../verify/torture/ledger-torture.js';
-import { tortureRegisters } from '../verify/torture/register-torture.js';
-import { renderReport } from '../verify/torture/render-report.js';
-import { tortureReplica } from '../verify/torture/replica/replica-torture.js';
-import { replicaFaultClasses, type ReplicaFaultClass, type TortureVerdict } from '../verify/torture/report.js';
 import { writeErr, writeFound } from './write-out.js';
 import { wholeNumber, wholeNumberFrom } from './arguments.js';
 import { namesIn } from './record-options.js';

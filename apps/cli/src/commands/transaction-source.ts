@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { readTextFile } from '@synod/kernel/text';
 import { readTransactionFile, type TransactionFile, type TransactionFileOptions } from '@synod/ledger/file';
-import { inFile } from './in-file.js';
+import { inFile } from '@synod/lab/internal/text';
 
 const needed = 'a transaction file (CSV)';
 

@@ -5,7 +5,7 @@ import { defaultCluster, freeAddresses, loadCluster, maxServers, type Cluster } 
 import { escapeLine, SynodError } from '@synod/kernel';
 import { ensureWritable } from '@synod/server/writable';
 import { isTerminal } from '@synod/tui';
-import { startKv, type LocalKv } from '../cluster/local-cluster/local-kv.js';
+import { startKv, type LocalKv } from '@synod/lab/internal/cluster';
 import { count } from '../shell/menu/count.js';
 import { Screen } from '../shell/screen.js';
 import { showKv } from '../shell/terminal/show-kv.js';

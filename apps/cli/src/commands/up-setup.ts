@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { loadRegisterConfig } from '@synod/tokens';
+import type { RegisterSetup } from '@synod/lab/internal/cluster';
 import { setUp, type Setup } from './run-setup.js';
-import type { RegisterSetup } from '../cluster/start-servers.js';
 import { notesOn } from './transaction-source.js';
 import type { PlayChoices } from './play-options.js';
 import { count } from '../shell/menu/count.js';

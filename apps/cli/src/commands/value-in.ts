@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { SynodError } from '@synod/kernel';
-import { inFile } from './in-file.js';
+import { inFile } from '@synod/lab/internal/text';
 
 /** As register_service.proto says. */
 const maxBytes = 1024 * 1024;

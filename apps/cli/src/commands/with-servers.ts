@@ -2,17 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SynodError } from '@synod/kernel';
+import type { Place } from '@synod/lab/internal/cluster';
 import { tellLauncher } from '../shell/launch/launched.js';
 import type { Screen } from '../shell/screen.js';
 import { untilSignal } from '../signals.js';
-
-/** Where servers are started. */
-export interface Place {
-  /** Holds their data. */
-  readonly directory: string;
-  /** Gives up whatever is done there when it rejects. */
-  readonly interrupted: Promise<never>;
-}
 
 export interface WithServersOptions {
   /** A folder that is there, for the data; undefined: none that outlives the run. */

@@ -1,7 +1,7 @@
 import { fstatSync } from 'node:fs';
 import { SynodError } from '@synod/kernel';
+import type { Started } from '@synod/lab/internal/cluster';
 import type { Screen } from './screen.js';
-import type { Started } from '../cluster/start-servers.js';
 
 /**
  * Whether the input is `/dev/null`, as a service or a script's `&` has it: nobody will ever type. `nohup` leaves one

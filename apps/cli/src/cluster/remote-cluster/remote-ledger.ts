@@ -1,7 +1,7 @@
 import { connect } from '@synod/client';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { AdminConnection } from '@synod/transport/client';
-import { LedgerCluster, type InitialBalance, type KnownLedger } from '../ledger-cluster.js';
+import { LedgerCluster, type InitialBalance, type KnownLedger } from '@synod/lab';
 import type { FoundCluster } from './find-clusters.js';
 import { followAll, RemoteServers } from './remote-servers.js';
 

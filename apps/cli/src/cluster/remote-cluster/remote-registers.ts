@@ -1,7 +1,7 @@
 import { connect } from '@synod/client';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { RegisterLayout, RegisterReport, ServerConnection } from '@synod/transport/client';
-import { RegisterCluster, type KnownRegisters } from '../register-cluster.js';
+import { RegisterCluster, type KnownRegisters } from '@synod/lab';
 import type { FoundCluster } from './find-clusters.js';
 import { followAll, RemoteServers } from './remote-servers.js';
 

@@ -1,7 +1,7 @@
 import type { SynodClient } from '@synod/client';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { ServerConnection } from '@synod/transport/client';
-import type { StatusBoard } from '../status-board.js';
+import type { StatusBoard } from '@synod/lab/internal/cluster';
 
 /** How long servers may take to show themselves before it is taken that they are down. */
 const timeoutMs = 2000;

@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { ReplicaOverview, ReplicaRow } from '@synod/tui';
-import { table } from '../../shell/menu/table.js';
+import { table } from '@synod/lab/internal/text';
 
 /** The result of `synod cluster list`, as `--json` prints it. */
 export type MemberList = ReplicaOverview | { readonly cluster: string; readonly members: readonly FixedMember[] };

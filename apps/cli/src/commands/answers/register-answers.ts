@@ -1,5 +1,5 @@
 import type { RegisterValue, Tag } from '@synod/client';
-import { quoted, shownName, shownTag } from './one-line.js';
+import { quoted, shownName, shownTag } from '@synod/lab/internal/text';
 
 /* What is found about registers: as it is printed with `--json` (docs/reference/formats.md), and as lines for people. */
 

@@ -1,17 +1,4 @@
-import type { Replaced } from '@synod/transport/client';
-
-/** Who took a server's place; as it is printed with `--json` (docs/reference/formats.md). */
-export interface ReplaceAnswer {
-  readonly server: string;
-  /** `host:port` of the new server. */
-  readonly address: string;
-  /** The identity of its disk: 16 hexadecimal digits. */
-  readonly disk: string;
-  /** What says so. */
-  readonly by: Replaced;
-  /** The new server takes part already. */
-  readonly takesPart: boolean;
-}
+import type { ReplaceAnswer } from '@synod/lab/internal/cluster';
 
 /** `hasLedger`: the cluster serves one. Any other replicated log answers what a majority holds already. */
 export function renderReplaced({ server, address, disk, by, takesPart }: ReplaceAnswer, hasLedger: boolean): string[] {

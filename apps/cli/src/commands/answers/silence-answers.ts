@@ -1,4 +1,4 @@
-import { shownName } from './one-line.js';
+import { shownName } from '@synod/lab/internal/text';
 
 /** What a server keeps to itself; as it is printed with `--json` (docs/reference/formats.md). At most one of `token` and `key`. */
 export interface SubjectAnswer {

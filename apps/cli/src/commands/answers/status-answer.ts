@@ -1,6 +1,6 @@
 import { escapeLine, type NodeId } from '@synod/kernel';
 import type { NodeStatus } from '@synod/transport/client';
-import { table } from '../../shell/menu/table.js';
+import { table } from '@synod/lab/internal/text';
 
 /** The result of `synod status`, as `--json` prints it. */
 export interface ClusterStatus {

@@ -1,6 +1,5 @@
 import type { Domain, Hashed, Tag, Token } from '@synod/client';
-import { table } from '../../shell/menu/table.js';
-import { shownName, shownTag, quoted } from './one-line.js';
+import { table, shownName, shownTag, quoted } from '@synod/lab/internal/text';
 
 /* What is found about tokens: as it is printed with `--json` (docs/reference/formats.md), and as lines for people. */
 

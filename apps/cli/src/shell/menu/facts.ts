@@ -2,8 +2,8 @@ import type { Tag, Token } from '@synod/client';
 import type { NodeId, PerformanceReport } from '@synod/kernel';
 import type { AccountId, HeightRange, LedgerBlock, LoggedTransfer, Transfer } from '@synod/ledger';
 import type { SilenceReport } from '@synod/transport/client';
+import type { ServerState } from '@synod/lab';
 import type { ChangeAnswer, TokenAnswer } from '../../commands/answers/token-answers.js';
-import type { ServerState } from '../../cluster/ledger-view.js';
 import type { FateRow } from '../play/fates.js';
 import type { SetResult } from '../play/run-result.js';
 

@@ -1,6 +1,6 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { AccountId } from '@synod/ledger';
-import type { LedgerCluster } from '../../cluster/ledger-cluster.js';
+import type { LedgerCluster } from '@synod/lab';
 import type { Player } from '../play/player.js';
 import type { OneAtATime } from './one-at-a-time.js';
 import { doesNotAnswer, hasCrashed, startedElsewhere } from './said.js';

@@ -1,9 +1,8 @@
 import type { NodeId } from '@synod/kernel';
 import type { AccountId, LedgerBlock } from '@synod/ledger';
 import type { TransactionSet } from '@synod/ledger/file';
-import type { LedgerCluster } from '../../cluster/ledger-cluster.js';
-import { LedgerView } from '../../cluster/ledger-view.js';
-import { missingBlocks } from '../../cluster/missing-blocks.js';
+import { LedgerView, type LedgerCluster } from '@synod/lab';
+import { missingBlocks } from '@synod/lab/internal/cluster';
 import { fateRow, type FateRow } from '../play/fates.js';
 import type { Player } from '../play/player.js';
 import { Settlement } from '../play/settlement.js';

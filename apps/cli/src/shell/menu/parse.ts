@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { shownName } from '../../commands/answers/one-line.js';
+import { shownName } from '@synod/lab/internal/text';
 import { usage, type Argument, type Command, type CommandOptions } from './command.js';
 import { commands } from './commands.js';
 import { choicesFor, find, runs, type ArgumentKind, type KnownNames, type System } from './known-names.js';

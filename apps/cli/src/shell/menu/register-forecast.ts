@@ -1,8 +1,8 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { Domain } from '@synod/tokens/vocabulary';
-import { shownName } from '../../commands/answers/one-line.js';
+import type { RegisterCluster } from '@synod/lab';
+import { shownName } from '@synod/lab/internal/text';
 import type { TokenLayout } from '@synod/transport/client';
-import type { RegisterCluster } from '../../cluster/register-cluster.js';
 import { doesNotAnswer, hasCrashed, refusesFaults, startedElsewhere } from './said.js';
 import type { ServerForecast } from './server-commands.js';
 import { count } from './count.js';

@@ -1,10 +1,10 @@
 import type { TokenHandle } from '@synod/client';
 import type { NodeId } from '@synod/kernel';
 import type { Domain } from '@synod/tokens/vocabulary';
-import { shownName } from '../../commands/answers/one-line.js';
+import type { RegisterCluster } from '@synod/lab';
+import { shownName } from '@synod/lab/internal/text';
 import { tokenAnswer } from '../../commands/answers/token-answers.js';
 import type { RegisterReport } from '@synod/transport/client';
-import type { RegisterCluster } from '../../cluster/register-cluster.js';
 import { RegisterView } from '../../cluster/register-view.js';
 import { askServers } from './ask-servers.js';
 import type { Facts, PerformanceFacts } from './facts.js';

@@ -1,10 +1,9 @@
 import { quorumSize } from '@synod/kernel';
 import type { SilenceReport } from '@synod/transport/client';
-import { shownName, shownTag } from '../../commands/answers/one-line.js';
+import { table, shownName, shownTag } from '@synod/lab/internal/text';
 import { renderContent } from '../../commands/answers/token-answers.js';
 import type { HeldToken, ReplicaFacts, TokenFacts } from './facts.js';
 import { mark } from './mark.js';
-import { table } from './table.js';
 
 /** Tokens with their replicas, one below the other, so that agreement can be seen. */
 export function renderTokens(tokens: readonly TokenFacts[]): string[] {

@@ -1,12 +1,11 @@
 import { showTransfer, type LedgerBlock } from '@synod/ledger';
 import { showBallot } from '@synod/paxos';
-import { shownName } from '../../commands/answers/one-line.js';
+import { table, shownName } from '@synod/lab/internal/text';
 import { renderCreated, renderDropped, renderToken } from '../../commands/answers/token-answers.js';
 import type { FateRow } from '../play/fates.js';
 import type { BlockFacts, Facts, LogFacts, PerformanceFacts, SetFacts } from './facts.js';
 import { mark } from './mark.js';
 import { renderTokens } from './render-tokens.js';
-import { table } from './table.js';
 import { count } from './count.js';
 
 /** Facts as lines of text. `shortId` makes ids of the file of those on the wire. */

@@ -2,7 +2,7 @@ import type { NodeId } from '@synod/kernel';
 import { compareTimestamps, type Cell } from '@synod/register';
 import { decodeToken, tokenKey } from '@synod/tokens';
 import type { TokenLayout } from '@synod/transport/client';
-import type { ServerState } from '../../cluster/ledger-view.js';
+import type { ServerState } from '@synod/lab';
 import type { RegisterLook } from '../../cluster/register-view.js';
 import type { HeldToken, ReplicaFacts, TokenFacts } from './facts.js';
 

@@ -1,9 +1,9 @@
 import type { NodeId, SynodError } from '@synod/kernel';
+import type { Fate } from '@synod/lab/internal/cluster';
 import { showTransfer } from '@synod/ledger';
 import type { FileTransfer } from '@synod/ledger/file';
 
-/** What became of a transfer of the file. */
-export type Fate = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
+export { isExecuted, type Fate } from '@synod/lab/internal/cluster';
 
 /** A transfer and its fate so far. */
 export interface PlayedTransfer {
@@ -48,10 +48,6 @@ export interface PlayObserver {
   leftQueue?(played: PlayedTransfer, isOfThisSet: boolean): void;
   /** All that there was to report of it. `stopped`: why it was not played to its end; then it is the next one again. */
   setEnded?(stopped?: Error): void;
-}
-
-export function isExecuted(fate: Fate): boolean {
-  return fate === 'local' || fate === 'consensus';
 }
 
 /** Why a refused request counts as a rejected transfer: the server says it can never be executed as written. */

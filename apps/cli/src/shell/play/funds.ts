@@ -1,6 +1,6 @@
 import type { LedgerClient } from '@synod/client';
 import type { AccountId, Transfer } from '@synod/ledger';
-import { waitLimitMs } from '../../cluster/ledger-cluster.js';
+import { waitLimitMs } from '@synod/lab/internal/cluster';
 
 /**
  * What surely happens to a transfer without any round, so that it need not be waited for before the next one is sent.

@@ -1,8 +1,9 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { AccountId, ShortPolicy, Transfer } from '@synod/ledger';
 import type { FileTransfer, TransactionSet } from '@synod/ledger/file';
-import { waitLimitMs, type LedgerCluster } from '../../cluster/ledger-cluster.js';
-import { settleAll } from '../../settle-all.js';
+import type { LedgerCluster } from '@synod/lab';
+import { waitLimitMs } from '@synod/lab/internal/cluster';
+import { settleAll } from '@synod/lab/internal/record';
 import { isRefusal, type PlayedTransfer, type PlayObserver } from './fates.js';
 import { Funds } from './funds.js';
 

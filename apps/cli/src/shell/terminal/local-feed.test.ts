@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import type { Input, News } from '@synod/tui';
-import type { Ending } from '../../cluster/local-cluster/local-servers.js';
+import type { Ending } from '@synod/lab';
 import type { PlayedTransfer } from '../play/fates.js';
 import { LocalFeed } from './local-feed.js';
 

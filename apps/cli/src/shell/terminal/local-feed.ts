@@ -1,5 +1,5 @@
 import type { Feed, Input, News } from '@synod/tui';
-import type { Ending } from '../../cluster/local-cluster/local-servers.js';
+import type { Ending } from '@synod/lab';
 import { fateRow, type BegunSet, type FateRow, type PlayedTransfer, type PlayObserver } from '../play/fates.js';
 
 /** Where processes end. */

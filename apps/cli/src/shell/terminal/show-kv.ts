@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { runKvTui, type KvOverview, type ReplicaUpdate } from '@synod/tui';
+import type { LocalKv } from '@synod/lab/internal/cluster';
 import { KeyMirror } from '../../cluster/key-mirror.js';
-import type { LocalKv } from '../../cluster/local-cluster/local-kv.js';
 import { RemoteReplicas } from '../../cluster/remote-cluster/remote-replicas.js';
 import { renderChanges } from '../../commands/answers/member-answers.js';
 import { tellLauncher } from '../launch/launched.js';

@@ -1,0 +1,2 @@
+// The released entry point `@synod/cli/bench-worker`.
+import '@synod/lab/bench-worker';

@@ -1,0 +1,2 @@
+// The released entry point `@synod/cli/lock-holder`.
+import '@synod/lab/lock-holder';

@@ -1,0 +1,2 @@
+// The released entry point `@synod/cli/replica-host`.
+import '@synod/lab/replica-host';

@@ -1,0 +1,163 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SynodError, type ErrorCode } from '@synod/kernel';
+import { ServerConnection, type NodeDescription, type Replaced } from '@synod/transport/client';
+import { areOfOtherHistories } from './other-history.js';
+
+/** Who took a server's place; as it is printed with `--json` (docs/reference/formats.md). */
+export interface ReplaceAnswer {
+  readonly server: string;
+  /** `host:port` of the new server. */
+  readonly address: string;
+  /** The identity of its disk: 16 hexadecimal digits. */
+  readonly disk: string;
+  /** What says so. */
+  readonly by: Replaced;
+  /** The new server takes part already. */
+  readonly takesPart: boolean;
+}
+
+/** Between two rounds of asking. */
+const pauseMs = 500;
+/** A server that does not say who it is in this time is not there. */
+const waitLimitMs = 2_000;
+
+export interface ReplaceOrder {
+  readonly server: string;
+  /** `host:port` of the server that takes its place. */
+  readonly address: string;
+  /** Whom to ask, `host:port` each; by default all that the new one is configured with. */
+  readonly ask: readonly string[] | undefined;
+  readonly timeoutMs: number;
+}
+
+export interface ReplaceOutcome {
+  readonly answer: ReplaceAnswer;
+  /** The cluster serves a ledger, which answers transfers before a block holds them. */
+  readonly hasLedger: boolean;
+}
+
+/**
+ * Asks the new server for its disk, then one live server after the other to give it the place, and waits until it takes
+ * part. Rejects with `SynodError`: what can not be, at once; `no_quorum`, indefinite, if no majority was found in time.
+ */
+export async function replaceServer({ server, address, ask, timeoutMs }: ReplaceOrder): Promise<ReplaceOutcome> {
+  const end = performance.now() + timeoutMs;
+  const left = (): number => Math.max(1, end - performance.now());
+  const next = await describe(address, left());
+  const status = await statusOf(address);
+  refuseOther(next, server, address, status.founding !== undefined);
+  const others = next.servers.filter((other) => other.id !== server && other.address !== address);
+  const asked = ask ?? others.map((other) => other.address);
+  if (asked.length === 0) {
+    throw new SynodError('invalid_argument', `${address}: ${server} knows no other server; name one with --connect`);
+  }
+  const statuses = status.founding === undefined ? [] : await Promise.all(asked.map(statusOf));
+  const stranger = asked.find((_, i) => areOfOtherHistories(status, statuses[i] ?? {}));
+  if (stranger !== undefined) {
+    const advice = 'Mount the data directory that it had in that cluster, or start a replacement on a new one';
+    throw new SynodError(
+      'invalid_argument',
+      `${address}: ${server} belongs to another history than ${stranger}. ${advice}`,
+    );
+  }
+  if (next.waits) await refuseAlive(next, address, asked);
+  const by = await untilReplaced(asked, { server, disk: next.disk, address }, left);
+  const takesPart = await untilTakesPart(address, left);
+  const hasLedger = next.services.includes('synod.ledger.v1.LedgerService');
+  return { answer: { server, address, disk: next.disk, by, takesPart }, hasLedger };
+}
+
+function describe(address: string, timeoutMs: number): Promise<NodeDescription> {
+  return within(address, ({ node }) => node.describe({ timeoutMs }));
+}
+
+/** Empty if the server does not answer, or is of a release that reports no status. */
+function statusOf(address: string): Promise<{ readonly founding?: string | undefined }> {
+  return within(address, ({ node }) => node.status({ timeoutMs: waitLimitMs })).catch(() => ({}));
+}
+
+function refuseOther(next: NodeDescription, server: string, address: string, hasHistory: boolean): void {
+  const { server: id, servers, disk, cluster, waits, since } = next;
+  const wrong = (what: string) => new SynodError('invalid_argument', `${address}: ${what}`);
+  const names = servers.map((one) => one.id);
+  if (!names.includes(server))
+    throw wrong(`cluster ${cluster} has no server ${server}; expected one of ${names.join(', ')}`);
+  if (id !== server) throw wrong(`is ${id} of cluster ${cluster}, not ${server}: start the new server as ${server}`);
+  if (disk === '') throw wrong(`servers of this kind cannot be replaced`);
+  const isReplica = next.services.includes('synod.replica.v1.ReplicaService');
+  // A replica's founder may have moved with its disk.
+  if (waits || since > 0 || (isReplica && hasHistory)) return;
+  const option = isReplica ? '`replacement: true`' : '--replacement';
+  throw wrong(`${id} was not started as a replacement; start it on an empty data directory, with ${option}`);
+}
+
+/** Whoever still runs would be ended, and what it answers until then lost. One that nobody can reach is taken for gone. */
+async function refuseAlive(
+  { cluster, server, servers, disk }: NodeDescription,
+  address: string,
+  asked: readonly string[],
+) {
+  const told = await Promise.allSettled(asked.map((other) => describe(other, waitLimitMs)));
+  const known = [servers, ...told.flatMap((one) => (one.status === 'fulfilled' ? [one.value.servers] : []))].flat();
+  const places = new Set(known.flatMap((one) => (one.id === server && one.address !== address ? [one.address] : [])));
+  for (const place of places) {
+    const found = await describe(place, waitLimitMs).catch(() => undefined);
+    if (found?.cluster !== cluster || found.server !== server || found.disk === disk) continue;
+    throw new SynodError('invalid_argument', `${server} is still running at ${place}; stop it permanently first`);
+  }
+}
+
+async function untilReplaced(
+  asked: readonly string[],
+  replacement: { server: string; disk: string; address: string },
+  left: () => number,
+): Promise<Replaced> {
+  let mayHaveHappened = false;
+  for (let turn = 0; ; turn++) {
+    const address = asked[turn % asked.length]!;
+    try {
+      return await within(address, ({ admin }) => admin.replace(replacement, { timeoutMs: left() }));
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      mayHaveHappened ||= !error.definite;
+      if (!passing.includes(error.code) || left() <= pauseMs) {
+        throw new SynodError(error.code, error.message, { definite: !mayHaveHappened, cause: error });
+      }
+    }
+    if (turn % asked.length === asked.length - 1) await sleep(pauseMs);
+  }
+}
+
+/**
+ * Another server, or the same one later, may do it: and it is done once, however often it is asked. One that shares no
+ * register with the replaced server knows nothing of it.
+ */
+const passing: readonly ErrorCode[] = [
+  'unavailable',
+  'not_ready',
+  'no_quorum',
+  'deadline',
+  'replaced',
+  'unknown_server',
+];
+
+async function untilTakesPart(address: string, left: () => number): Promise<boolean> {
+  while (left() > pauseMs) {
+    const { waits } = await describe(address, left()).catch(() => ({ waits: true }));
+    if (!waits) return true;
+    await sleep(pauseMs);
+  }
+  return false;
+}
+
+async function within<T>(address: string, make: (calls: ServerConnection) => Promise<T>): Promise<T> {
+  const calls = new ServerConnection(address);
+  try {
+    return await make(calls);
+  } catch (error) {
+    if (!(error instanceof SynodError) || error.message.includes(address)) throw error;
+    throw new SynodError(error.code, `${address}: ${error.message}`, { definite: error.definite, cause: error });
+  } finally {
+    calls.close();
+  }
+}

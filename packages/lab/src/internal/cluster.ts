@@ -1,0 +1,12 @@
+export { isExecuted, type Fate } from '../check/ledger-dump.js';
+export { waitLimitMs } from '../cluster/ledger-cluster.js';
+export { missingBlocks } from '../cluster/missing-blocks.js';
+export { areOfOtherHistories } from '../cluster/other-history.js';
+export { naming, outOfReach } from '../cluster/out-of-reach.js';
+export { replaceServer, type ReplaceAnswer } from '../cluster/replace-server.js';
+export { StatusBoard } from '../cluster/status-board.js';
+export { homesIn } from '../local/homes-in.js';
+export { startKv, type LocalKv } from '../local/local-kv.js';
+export { refuseTaken } from '../local/refuse-taken.js';
+export { startAll, startLedger, type Place, type RegisterSetup, type Started } from '../local/start-servers.js';
+export { temporaryCluster, type TemporaryCluster } from '../local/temporary-cluster.js';

@@ -1,0 +1,1 @@
+export { useTls } from '../cluster/client-tls.js';

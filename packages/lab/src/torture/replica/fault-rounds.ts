@@ -1,0 +1,250 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { SynodError, type NodeId, type Random } from '@synod/kernel';
+import { failpointNames } from '@synod/server';
+import { drawFrom, drawIndex, seededRandom } from '@synod/simulator';
+import { replaceServer } from '../../cluster/replace-server.js';
+import { settleAll } from '../../settle-all.js';
+import { drawOne, shuffled } from '../../nemesis/draw-fault.js';
+import { FailpointHunt } from '../../nemesis/failpoint-hunt.js';
+import { faultClasses, type Fault } from '../../nemesis/fault.js';
+import { FaultyServers } from '../../nemesis/faulty-servers.js';
+import { Nemesis, showEvent, type FaultEvent } from '../../nemesis/nemesis.js';
+import { monotonicTime } from '../../record/monotonic-time.js';
+import { pause } from '../../record/pause.js';
+import { lastingAtMost } from '../lasting.js';
+import { openClasses, type TortureOptions } from '../report.js';
+import { stepTimeoutMs, type Host, type LocalReplicas, type Member } from './local-replicas.js';
+
+const roundSeconds = 6;
+const replaceTimeoutMs = 10_000;
+/** Rounds from one disk fault to the next, at least. */
+const roundsPerDisk = 10;
+/** The cluster grows or shrinks to one of these sizes, then to the next. */
+const sizes = [1, 3, 3, 3, 5, 5];
+/** Armed when a server starts on an empty disk, because chance rarely interrupts the transfer of a snapshot. */
+const catchUpFailpoints = { atServer: failpointNames(['offer', 'chunk', 'blocks']), atPeers: failpointNames(['pull']) };
+
+export interface FaultRoundsOptions extends TortureOptions {
+  readonly local: LocalReplicas;
+  /** The failpoints to arm in the next round. */
+  readonly failpoints: () => readonly string[];
+  /** Returns a server with a new id that joins through these members. */
+  readonly newHost: (members: readonly Member[]) => Promise<Host>;
+}
+
+/**
+ * Injects faults in rounds. A round has at most one membership change, which runs during its faults. Then everything is
+ * healed, and the change must complete and every member must serve before the next round begins.
+ */
+export class FaultRounds {
+  readonly faulty: FaultyServers;
+  readonly faults: FaultEvent[] = [];
+  membershipChanges = 0;
+  orderlyStops = 0;
+  readonly #options: FaultRoundsOptions;
+  readonly #local: LocalReplicas;
+  readonly #random: Random;
+  #size: number;
+
+  constructor(options: FaultRoundsOptions) {
+    const { local, seed, servers } = options;
+    this.#options = options;
+    this.#local = local;
+    this.#random = seededRandom(seed, 'rounds');
+    this.#size = servers === 5 ? 3 : 5;
+    this.faulty = new FaultyServers({ local, lostDisk: 'stays out', seed });
+    if (options.classes.includes('kill')) this.faulty.snares.ofRecovery = catchUpFailpoints;
+  }
+
+  /** Whether a requested class of faults has not occurred yet. `membership` needs a removal. */
+  get hasOpenClasses(): boolean {
+    const { classes, replicaClasses } = this.#options;
+    const counts = { stop: this.orderlyStops, membership: this.#local.leaving.size };
+    return openClasses(classes, this.faults).length > 0 || replicaClasses.some((name) => counts[name] === 0);
+  }
+
+  /** Resolves after the signal, when all is healed. Rejects with `SynodError` `unavailable` if progress stops. */
+  async run(signal: AbortSignal): Promise<void> {
+    for (let round = 0, diskRound = 1; !signal.aborted; round++) {
+      if (this.#options.classes.includes('disk') && round >= diskRound && this.#local.servers.length >= 3) {
+        await this.#loseDisk(signal);
+        diskRound = round + roundsPerDisk;
+      } else {
+        await this.#round(signal);
+      }
+      await this.untilServing();
+    }
+  }
+
+  /** Resolves when every server lists exactly the servers as voters, and has committed a write. */
+  async untilServing(): Promise<void> {
+    const local = this.#local;
+    await this.faulty.settled();
+    const expected = local.servers.toSorted().join();
+    for (const server of local.servers) {
+      await this.#local.retry(`${server} did not serve`, async () => {
+        await local.commitWrite(server);
+        const { members } = await local.statusOf(server);
+        const found = members.map(({ id, role }) => (role === 'voter' ? id : `${id} (${role})`)).sort();
+        if (found.join() !== expected) throw new SynodError('not_ready', `its members are ${found.join(', ')}`);
+      });
+    }
+  }
+
+  async #round(signal: AbortSignal): Promise<void> {
+    const { replicaClasses, tell } = this.#options;
+    const before = this.#local.servers;
+    while (this.#size === before.length) this.#size = drawOne(this.#random, sizes);
+    const growth = replicaClasses.includes('membership') ? this.#size - before.length : 0;
+    const joiner = growth > 0 ? await this.#addHost() : undefined;
+    const leaver = growth < 0 ? this.#victim() : undefined;
+    const after = this.#local.servers.filter((server) => server !== leaver);
+    await lastingAtMost(signal, roundSeconds, undefined, async (until) => {
+      const change = async () => {
+        if (joiner !== undefined) await settleAll([this.#interruptTransfer(until), this.#join(joiner)]);
+        if (leaver === undefined) return;
+        await pause(drawFrom(this.#random, [0, roundSeconds * 500]), until);
+        await this.#requestRemoval(leaver);
+      };
+      const stop = async () => {
+        await pause(drawFrom(this.#random, [0, roundSeconds * 1000]), until);
+        if (!replicaClasses.includes('stop')) return;
+        const server = this.#victim();
+        await this.faulty.restart(server, () => {
+          tell(`stop ${server}`);
+          this.orderlyStops++;
+          return this.#local.terminate(server);
+        });
+      };
+      await settleAll([change(), stop(), this.#rage([before, after], until), this.#hunt(until)]);
+    });
+    if (leaver !== undefined) await this.#forget(leaver);
+  }
+
+  async #rage(replicaSets: readonly (readonly NodeId[])[], signal: AbortSignal): Promise<void> {
+    const requested = this.#options.classes.filter((name) => name !== 'disk');
+    // Classes that have not occurred yet come first, because a run lasts until it has had them all.
+    const open = openClasses(requested, this.faults);
+    const classes = open.length > 0 ? open : requested;
+    if (classes.length === 0) return pause(roundSeconds * 1000, signal);
+    await new Nemesis({
+      ...{ breakable: this.faulty, classes, replicaSets, signal, seed: this.#nextSeed() },
+      mayTakeMajority: this.#random() < 0.2 || replicaSets.every((set) => set.length < 3),
+      target: () => (this.#random() < 0.5 ? this.#local.leader : undefined),
+      log: (event) => this.#log(event),
+    }).run();
+  }
+
+  #hunt(signal: AbortSignal): Promise<void> {
+    const [names, { servers }] = [this.#options.failpoints(), this.#local];
+    return new FailpointHunt({ snares: this.faulty.snares, servers, names, seed: this.#nextSeed(), signal }).run();
+  }
+
+  /** Starts a server on wrong disks, then destroys its own. It is replaced, or removed for a new server. */
+  async #loseDisk(signal: AbortSignal): Promise<void> {
+    const node = this.#victim();
+    const swap = { kind: 'swapped-disk', node } as const;
+    const losses = faultClasses.disk.filter((kind) => kind !== swap.kind);
+    await this.#do('made', swap);
+    await this.#do('healed', swap);
+    await this.#do('made', { kind: drawOne(this.#random, losses), node });
+    if (!this.#options.replicaClasses.includes('membership') || this.#random() < 0.5) return this.#replace(node);
+    await this.#requestRemoval(node);
+    await this.#forget(node);
+    if (!signal.aborted) await this.#join(await this.#addHost());
+  }
+
+  /** Gives the server a new disk, as `synod cluster replace` does. */
+  async #replace(server: NodeId): Promise<void> {
+    this.#options.tell(`replace ${server}`);
+    this.membershipChanges++;
+    await this.faulty.start(server, ['--replacement']);
+    const ask = this.#local.servers.filter((other) => other !== server).map((other) => this.#addressOf(other));
+    const order = { server, address: this.#addressOf(server), ask, timeoutMs: replaceTimeoutMs };
+    await this.#local.retry(`${server} was not replaced`, () => replaceServer(order));
+  }
+
+  async #addHost(): Promise<NodeId> {
+    const local = this.#local;
+    const host = await this.#options.newHost(shuffled(this.#random, local.servers).map((id) => this.#member(id)));
+    local.addHost(host);
+    return host.id;
+  }
+
+  /** The new server asks to join. In half of the cases a member is asked to add it at the same time. */
+  async #join(id: NodeId): Promise<void> {
+    this.#options.tell(`add ${id}`);
+    this.membershipChanges++;
+    const add = () => this.#local.addMember(this.#anyServer(id), this.#member(id));
+    await settleAll([
+      this.faulty.start(id),
+      ...(this.#random() < 0.5 ? [this.#local.retry(`${id} was not added`, add)] : []),
+    ]);
+  }
+
+  /** Arms a failpoint at which the leader dies while it serves a new server. */
+  async #interruptTransfer(signal: AbortSignal): Promise<void> {
+    const [{ snares }, { leader }] = [this.faulty, this.#local];
+    const names = snares.ofRecovery.atPeers;
+    if (names.length === 0 || leader === undefined || !snares.isFree(leader)) return;
+    await snares.set(leader, drawOne(this.#random, names), roundSeconds * 1000, signal);
+  }
+
+  async #requestRemoval(server: NodeId): Promise<void> {
+    const local = this.#local;
+    this.#options.tell(`remove ${server}${server === local.leader ? ' (leader)' : ''}`);
+    this.membershipChanges++;
+    local.leaving.add(server);
+    await this.#local.retry(`${server} was not removed`, () =>
+      local.removeMember(this.#anyServer(), server).catch((error: unknown) => {
+        // An earlier attempt with an unknown outcome has removed it.
+        if (!(error instanceof SynodError) || error.code !== 'unknown_server') throw error;
+      }),
+    );
+  }
+
+  /** A removed server must end by itself, also if it was down or cut off when it was removed. */
+  async #forget(server: NodeId): Promise<void> {
+    await this.faulty.settled();
+    await this.#local.board.until([server], () => false, 'end after its removal', stepTimeoutMs);
+    this.#local.remove(server);
+    // Its log stays, as evidence.
+    await rm(join(this.#local.directoryOf(server), 'store'), { recursive: true, force: true });
+  }
+
+  /** The leader in half of the cases, otherwise any server. */
+  #victim(): NodeId {
+    const { leader, servers } = this.#local;
+    const any = drawOne(this.#random, servers);
+    return this.#random() < 0.5 && leader !== undefined && servers.includes(leader) ? leader : any;
+  }
+
+  #anyServer(except?: NodeId): NodeId {
+    const servers = this.#local.servers.filter((server) => server !== except);
+    return drawOne(this.#random, servers);
+  }
+
+  #member(id: NodeId): Member {
+    return { id, address: this.#addressOf(id) };
+  }
+
+  #addressOf(server: NodeId): string {
+    return this.#local.hosts.get(server)!.address;
+  }
+
+  #nextSeed(): number {
+    return drawIndex(this.#random, 2 ** 32);
+  }
+
+  async #do(step: FaultEvent['step'], fault: Fault): Promise<void> {
+    const began = monotonicTime();
+    await this.faulty[step === 'made' ? 'make' : 'heal'](fault);
+    this.#log({ step, fault, began, ended: monotonicTime() });
+  }
+
+  #log(event: FaultEvent): void {
+    this.faults.push(event);
+    this.#options.tell(showEvent(event));
+  }
+}
