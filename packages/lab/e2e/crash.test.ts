@@ -6,7 +6,7 @@ import { seededRandom } from '@synod/simulator';
 import { LocalCluster } from '../src/local/local-cluster.js';
 import { auditCluster } from '../test/audit-cluster.js';
 import { temporaryCluster, temporaryFolder, type TemporaryCluster } from '../src/local/temporary-cluster.js';
-import { Tellers } from '../src/torture/tellers.js';
+import { TransferWorkload } from '../src/torture/transfer-workload.js';
 
 /** How long a failpoint may take to be reached before it counts as never hit. */
 const timeoutMs = 60_000;
@@ -47,24 +47,24 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)]!;
   let temporary: TemporaryCluster;
   let cluster: LocalCluster;
-  let tellers: Tellers;
+  let workload: TransferWorkload;
   beforeAll(async () => {
     temporary = await temporaryCluster(3, { initial: 300 }, { serverFlags: ['--snapshot-entries', '16'] });
     cluster = temporary.local;
-    tellers = new Tellers({ cluster: cluster.cluster, clients: 16, seed });
+    workload = new TransferWorkload({ cluster: cluster.cluster, clients: 16, seed });
   });
   afterAll(async () => {
-    tellers?.close();
+    workload?.close();
     await temporary?.close();
   });
 
   /** Nothing is under way any more, everybody is up and holds the same blocks; then the books are checked. */
   async function expectSoundBooks(): Promise<void> {
-    await tellers.stop();
+    await workload.stop();
     for (const server of cluster.servers) await ifAlive(server, (admin) => admin.setLinks(undefined));
     await restart(cluster.servers.filter((server) => !cluster.isRunning(server)));
     await cluster.settle(cluster.servers);
-    await tellers.askAgain();
+    await workload.askAgain();
     await cluster.board.until(
       cluster.servers,
       ({ status }) => !status.round && status.undecided === 0,
@@ -72,8 +72,8 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
       20_000,
     );
     await cluster.settle(cluster.servers);
-    expect(await auditCluster(cluster, tellers)).toEqual([]);
-    expect(tellers.contradictions).toEqual([]);
+    expect(await auditCluster(cluster, workload)).toEqual([]);
+    expect(workload.contradictions).toEqual([]);
   }
 
   /** All at once: to start takes longer than what is tested. */
@@ -135,18 +135,18 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
       return isSoak ? points : [points[turn % points.length]!];
     });
     const hits = new Map(open.map((name) => [name, 0]));
-    tellers.start();
+    workload.start();
     while (open.length > 0) {
       const armed = open.splice(0, cluster.servers.length);
       await killEachAt(new Map(armed.map((name, i) => [cluster.servers[i]!, name])), hits);
     }
     await expectSoundBooks();
-    console.log([...hits].map(([name, n]) => `${name} ${n}`).join(', '), `${tellers.made} transfers`);
+    console.log([...hits].map(([name, n]) => `${name} ${n}`).join(', '), `${workload.made} transfers`);
     expect([...hits].filter(([, n]) => n === 0)).toEqual([]);
   }, 300_000);
 
   test('at random moments', async () => {
-    tellers.start();
+    workload.start();
     for (let i = 0; i < 8; i++) {
       await pause(random() * 250);
       const victims = cluster.servers.filter(() => random() < 0.5);

@@ -3,10 +3,10 @@ import { seededRandom } from '@synod/simulator';
 import { pause } from '../record/pause.js';
 import { settleAll } from '../settle-all.js';
 import { shuffled } from './draw-fault.js';
-import type { Snares } from './snares.js';
+import type { ArmedFailpoints } from './armed-failpoints.js';
 
 export interface FailpointHuntOptions {
-  readonly snares: Snares;
+  readonly failpoints: ArmedFailpoints;
   readonly servers: readonly NodeId[];
   /** Failpoints that servers reach while they work. */
   readonly names: readonly string[];
@@ -46,18 +46,18 @@ export class FailpointHunt {
   }
 
   async #hunt(): Promise<void> {
-    const { snares, servers, signal } = this.#options;
+    const { failpoints, servers, signal } = this.#options;
     for (;;) {
-      await pause(this.#queue.some((name) => !snares.hits.has(name)) ? betweenMs : betweenLaterMs, signal);
+      await pause(this.#queue.some((name) => !failpoints.hits.has(name)) ? betweenMs : betweenLaterMs, signal);
       if (signal.aborted) return;
-      const server = shuffled(this.#random, servers).find((candidate) => snares.isFree(candidate));
-      if (server !== undefined) await snares.set(server, this.#next(), timeoutMs, signal);
+      const server = shuffled(this.#random, servers).find((candidate) => failpoints.isFree(candidate));
+      if (server !== undefined) await failpoints.set(server, this.#next(), timeoutMs, signal);
     }
   }
 
   /** The last ones that are open are waited for at several servers: some are reached rarely, and at one server only. */
   #next(): string {
-    const open = this.#queue.findIndex((name) => !this.#options.snares.hits.has(name));
+    const open = this.#queue.findIndex((name) => !this.#options.failpoints.hits.has(name));
     const [name] = this.#queue.splice(Math.max(open, 0), 1);
     this.#queue.push(name!);
     return name!;

@@ -53,13 +53,13 @@ function fakeMachines(refusal: (writes: number) => string | undefined = () => un
 test('a ledger server starts on its backup only when its peers know a later write and cannot be killed', async () => {
   const free: string[] = [];
   const { local, events } = fakeMachines((writes) => {
-    free.push(...servers.filter((server) => faulty.snares.isFree(server)));
+    free.push(...servers.filter((server) => faulty.failpoints.isFree(server)));
     if (writes === 0) return 'S1 starts with a disk that S2 does not know';
     return writes === 1 && events.includes('S1 is linked') ? 'S2 remembers write 2 of S1' : undefined;
   });
   const faulty: FaultyServers = new FaultyServers({ local, lostDisk: 'stays out', seed: 1 });
   const swap = { kind: 'swapped-disk', node: 'S1' } as const;
-  const snare = faulty.snares.set('S2', 'accept:after-write', timeoutMs, never);
+  const armed = faulty.failpoints.set('S2', 'accept:after-write', timeoutMs, never);
   await faulty.make(swap);
   await faulty.heal(swap);
   expect(events).toEqual([
@@ -72,16 +72,16 @@ test('a ledger server starts on its backup only when its peers know a later writ
     'S1 starts on 1 writes',
     'S1 starts on 2 writes',
   ]);
-  expect(await snare).toBe(false);
+  expect(await armed).toBe(false);
   expect(free).toEqual([]);
-  expect(servers.filter((server) => faulty.snares.isFree(server))).toEqual(servers);
+  expect(servers.filter((server) => faulty.failpoints.isFree(server))).toEqual(servers);
 });
 
 test('a failpoint that waited behind the loss of a disk is not armed in the next process', async () => {
   const { local, events } = fakeMachines();
   const faulty = new FaultyServers({ local, lostDisk: 'recovers', seed: 1 });
   const loss = faulty.make({ kind: 'lost-disk', node: 'S1' });
-  expect(await faulty.snares.set('S1', 'write:after-write', timeoutMs, never)).toBe(false);
+  expect(await faulty.failpoints.set('S1', 'write:after-write', timeoutMs, never)).toBe(false);
   await loss;
   expect(events).toEqual(['S1 starts on 0 writes']);
 });

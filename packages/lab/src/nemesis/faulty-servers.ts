@@ -10,7 +10,7 @@ import { damage } from './damage.js';
 import { isOfDisk, isOfLinks, loses, type Fault } from './fault.js';
 import type { LocalMachines } from './local-machines.js';
 import type { Breakable } from './nemesis.js';
-import { Snares } from './snares.js';
+import { ArmedFailpoints } from './armed-failpoints.js';
 
 export interface FaultyServersOptions {
   readonly local: LocalMachines;
@@ -42,7 +42,9 @@ const downMs = [0, 300] as const;
  */
 export class FaultyServers implements Breakable {
   /** Failpoints at which servers were told to die. */
-  readonly snares: Snares;
+  readonly failpoints: ArmedFailpoints;
+  /** @deprecated Use {@link failpoints}. */
+  readonly snares: ArmedFailpoints;
   /** Rejects with `SynodError` when a server ends that nobody ended, or does not end that must. */
   readonly failed: Promise<never>;
   /** Those that lost their disks for good. */
@@ -67,13 +69,13 @@ export class FaultyServers implements Breakable {
     this.#random = seededRandom(seed, 'faulty servers');
     this.failed = new Promise((_, reject) => (this.#fail = reject));
     this.failed.catch(() => {});
-    this.snares = new Snares({
+    this.failpoints = this.snares = new ArmedFailpoints({
       isUp: (server) =>
         local.isRunning(server) && ![this.#out, this.#paused, this.#swapping].some((set) => set.has(server)),
       arm: (server, failpoint) =>
         this.#inTurn(server, async () => {
           // A fault that came first in the queue may have replaced the process for which this was meant.
-          if (failpoint.action === 'kill' && !this.snares.isSet(server, failpoint.name)) return false;
+          if (failpoint.action === 'kill' && !this.failpoints.isSet(server, failpoint.name)) return false;
           return this.#tell(server, (admin) => admin.setFailpoint(failpoint));
         }),
       relaunched: (server) => this.#inTurn(server, async () => {}),
@@ -109,11 +111,11 @@ export class FaultyServers implements Breakable {
     // A rolled-back disk is refused only while a peer that remembers more is up (docs/concepts/disks.md). A superseded
     // one never counts, so the peers of a server that recovers may be killed meanwhile.
     if (this.#lostDisk === 'recovers') await this.#restore(node, fault);
-    else await this.snares.suspendedFor(() => this.settled().then(() => this.#restore(node, fault)));
+    else await this.failpoints.suspendedFor(() => this.settled().then(() => this.#restore(node, fault)));
     this.#swapping.delete(node);
   }
 
-  /** Starts a new server, or the replacement of a lost one, with a failpoint of `snares.ofRecovery.atServer`. */
+  /** Starts a new server, or the replacement of a lost one, with a failpoint of `failpoints.ofRecovery.atServer`. */
   start(server: NodeId, flags: readonly string[] = []): Promise<void> {
     return this.#inTurn(server, async () => {
       if (this.lost.delete(server)) {
@@ -121,7 +123,7 @@ export class FaultyServers implements Breakable {
         await rm(this.#local.directoryOf(server), { recursive: true, force: true });
       }
       if (this.#local.isRunning(server) || this.#out.has(server)) return;
-      await this.#ensureRuns(server, [...flags, ...(await this.snares.beforeRecovery(server, []))]);
+      await this.#ensureRuns(server, [...flags, ...(await this.failpoints.beforeRecovery(server, []))]);
     });
   }
 
@@ -129,9 +131,9 @@ export class FaultyServers implements Breakable {
   restart(server: NodeId, stop: () => Promise<void>): Promise<void> {
     return this.#inTurn(server, async () => {
       if (!this.#local.isRunning(server) || this.#paused.has(server)) return;
-      this.#ending.set(server, (how) => how === 'signal SIGKILL' && this.snares.caught(server));
+      this.#ending.set(server, (how) => how === 'signal SIGKILL' && this.failpoints.caught(server));
       await stop().finally(() => this.#ending.delete(server));
-      this.snares.gone(server);
+      this.failpoints.gone(server);
       await sleep(drawFrom(this.#random, downMs));
       await this.#ensureRuns(server);
     });
@@ -161,8 +163,8 @@ export class FaultyServers implements Breakable {
   #ended(server: NodeId, how: string): void {
     const ending = this.#ending.get(server);
     if (ending) return ending(how);
-    if (this.#local.wasRemoved?.(server)) return this.snares.gone(server);
-    if (how !== 'signal SIGKILL' || !this.snares.caught(server)) {
+    if (this.#local.wasRemoved?.(server)) return this.failpoints.gone(server);
+    if (how !== 'signal SIGKILL' || !this.failpoints.caught(server)) {
       return this.#fail(new SynodError('internal', `server ${server} exited: ${how}`));
     }
     const again = this.#inTurn(server, async () => {
@@ -184,7 +186,7 @@ export class FaultyServers implements Breakable {
 
   async #crash(server: NodeId): Promise<void> {
     this.#out.add(server);
-    this.snares.gone(server);
+    this.failpoints.gone(server);
     if (this.#local.isRunning(server)) await this.#local.crash(server);
   }
 
@@ -263,7 +265,7 @@ export class FaultyServers implements Breakable {
 
   async #startEmpty(server: NodeId): Promise<void> {
     if (this.#lostDisk === 'recovers') {
-      const flags = await this.snares.beforeRecovery(server, this.#peersOf(server));
+      const flags = await this.failpoints.beforeRecovery(server, this.#peersOf(server));
       this.#out.delete(server);
       this.#launch(server, flags);
       await this.#local.untilAnswering(server);

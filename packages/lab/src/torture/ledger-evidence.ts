@@ -6,7 +6,7 @@ import { LedgerView } from '../cluster/ledger-view.js';
 import type { LocalCluster } from '../local/local-cluster.js';
 import { dumpLedger, type DumpedServer, type ToldTransfer } from '../check/ledger-dump.js';
 import { coveredHeads } from './covered-heads.js';
-import type { Tellers } from './tellers.js';
+import type { TransferWorkload } from './transfer-workload.js';
 
 /** What a ledger holds that has come to rest, and what is wrong with it. */
 export interface LedgerEvidence {
@@ -20,13 +20,13 @@ export interface LedgerEvidence {
 /** `lost`: servers without a disk. */
 export async function examineLedger(
   local: LocalCluster,
-  tellers: Tellers,
+  workload: TransferWorkload,
   lost: ReadonlySet<NodeId>,
 ): Promise<LedgerEvidence> {
   const view = new LedgerView(local);
   const left = local.servers.filter((server) => !lost.has(server));
   const { dump, heads } = await atOneHeight(local, left, async () => ({
-    dump: await dumpLedger(view, told(tellers), { lost }),
+    dump: await dumpLedger(view, told(workload), { lost }),
     heads: (await Promise.all(left.map((server) => headsOf(view, server)))).flat(),
   }));
   const text = toJson(dump);
@@ -41,17 +41,17 @@ export async function examineLedger(
         tipOf(dump.servers[server]!) === tipOf(chains[0]!) ? [] : `${server} has a different chain from ${left[0]}`,
       ),
       ...heads,
-      ...tellers.contradictions,
-      ...tellers.outOfOrder(executed),
-      ...tellers.committed.flatMap(({ value }) =>
+      ...workload.contradictions,
+      ...workload.outOfOrder(executed),
+      ...workload.committed.flatMap(({ value }) =>
         committed.has(value.id) ? [] : `${value.id} was reported as committed but is not in any block`,
       ),
     ],
-    transfersLost: tellers.executed.filter(({ owner, value }) => lost.has(owner) && !executed.has(value.id)).length,
+    transfersLost: workload.executed.filter(({ owner, value }) => lost.has(owner) && !executed.has(value.id)).length,
   };
 }
 
-function* told({ fates }: Tellers): Iterable<ToldTransfer> {
+function* told({ fates }: TransferWorkload): Iterable<ToldTransfer> {
   for (const transfer of fates.executed) yield { transfer, fate: 'local' };
   for (const transfer of fates.refused) yield { transfer, fate: 'rejected' };
   for (const transfer of [...fates.pending, ...fates.unknown]) yield { transfer, fate: 'pending' };

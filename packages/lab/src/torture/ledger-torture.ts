@@ -26,7 +26,7 @@ import {
   type TortureOptions,
   type TortureReport,
 } from './report.js';
-import { Tellers } from './tellers.js';
+import { TransferWorkload } from './transfer-workload.js';
 
 /** So many that some work while the others wait for a home that is down. */
 const clients = 48;
@@ -61,7 +61,7 @@ export async function tortureLedger(options: TortureOptions): Promise<TortureRep
   const { path, file } = wanted ?? (await passingEvidence(temporary, 'dump.json'));
   return keepingEvidence(temporary, `synod check --ledger ${path}`, async () => {
     const ordeal = new Ordeal(temporary, options);
-    ordeal.faulty.snares.onCaught = onCaught;
+    ordeal.faulty.failpoints.onCaught = onCaught;
     try {
       await Promise.race([interrupted, ordeal.faulty.failed, ordeal.run(plan, caught)]);
       const findings = await Promise.race([interrupted, ordeal.findings()]);
@@ -81,7 +81,7 @@ class Ordeal {
   readonly #local: TemporaryCluster['local'];
   readonly #options: TortureOptions;
   readonly #random: Random;
-  readonly #tellers: Tellers;
+  readonly #workload: TransferWorkload;
   readonly #inspector: Inspector;
   readonly #faults: FaultEvent[] = [];
   /** While clients work. */
@@ -95,7 +95,7 @@ class Ordeal {
     this.#options = options;
     this.#random = seededRandom(seed, 'disks');
     this.faulty = new FaultyServers({ local, lostDisk: 'stays out', seed });
-    this.#tellers = new Tellers({ cluster, clients, seed, perSecond });
+    this.#workload = new TransferWorkload({ cluster, clients, seed, perSecond });
     const total = cluster.ledger.accounts.reduce((sum, account) => sum + account.initial, 0n);
     this.#inspector = new Inspector({ ledger, servers, total, seed });
   }
@@ -105,15 +105,15 @@ class Ordeal {
     const { seed } = this.#options;
     const { servers } = this.#local;
     const began = performance.now();
-    this.#tellers.start();
+    this.#workload.start();
     const { signal, release } = this.#time;
-    const hunt = new FailpointHunt({ snares: this.faulty.snares, servers, names: plan.atWork, seed, signal });
+    const hunt = new FailpointHunt({ failpoints: this.faulty.failpoints, servers, names: plan.atWork, seed, signal });
     const rage = this.#rage(signal, () => hasOpen(plan, caught)).finally(release);
     try {
       await settleAll([rage, hunt.run(), this.#inspector.run(signal)].map((work) => guarded(work, release)));
     } finally {
       release();
-      await this.#tellers.stop();
+      await this.#workload.stop();
     }
     this.#ms = performance.now() - began;
     await this.#comeToRest();
@@ -121,8 +121,8 @@ class Ordeal {
 
   async findings() {
     const { lost } = this.faulty;
-    const { dump, problems, transfersLost } = await examineLedger(this.#local, this.#tellers, lost);
-    const { executed, refused, pending, unknown } = this.#tellers.fates;
+    const { dump, problems, transfersLost } = await examineLedger(this.#local, this.#workload, lost);
+    const { executed, refused, pending, unknown } = this.#workload.fates;
     const operations = {
       executed: executed.length,
       rejected: refused.length,
@@ -134,8 +134,8 @@ class Ordeal {
       report: {
         ...({ system: 'ledger', seed: this.#options.seed, servers: this.#local.servers.length, operations } as const),
         milliseconds: Math.round(this.#ms),
-        perSecond: Math.round((1000 * (this.#tellers.made - unknown.length)) / this.#ms),
-        longestGapMs: Math.round(this.#tellers.longestGapMs),
+        perSecond: Math.round((1000 * (this.#workload.made - unknown.length)) / this.#ms),
+        longestGapMs: Math.round(this.#workload.longestGapMs),
         faults: countFaults(this.#faults),
         lost: { servers: [...lost], transfers: transfersLost },
         problems: [...problems, ...this.#inspector.problems],
@@ -146,8 +146,8 @@ class Ordeal {
   /** Ends all that goes on. */
   close(): void {
     this.#time.release();
-    this.#tellers.close();
-    this.faulty.snares.close();
+    this.#workload.close();
+    this.faulty.failpoints.close();
   }
 
   /** Faults that heal; then, when all is healed, disks that are lost for good. Ends by itself, or with the signal. */
@@ -203,7 +203,7 @@ class Ordeal {
     const left = local.servers.filter((server) => !this.faulty.lost.has(server));
     for (const server of left) await local.untilTakingPart(server);
     await local.settle(left, restMs);
-    await this.#tellers.askAgain(this.faulty.lost);
+    await this.#workload.askAgain(this.faulty.lost);
     const isIdle = ({ status }: { status: { round: unknown; undecided: number } }) =>
       !status.round && status.undecided === 0;
     await local.board.until(left, isIdle, 'become idle', restMs);

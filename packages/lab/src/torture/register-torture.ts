@@ -42,7 +42,7 @@ export async function tortureRegisters(options: TortureOptions): Promise<Torture
   const evidence = wanted ?? (await passingEvidence(cluster, 'history.jsonl'));
   await emptied(evidence.file);
   return keepingEvidence(cluster, `synod check ${evidence.path}`, async () => {
-    cluster.faulty.snares.onCaught = onCaught;
+    cluster.faulty.failpoints.onCaught = onCaught;
     const faults: FaultEvent[] = [];
     const isOpen = () =>
       openClasses(classes, faults).length > 0 || (seconds >= secondsForAllFailpoints && hasOpen(plan, caught));
@@ -83,8 +83,8 @@ function ordeal(
   log: (event: FaultEvent) => void,
 ): Omit<RecordingOptions, 'signal'> {
   const { servers } = local;
-  const { snares } = faulty;
-  snares.ofRecovery = {
+  const { failpoints } = faulty;
+  failpoints.ofRecovery = {
     atServer: ofRecovery.filter((name) => name.startsWith('page:')),
     atPeers: ofRecovery.filter((name) => name.startsWith('copy:')),
   };
@@ -93,7 +93,7 @@ function ordeal(
     output: file.createWriteStream(),
     nemesis: { breakable: faulty, replicaSets: [servers], classes, log },
     beside: [
-      (signal) => new FailpointHunt({ snares, servers, names, seed, signal }).run(),
+      (signal) => new FailpointHunt({ failpoints, servers, names, seed, signal }).run(),
       (signal, recorder) => erase({ client: local.client, prefix: gone, seed, recorder, signal }),
     ],
     atRest: async () => {

@@ -100,7 +100,7 @@ async function torture<Local extends LocalReplicas>(
   let round = 0;
   const failpoints = () => (round++ % 2 === 0 ? plan.atWork : rare);
   const rounds = new FaultRounds({ ...options, local, failpoints, newHost: (members) => hosts.joiner(members) });
-  rounds.faulty.snares.onCaught = onCaught;
+  rounds.faulty.failpoints.onCaught = onCaught;
   const recorder = new Recorder((await emptied(evidence.file)).createWriteStream());
   const clients = application.clients(local, recorder, options);
   const problems: string[] = [];
@@ -129,7 +129,7 @@ async function torture<Local extends LocalReplicas>(
     await Promise.race([interrupted, rounds.faulty.failed, run().catch(stalled)]);
   } finally {
     over.abort();
-    rounds.faulty.snares.close();
+    rounds.faulty.failpoints.close();
     await clients.close?.();
     await recorder.end();
   }

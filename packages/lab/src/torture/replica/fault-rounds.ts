@@ -54,7 +54,7 @@ export class FaultRounds {
     this.#random = seededRandom(seed, 'rounds');
     this.#size = servers === 5 ? 3 : 5;
     this.faulty = new FaultyServers({ local, lostDisk: 'stays out', seed });
-    if (options.classes.includes('kill')) this.faulty.snares.ofRecovery = catchUpFailpoints;
+    if (options.classes.includes('kill')) this.faulty.failpoints.ofRecovery = catchUpFailpoints;
   }
 
   /** Whether a requested class of faults has not occurred yet. `membership` needs a removal. */
@@ -138,7 +138,13 @@ export class FaultRounds {
 
   #hunt(signal: AbortSignal): Promise<void> {
     const [names, { servers }] = [this.#options.failpoints(), this.#local];
-    return new FailpointHunt({ snares: this.faulty.snares, servers, names, seed: this.#nextSeed(), signal }).run();
+    return new FailpointHunt({
+      failpoints: this.faulty.failpoints,
+      servers,
+      names,
+      seed: this.#nextSeed(),
+      signal,
+    }).run();
   }
 
   /** Starts a server on wrong disks, then destroys its own. It is replaced, or removed for a new server. */
@@ -185,10 +191,10 @@ export class FaultRounds {
 
   /** Arms a failpoint at which the leader dies while it serves a new server. */
   async #interruptTransfer(signal: AbortSignal): Promise<void> {
-    const [{ snares }, { leader }] = [this.faulty, this.#local];
-    const names = snares.ofRecovery.atPeers;
-    if (names.length === 0 || leader === undefined || !snares.isFree(leader)) return;
-    await snares.set(leader, drawOne(this.#random, names), roundSeconds * 1000, signal);
+    const [{ failpoints }, { leader }] = [this.faulty, this.#local];
+    const names = failpoints.ofRecovery.atPeers;
+    if (names.length === 0 || leader === undefined || !failpoints.isFree(leader)) return;
+    await failpoints.set(leader, drawOne(this.#random, names), roundSeconds * 1000, signal);
   }
 
   async #requestRemoval(server: NodeId): Promise<void> {

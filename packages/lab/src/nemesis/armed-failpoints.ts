@@ -3,7 +3,7 @@ import type { Failpoint } from '@synod/transport/client';
 import { settleAll } from '../settle-all.js';
 import { pause } from '../record/pause.js';
 
-export interface SnaresOptions {
+export interface ArmedFailpointsOptions {
   readonly isUp: (server: NodeId) => boolean;
   /** Resolves with whether the server knows; not if it is down, or stands still. */
   readonly arm: (server: NodeId, failpoint: Failpoint) => Promise<boolean>;
@@ -12,7 +12,7 @@ export interface SnaresOptions {
 }
 
 /** One server is to die at one failpoint. */
-interface Snare {
+interface Armed {
   readonly name: string;
   readonly over: (caught: boolean) => void;
 }
@@ -24,7 +24,7 @@ const againMs = 100;
 const never = new AbortController().signal;
 
 /** Failpoints at which servers are told to die, at most one of each server at a time, and who did. */
-export class Snares {
+export class ArmedFailpoints {
   /** How often servers died at each failpoint. */
   readonly hits = new Map<string, number>();
   /** Failpoints that are reached only where a disk was lost: at the server that lost it, and at those it copies from. */
@@ -34,13 +34,13 @@ export class Snares {
   };
   /** Is told of each server that died. */
   onCaught: (server: NodeId, name: string) => void = () => {};
-  readonly #options: SnaresOptions;
-  readonly #set = new Map<NodeId, Snare>();
+  readonly #options: ArmedFailpointsOptions;
+  readonly #set = new Map<NodeId, Armed>();
   /** How often each failpoint of a recovery was tried. */
   readonly #tries = new Map<string, number>();
   #isSuspended = false;
 
-  constructor(options: SnaresOptions) {
+  constructor(options: ArmedFailpointsOptions) {
     this.#options = options;
   }
 
@@ -74,11 +74,11 @@ export class Snares {
 
   /** The server ended by SIGKILL. Returns whether it was told to. */
   caught(server: NodeId): boolean {
-    const snare = this.#set.get(server);
-    if (!snare) return false;
-    this.hits.set(snare.name, (this.hits.get(snare.name) ?? 0) + 1);
-    this.onCaught(server, snare.name);
-    this.#end(server, snare, true);
+    const armed = this.#set.get(server);
+    if (!armed) return false;
+    this.hits.set(armed.name, (this.hits.get(armed.name) ?? 0) + 1);
+    this.onCaught(server, armed.name);
+    this.#end(server, armed, true);
     return true;
   }
 
@@ -89,7 +89,7 @@ export class Snares {
 
   /** Nobody is told to die any more, and nobody waits for it: the servers are about to end. */
   close(): void {
-    for (const [server, snare] of [...this.#set]) this.#end(server, snare, false);
+    for (const [server, armed] of [...this.#set]) this.#end(server, armed, false);
   }
 
   /**
@@ -123,35 +123,35 @@ export class Snares {
 
   /** Whoever waits for it is told that the server did not die. Until the server knows, it may. */
   async #disarm(server: NodeId): Promise<void> {
-    const snare = this.#set.get(server);
-    while (snare && this.#set.get(server) === snare) await this.#tryDisarm(server, snare);
+    const armed = this.#set.get(server);
+    while (armed && this.#set.get(server) === armed) await this.#tryDisarm(server, armed);
   }
 
-  async #tryDisarm(server: NodeId, snare: Snare): Promise<void> {
-    if (await this.#options.arm(server, { name: snare.name, action: 'off', hits: 0 })) this.#end(server, snare, false);
+  async #tryDisarm(server: NodeId, armed: Armed): Promise<void> {
+    if (await this.#options.arm(server, { name: armed.name, action: 'off', hits: 0 })) this.#end(server, armed, false);
     else await pause(againMs, never);
   }
 
   async #waitFor(server: NodeId, name: string, withinMs: number, signal: AbortSignal): Promise<boolean> {
     const over = new AbortController();
     let isCaught = false;
-    const snare: Snare = {
+    const armed: Armed = {
       name,
       over: (caught) => {
         isCaught = caught;
         over.abort();
       },
     };
-    this.#set.set(server, snare);
+    this.#set.set(server, armed);
     await pause(withinMs, AbortSignal.any([signal, over.signal]));
-    if (this.#set.get(server) === snare) await this.#disarm(server);
+    if (this.#set.get(server) === armed) await this.#disarm(server);
     if (isCaught) await this.#options.relaunched(server);
     return isCaught;
   }
 
-  #end(server: NodeId, snare: Snare | undefined, caught: boolean): void {
-    if (!snare || this.#set.get(server) !== snare) return;
+  #end(server: NodeId, armed: Armed | undefined, caught: boolean): void {
+    if (!armed || this.#set.get(server) !== armed) return;
     this.#set.delete(server);
-    snare.over(caught);
+    armed.over(caught);
   }
 }

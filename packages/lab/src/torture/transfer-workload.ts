@@ -19,7 +19,7 @@ interface Request {
   told: TransferOutcome | undefined;
 }
 
-export interface TellersOptions {
+export interface TransferWorkloadOptions {
   readonly cluster: Cluster;
   readonly clients: number;
   /** The same seed: the same transfers of each client, in the same order. */
@@ -47,8 +47,8 @@ const batch = 1000;
 const smallShare = 0.8;
 
 /** Clients that make one random transfer after the other, and remember what they were told. */
-export class Tellers {
-  readonly #options: TellersOptions;
+export class TransferWorkload {
+  readonly #options: TransferWorkloadOptions;
   readonly #homes: ReadonlyMap<string, NodeId>;
   readonly #clients: readonly SynodClient[];
   readonly #randoms: readonly Random[];
@@ -62,7 +62,7 @@ export class Tellers {
   #over = openEnd();
   #isClosed = false;
 
-  constructor(options: TellersOptions) {
+  constructor(options: TransferWorkloadOptions) {
     const { cluster, clients, seed } = options;
     this.#options = options;
     this.#homes = new Map(cluster.ledger.accounts.map(({ id, home }) => [id, home]));
