@@ -51,6 +51,39 @@ test('the tests of the page on testing pass, and report a state machine that rea
   expect(stdout).toContain(blocks(page, 'text')[0].split('\n')[0]);
 });
 
+test('the programs of the page on locks and keys print what it shows', async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
+  const endpoints = await startStore();
+  const page = readFileSync(join(root, 'docs/start/locks-and-keys.md'), 'utf8');
+  linkSynod();
+  for (const code of blocks(page, 'js')) {
+    writeFileSync(join(folder, /^\/\/ (\S+)/.exec(code)[1]), code.replace(/127\.0\.0\.1:[^']+/, endpoints));
+  }
+
+  const sessions = blocks(page, 'console');
+  expect(sessions).toHaveLength(3);
+  for (const session of sessions) {
+    const [line, file] = /^\$ node (\S+)\n/.exec(session);
+    const { stdout } = await promisify(execFile)(process.execPath, [file], { cwd: folder });
+    expect(line + stdout).toBe(session);
+  }
+});
+
+/** Runs `synod up --kv` on free ports, and returns the endpoints that it prints. */
+async function startStore() {
+  const args = [join(root, 'apps/cli/bin/synod.js'), 'up', '--kv', '--plain', '--client-port', '0'];
+  const child = spawn(process.execPath, args, { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
+  // SIGTERM lets it stop its servers and remove their data.
+  servers.set('store', { child, closed: once(child, 'close'), signal: 'SIGTERM' });
+  for await (const line of createInterface({ input: child.stdout })) {
+    const endpoints = /endpoints: '(.+)'/.exec(line)?.[1];
+    if (endpoints === undefined) continue;
+    setImmediate(() => child.stdout.resume());
+    return endpoints;
+  }
+  throw new Error('synod up --kv exited without printing its endpoints');
+}
+
 /** Keeps the names, addresses and votes in the output of `synod cluster list`. The rest depends on timing. */
 function withoutTiming(session) {
   return session
@@ -67,14 +100,15 @@ function blocks(page, language) {
     .map(([, , code]) => code);
 }
 
-/** Makes `synod/replica` resolve to this workspace's build. The `pack` suite tests the real installation. */
+/** Makes `synod/kv` and `synod/replica` resolve to this workspace's build. The `install` suite tests the real installation. */
 function linkSynod() {
   const synod = join(folder, 'node_modules/synod');
   mkdirSync(synod, { recursive: true });
   symlinkSync(join(root, 'node_modules'), join(synod, 'node_modules'));
-  const exports = { './replica': './replica.mjs', './replica/testing': './testing.mjs' };
+  const exports = { './kv': './kv.mjs', './replica': './replica.mjs', './replica/testing': './testing.mjs' };
   writeFileSync(join(synod, 'package.json'), JSON.stringify({ exports }));
   writeFileSync(join(synod, 'testing.mjs'), "export * from '@synod/replica/testing';");
+  writeFileSync(join(synod, 'kv.mjs'), "export * from '@synod/kv';");
   writeFileSync(join(synod, 'replica.mjs'), "export * from '@synod/replica';");
 }
 
@@ -103,8 +137,8 @@ async function run(command) {
 }
 
 async function kill(variable) {
-  const { child, closed } = servers.get(variable);
-  child.kill('SIGKILL');
+  const { child, closed, signal = 'SIGKILL' } = servers.get(variable);
+  child.kill(signal);
   await closed;
   servers.delete(variable);
 }
