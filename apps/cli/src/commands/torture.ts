@@ -3,12 +3,13 @@ import { Argument, Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import { faultClassNames, type FaultClass } from '@synod/lab';
 import {
+  kvTorture,
+  ledgerTorture,
+  registerTorture,
   renderReport,
   replicaFaultClasses,
-  tortureKv,
-  tortureLedger,
-  tortureRegisters,
-  tortureReplica,
+  replicaTorture,
+  torture,
   type ReplicaFaultClass,
   type TortureVerdict,
 } from '@synod/lab/internal/torture';
@@ -30,13 +31,13 @@ interface TortureChoices {
   readonly json: boolean;
 }
 
-/** Each with what clients saw, the option that says where it goes, and a rate that two cores can bear. */
+/** Each with a rate that two cores can bear. */
 const systems = {
-  register: { torture: tortureRegisters, output: 'history', other: 'dump', perSecond: 200 },
-  ledger: { torture: tortureLedger, output: 'dump', other: 'history', perSecond: 60 },
-  replica: { torture: tortureReplica, output: 'history', other: 'dump', perSecond: 200 },
-  kv: { torture: tortureKv, output: 'history', other: 'dump', perSecond: 200 },
-} as const;
+  register: { ...registerTorture, perSecond: 200 },
+  ledger: { ...ledgerTorture, perSecond: 60 },
+  replica: { ...replicaTorture, perSecond: 200 },
+  kv: { ...kvTorture, perSecond: 200 },
+};
 
 const allFaults = [...faultClassNames, ...replicaFaultClasses];
 
@@ -65,11 +66,12 @@ export function addTorture(program: Command, end: (code: ExitCode) => void): voi
     .option('--dump <out>', 'ledger: file to write the dump to (JSON)')
     .option('--seed <n>', 'seed for operations and faults (default: random, printed at the start)', wholeNumber)
     .option('--json', 'print one JSON object on stdout', false)
-    .action(async (system: keyof typeof systems, choices: TortureChoices) => end(await torture(system, choices)));
+    .action(async (system: keyof typeof systems, choices: TortureChoices) => end(await runTorture(system, choices)));
 }
 
-async function torture(system: keyof typeof systems, choices: TortureChoices): Promise<ExitCode> {
-  const { torture: run, output, other, perSecond } = systems[system];
+async function runTorture(system: keyof typeof systems, choices: TortureChoices): Promise<ExitCode> {
+  const { output, perSecond } = systems[system];
+  const other = output === 'dump' ? 'history' : 'dump';
   if (choices[other] !== undefined) {
     throw new SynodError(
       'invalid_argument',
@@ -87,17 +89,17 @@ async function torture(system: keyof typeof systems, choices: TortureChoices): P
     );
   }
   const began = performance.now();
-  const tell = (line: string): void => {
+  const log = (line: string): void => {
     const at = ((performance.now() - began) / 1000).toFixed(1).padStart(7);
     writeErr(`${at}  ${line}\n`);
   };
-  tell(
+  log(
     `${system}, ${servers} servers, ${seconds} s, faults ${(hasReplicas ? faults : classes).join(',')}, seed ${seed}`,
   );
   const path = choices[output];
   const report = await withOutputFile(path, async (file) => {
-    const found = await run({
-      ...{ servers, seconds, classes, replicaClasses, perSecond: rate, seed, tell },
+    const found = await torture(systems[system], {
+      ...{ servers, seconds, classes, replicaClasses, perSecond: rate, seed, log },
       output: file,
       interrupted: untilSignal(),
     });

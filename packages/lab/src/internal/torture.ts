@@ -1,8 +1,9 @@
-export { tortureKv } from '../torture/kv/kv-torture.js';
-export { tortureLedger } from '../torture/ledger-torture.js';
-export { tortureRegisters } from '../torture/register-torture.js';
+export { torture } from '../torture/driver.js';
+export { kvTorture } from '../torture/kv/kv-torture.js';
+export { ledgerTorture } from '../torture/ledger-torture.js';
+export { registerTorture } from '../torture/register-torture.js';
 export { renderReport } from '../torture/render-report.js';
-export { tortureReplica } from '../torture/replica/replica-torture.js';
+export { replicaTorture } from '../torture/replica/replica-torture.js';
 export {
   replicaFaultClasses,
   type ReplicaFaultClass,

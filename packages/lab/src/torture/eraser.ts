@@ -15,11 +15,10 @@ export interface EraserOptions {
   readonly signal: AbortSignal;
 }
 
-/** Between two operations, ms. */
 const betweenMs = 100;
 /**
- * Deletes write one value many times, so that an order has to be searched for: it is found at once where one client
- * makes few operations, of which no two are of unknown outcome.
+ * All deletes write the same value, so the checker must search for an order. That is quick if a key has few operations,
+ * by one client, and at most one of unknown outcome.
  */
 const operationsPerKey = 50;
 

@@ -7,16 +7,15 @@ import { pause } from '../record/pause.js';
 export interface InspectorOptions {
   readonly ledger: LedgerClient;
   readonly servers: readonly NodeId[];
-  /** Of all initial balances. */
+  /** The sum of all initial balances. */
   readonly total: bigint;
   readonly seed: number;
 }
 
-/** Between two looks, ms. */
 const betweenMs = 200;
 const timeoutMs = 2000;
 
-/** Somebody who looks at any server's balances and log while clients transfer, and finds what can never be seen there. */
+/** Reads the balances and the log of random servers while clients transfer, and reports impossible states. */
 export class Inspector {
   readonly problems: string[] = [];
   looks = 0;
@@ -33,7 +32,7 @@ export class Inspector {
     while (!signal.aborted) {
       const server = drawOne(this.#random, this.#options.servers);
       await this.#look(server).catch((error: unknown) => {
-        if (!(error instanceof SynodError)) throw error; // it is down, or stands still
+        if (!(error instanceof SynodError)) throw error; // the server is down or paused
       });
       await pause(betweenMs, signal);
     }

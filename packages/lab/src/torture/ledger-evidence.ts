@@ -8,12 +8,12 @@ import { dumpLedger, type DumpedServer, type ToldTransfer } from '../check/ledge
 import { coveredHeads } from './covered-heads.js';
 import type { TransferWorkload } from './transfer-workload.js';
 
-/** What a ledger holds that has come to rest, and what is wrong with it. */
+/** The state of a ledger at rest, and what is wrong with it. */
 export interface LedgerEvidence {
   /** A ledger dump (docs/reference/formats.md). */
   readonly dump: string;
   readonly problems: readonly string[];
-  /** Transfers that were acknowledged, and stood on a lost disk alone. */
+  /** Transfers that were acknowledged, and were stored only on a lost disk. */
   readonly transfersLost: number;
 }
 
@@ -26,7 +26,7 @@ export async function examineLedger(
   const view = new LedgerView(local);
   const left = local.servers.filter((server) => !lost.has(server));
   const { dump, heads } = await atOneHeight(local, left, async () => ({
-    dump: await dumpLedger(view, told(workload), { lost }),
+    dump: await dumpLedger(view, answered(workload), { lost }),
     heads: (await Promise.all(left.map((server) => headsOf(view, server)))).flat(),
   }));
   const text = toJson(dump);
@@ -51,13 +51,13 @@ export async function examineLedger(
   };
 }
 
-function* told({ fates }: TransferWorkload): Iterable<ToldTransfer> {
-  for (const transfer of fates.executed) yield { transfer, fate: 'local' };
-  for (const transfer of fates.refused) yield { transfer, fate: 'rejected' };
-  for (const transfer of [...fates.pending, ...fates.unknown]) yield { transfer, fate: 'pending' };
+function* answered({ byOutcome }: TransferWorkload): Iterable<ToldTransfer> {
+  for (const transfer of byOutcome.executed) yield { transfer, fate: 'local' };
+  for (const transfer of byOutcome.refused) yield { transfer, fate: 'rejected' };
+  for (const transfer of [...byOutcome.pending, ...byOutcome.unknown]) yield { transfer, fate: 'pending' };
 }
 
-/** Clients are gone, but a queue may still have a round of its own; everything that changes then changes with a block. */
+/** Repeats `look` until no block was committed meanwhile. The clients have stopped, but a queue may still start a round. */
 async function atOneHeight<T>(local: LocalCluster, servers: readonly NodeId[], look: () => Promise<T>): Promise<T> {
   const heights = () => Promise.all(servers.map(async (server) => (await local.ledger.status(server)).status.height));
   for (;;) {
@@ -78,7 +78,7 @@ function tipOf({ blocks }: DumpedServer): string | undefined {
   return blocks.at(-1)?.hash;
 }
 
-/** The number under which each transfer stands in a block or log. */
+/** The sequence number of each transfer in a block or log, by id. */
 function executedIn(servers: readonly Pick<DumpedServer, 'blocks' | 'local'>[]): ReadonlyMap<string, number> {
   const executed = new Map<string, number>();
   for (const { blocks, local } of servers) {

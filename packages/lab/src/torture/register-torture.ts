@@ -1,99 +1,53 @@
 import { failpointNames } from '@synod/register-server';
 import { emptied } from '@synod/server/writable';
-import { decide, loadHistory } from '../check/judge.js';
 import { FailpointHunt } from '../nemesis/failpoint-hunt.js';
-import { killAtFirstMeetings } from '../nemesis/first-meetings.js';
-import { showEvent, type FaultEvent } from '../nemesis/nemesis.js';
 import { ownCluster, type OwnCluster } from '../record/recorded-cluster.js';
 import { record, type RecordingOptions } from '../record/recording.js';
 import { serverSubject } from '../record/server-subject.js';
-import { summarise } from '../record/summary.js';
-import { keepingEvidence, passingEvidence, wantedEvidence, type Evidence } from './evidence.js';
+import { judgeHistory, type SystemFindings, type TortureSystem } from './driver.js';
 import { erase } from './eraser.js';
-import { countHits, hasOpen, planFailpoints, type FailpointPlan } from './failpoint-plan.js';
-import { lasting } from './lasting.js';
-import {
-  openClasses,
-  reportOf,
-  secondsForAllFailpoints,
-  secondsForTheRest,
-  type TortureOptions,
-  type TortureReport,
-} from './report.js';
+import { runFor } from './time-limit.js';
+import type { TortureRun } from './torture-run.js';
 
 const clients = 16;
-const keys = 5;
+const keyCount = 5;
+/** The prefix of the keys that are also deleted. */
 const gone = 'gone/';
 
-/** Lets registers be read and written under faults, and decides what clients saw. Rejects with `SynodError`. */
-export async function tortureRegisters(options: TortureOptions): Promise<TortureReport> {
-  const { servers, seconds, classes, seed, tell, interrupted } = options;
-  const plan = planFailpoints(failpointNames, classes);
-  const caught: string[] = [];
-  const onCaught = (server: string, name: string) => {
-    caught.push(name);
-    tell(`killed ${server} at ${name}`);
-  };
-  const wanted = await wantedEvidence('--history', options.output);
-  const cluster = await ownCluster({
-    ...{ servers, clients, keys, seed, interrupted, patterns: [`${gone}*`] },
-    before: (processes) => killAtFirstMeetings(plan.atMeetings, processes, { onCaught, interrupted }),
-  });
-  const evidence = wanted ?? (await passingEvidence(cluster, 'history.jsonl'));
-  await emptied(evidence.file);
-  return keepingEvidence(cluster, `synod check ${evidence.path}`, async () => {
-    cluster.faulty.failpoints.onCaught = onCaught;
-    const faults: FaultEvent[] = [];
-    const isOpen = () =>
-      openClasses(classes, faults).length > 0 || (seconds >= secondsForAllFailpoints && hasOpen(plan, caught));
-    const time = lasting(seconds, { isOpen, seconds: secondsForTheRest });
-    const log = (event: FaultEvent) => {
-      faults.push(event);
-      tell(showEvent(event));
+/** Registers are read, written and deleted, and the history must be linearizable. */
+export const registerTorture: TortureSystem<OwnCluster> = {
+  name: 'register',
+  output: 'history',
+  failpoints: failpointNames,
+  start({ options: { servers, seed, interrupted }, killAtFirstMeetings: before }) {
+    return ownCluster({ servers, clients, keys: keyCount, seed, interrupted, patterns: [`${gone}*`], before });
+  },
+  async prepare(cluster, run, { path, file }) {
+    const { seconds, classes } = run.options;
+    const { faulty, local } = cluster;
+    faulty.failpoints.ofRecovery = {
+      atServer: run.ofRecovery.filter((name) => name.startsWith('page:')),
+      atPeers: run.ofRecovery.filter((name) => name.startsWith('copy:')),
     };
-    try {
-      const recording = record({ ...ordeal(cluster, plan, evidence, options, log), signal: time.signal });
-      await Promise.race([interrupted, cluster.failed, recording]);
-    } finally {
-      time.release();
-    }
-    const packed = await loadHistory(evidence.path);
-    const history = packed.unpack();
-    const { operations, milliseconds, longestGapMs, faults: made } = summarise(history, faults);
-    const last = history.slice(-servers * keys).filter(({ outcome }) => outcome !== 'ok');
-    return reportOf(
-      {
-        ...{ system: 'register', seed, servers, operations, milliseconds, longestGapMs, faults: made },
-        perSecond: Math.round((1000 * operations.ok) / milliseconds),
-        failpoints: countHits(plan, caught),
-        judgement: decide(evidence.path, packed),
-        problems: last.map(({ key }) => `${key} could not be read after all faults were healed`),
-      },
-      seconds,
-    );
-  });
-}
+    const options = { ...recordingOf(cluster, run), output: (await emptied(file)).createWriteStream() };
+    const work = async (signal: AbortSignal): Promise<void> => void (await record({ ...options, signal }));
+    return {
+      faulty,
+      work: () => runFor(seconds, run.signal, work, run.extension(classes)),
+      judge: () => judge(path, local.servers.length),
+    };
+  },
+};
 
-/** What is done to the servers, and by clients, until time is over; then all must come to rest. */
-function ordeal(
-  { local, faulty, subjects, keys }: OwnCluster,
-  { atWork: names, ofRecovery }: FailpointPlan,
-  { file }: Evidence,
-  { classes, perSecond, seed }: TortureOptions,
-  log: (event: FaultEvent) => void,
-): Omit<RecordingOptions, 'signal'> {
-  const { servers } = local;
-  const { failpoints } = faulty;
-  failpoints.ofRecovery = {
-    atServer: ofRecovery.filter((name) => name.startsWith('page:')),
-    atPeers: ofRecovery.filter((name) => name.startsWith('copy:')),
-  };
+function recordingOf(cluster: OwnCluster, run: TortureRun): Omit<RecordingOptions, 'signal' | 'output'> {
+  const { local, faulty, subjects, keys } = cluster;
+  const { classes, perSecond, seed } = run.options;
+  const [{ servers }, { failpoints }] = [local, faulty];
   return {
     ...{ subjects, keys, clients, readShare: 0.5, perSecond, seed },
-    output: file.createWriteStream(),
-    nemesis: { breakable: faulty, replicaSets: [servers], classes, log },
+    nemesis: { breakable: faulty, replicaSets: [servers], classes, log: run.onFault },
     beside: [
-      (signal) => new FailpointHunt({ failpoints, servers, names, seed, signal }).run(),
+      (signal) => new FailpointHunt({ failpoints, servers, names: run.atWork, seed, signal }).run(),
       (signal, recorder) => erase({ client: local.client, prefix: gone, seed, recorder, signal }),
     ],
     atRest: async () => {
@@ -102,4 +56,11 @@ function ordeal(
     },
     last: servers.map((server) => serverSubject(local, server)),
   };
+}
+
+/** The history ends with a read of every key at every server. */
+async function judge(path: string, servers: number): Promise<SystemFindings> {
+  const { history, findings } = await judgeHistory(path);
+  const failed = history.slice(-servers * keyCount).filter(({ outcome }) => outcome !== 'ok');
+  return { ...findings, problems: failed.map(({ key }) => `${key} could not be read after all faults were healed`) };
 }

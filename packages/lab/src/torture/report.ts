@@ -1,7 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { Judgement } from '../check/judgement.js';
-import { faultClasses, type FaultClass } from '../nemesis/fault.js';
-import type { FaultEvent } from '../nemesis/nemesis.js';
+import type { FaultClass } from '../nemesis/fault.js';
 import type { RecordingSummary } from '../record/summary.js';
 
 /** What `--faults` accepts for `replica` and `kv` only: orderly stops, and servers that join and leave. */
@@ -13,14 +12,14 @@ export interface TortureOptions {
   readonly seconds: number;
   readonly classes: readonly FaultClass[];
   readonly replicaClasses: readonly ReplicaFaultClass[];
-  /** Operations a second of all clients together, at most. */
+  /** The most operations per second of all clients together. */
   readonly perSecond: number;
   readonly seed: number;
-  /** Where the history or the dump goes; undefined: beside the data of the servers, and away with it. */
+  /** The file for the history or the dump. By default it lies beside the servers' data, and is removed with it. */
   readonly output: string | undefined;
-  /** Is told of each fault. */
-  readonly tell: (line: string) => void;
-  /** Gives up when it rejects. */
+  /** Gets a line for each fault. */
+  readonly log: (line: string) => void;
+  /** Ends the run when it rejects. */
   readonly interrupted: Promise<never>;
 }
 
@@ -41,9 +40,9 @@ export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | '
   readonly perSecond: number;
   /** How often servers were killed at each failpoint. */
   readonly failpoints: Readonly<Record<string, number>>;
-  /** Failpoints at which none was. */
+  /** The failpoints at which no server was killed. */
   readonly never: readonly string[];
-  /** Servers whose disk is lost for good, and how many acknowledged transfers with them. */
+  /** Servers whose disk is lost for good, and the number of acknowledged transfers that were lost with them. */
   readonly lost?: { readonly servers: readonly NodeId[]; readonly transfers: number };
   readonly replica?: ReplicaCounts;
   readonly kv?: KvCounts;
@@ -100,17 +99,8 @@ export function problemList(): { report: (kind: string, detail: string) => void;
   };
 }
 
-/** From so many seconds on a server must be killed at every failpoint. */
+/** A run of at least this length must kill a server at every failpoint. */
 export const secondsForAllFailpoints = 180;
-
-/** How much longer a torture may take until every class of faults was made, and a server killed at every failpoint. */
-export const secondsForTheRest = 180;
-
-/** The classes of which no fault was made yet. */
-export function openClasses(classes: readonly FaultClass[], made: readonly FaultEvent[]): FaultClass[] {
-  const kinds = new Set(made.map(({ fault }) => fault.kind));
-  return classes.filter((name) => !faultClasses[name].some((kind) => kinds.has(kind)));
-}
 
 export type Findings = Omit<TortureReport, 'never' | 'verdict' | 'kept'>;
 

@@ -7,7 +7,7 @@ import { seededRandom } from '@synod/simulator';
 import { drawOne } from '../nemesis/draw-fault.js';
 import { pause } from '../record/pause.js';
 
-/** One transfer, how it was asked for, and what its client was told last. */
+/** One transfer, its options, and its latest outcome. */
 interface Request {
   readonly transfer: Transfer;
   readonly short: ShortPolicy;
@@ -16,37 +16,37 @@ interface Request {
   readonly asked: number;
   /** When it was answered first. */
   answered: number;
-  told: TransferOutcome | undefined;
+  answer: TransferOutcome | undefined;
 }
 
 export interface TransferWorkloadOptions {
   readonly cluster: Cluster;
   readonly clients: number;
-  /** The same seed: the same transfers of each client, in the same order. */
+  /** Decides each client's transfers, and their order. */
   readonly seed: number;
-  /** At most so many a second, of all clients together; by default no limit. */
+  /** The most transfers per second of all clients together. Default: no limit. */
   readonly perSecond?: number;
 }
 
 /** Transfers by what became of them. */
-export interface Fates {
+export interface ByOutcome {
   readonly executed: readonly Transfer[];
   readonly refused: readonly Transfer[];
   /** In a queue. */
   readonly pending: readonly Transfer[];
-  /** Nobody told. */
+  /** Never answered. */
   readonly unknown: readonly Transfer[];
 }
 
 /** Milliseconds after which a client gives a transfer up as of unknown outcome. */
 const waitLimitMs = 4000;
-/** Of what is asked again. */
+/** The time limit of the final repetitions. */
 const againMs = 20_000;
 const batch = 1000;
-/** The part of the transfers that are for small amounts. */
+/** The share of transfers with a small amount. */
 const smallShare = 0.8;
 
-/** Clients that make one random transfer after the other, and remember what they were told. */
+/** Clients that make one random transfer after the other, and remember the answers. */
 export class TransferWorkload {
   readonly #options: TransferWorkloadOptions;
   readonly #homes: ReadonlyMap<string, NodeId>;
@@ -74,36 +74,36 @@ export class TransferWorkload {
     return this.#requests.length;
   }
 
-  /** All that clients were told is executed. */
+  /** The transfers that were answered as executed. */
   get executed(): LoggedTransfer[] {
-    return this.#requests.flatMap(({ transfer, told }) => {
-      return told?.sequence ? { owner: this.#homeOf(transfer), sequence: told.sequence, value: transfer } : [];
+    return this.#requests.flatMap(({ transfer, answer }) => {
+      return answer?.sequence ? { owner: this.#homeOf(transfer), sequence: answer.sequence, value: transfer } : [];
     });
   }
 
-  /** What clients were told is in a block. */
+  /** The transfers that were answered as committed. */
   get committed(): LoggedTransfer[] {
-    const told = new Set(this.#requests.flatMap(({ transfer, told }) => (told?.committed ? transfer : [])));
-    return this.executed.filter(({ value }) => told.has(value));
+    const committed = new Set(this.#requests.flatMap(({ transfer, answer }) => (answer?.committed ? transfer : [])));
+    return this.executed.filter(({ value }) => committed.has(value));
   }
 
-  /** All that clients were told is refused. */
+  /** The transfers that were answered as rejected. */
   get refused(): Transfer[] {
-    return this.#requests.flatMap(({ transfer, told }) => (told?.status === 'rejected' ? transfer : []));
+    return this.#requests.flatMap(({ transfer, answer }) => (answer?.status === 'rejected' ? transfer : []));
   }
 
-  get fates(): Fates {
-    const of = (holds: (told: TransferOutcome | undefined) => boolean) =>
-      this.#requests.filter(({ told }) => holds(told)).map(({ transfer }) => transfer);
+  get byOutcome(): ByOutcome {
+    const of = (holds: (answer: TransferOutcome | undefined) => boolean) =>
+      this.#requests.filter(({ answer }) => holds(answer)).map(({ transfer }) => transfer);
     return {
-      executed: of((told) => told !== undefined && told.sequence > 0),
+      executed: of((answer) => answer !== undefined && answer.sequence > 0),
       refused: this.refused,
-      pending: of((told) => told?.status === 'pending'),
-      unknown: of((told) => told === undefined),
+      pending: of((answer) => answer?.status === 'pending'),
+      unknown: of((answer) => answer === undefined),
     };
   }
 
-  /** Does nothing once they are closed: clients that are closed answer at once, and there would be no end to it. */
+  /** Does nothing after `close`, because closed clients fail at once, and the loops would spin. */
   start(): void {
     if (this.#isClosed) return;
     this.#over = openEnd();
@@ -111,14 +111,14 @@ export class TransferWorkload {
     this.#working = Promise.all(this.#clients.map((client, i) => this.#work(client, i)));
   }
 
-  /** The transfers under way are finished, or given up. */
+  /** Resolves when the transfers in flight have been answered or have timed out. */
   async stop(): Promise<void> {
     this.#over.abort();
     await this.#working;
     this.#progress();
   }
 
-  /** Asks again for everything under the same ids, but of accounts whose home is lost. */
+  /** Repeats every transfer with its id, except those whose home is lost. */
   async askAgain(lost: ReadonlySet<NodeId> = new Set()): Promise<void> {
     const [client] = this.#clients;
     const open = this.#requests.filter(({ transfer }) => !lost.has(this.#homeOf(transfer)));
@@ -128,15 +128,16 @@ export class TransferWorkload {
   }
 
   /**
-   * What was executed in another order than it arrived in: of two transfers of one account of which the first was answered
-   * before the second was asked for. `sequences`: of all that are executed, by id.
+   * Finds transfers that were executed before another one of their account, which had been answered before they were sent.
+   *
+   * @param sequences - The sequence numbers of all executed transfers, by id.
    */
   outOfOrder(sequences: ReadonlyMap<string, number>): string[] {
     const problems: string[] = [];
     for (const account of this.#homes.keys()) {
       const executed = this.#requests.filter(({ transfer }) => transfer.from === account && sequences.has(transfer.id));
       const numberOf = ({ transfer }: Request) => sequences.get(transfer.id)!;
-      const byAnswer = executed.filter(({ told }) => told).sort((a, b) => a.answered - b.answered);
+      const byAnswer = executed.filter(({ answer }) => answer).sort((a, b) => a.answered - b.answered);
       let next = 0;
       let latest: Request | undefined;
       for (const request of executed.sort((a, b) => a.asked - b.asked)) {
@@ -181,18 +182,18 @@ export class TransferWorkload {
   }
 
   async #ask(client: SynodClient, request: Request, timeoutMs: number): Promise<void> {
-    const { transfer, short, durability, told } = request;
+    const { transfer, short, durability, answer } = request;
     try {
       const outcome = await client.ledger.transfer(transfer, { short, durability, timeoutMs });
       this.#progress();
-      const decided = told && told.status !== 'pending';
-      if (decided && (told.status !== outcome.status || told.sequence !== outcome.sequence)) {
+      const decided = answer && answer.status !== 'pending';
+      if (decided && (answer.status !== outcome.status || answer.sequence !== outcome.sequence)) {
         this.contradictions.push(
-          `${transfer.id}: ${told.status} ${told.sequence}, then ${outcome.status} ${outcome.sequence}`,
+          `${transfer.id}: ${answer.status} ${answer.sequence}, then ${outcome.status} ${outcome.sequence}`,
         );
       }
-      if (!told) request.answered = performance.now();
-      request.told = outcome;
+      if (!answer) request.answered = performance.now();
+      request.answer = outcome;
     } catch (error) {
       expectSynodError(error);
     }
@@ -218,7 +219,7 @@ export class TransferWorkload {
     const short = amount <= initial / 10n && random() < 0.7 ? 'queue' : 'reject';
     const durability = random() < 0.3 ? 'committed' : 'local';
     const transfer = { id: `t${this.#requests.length + 1}`, from, to, amount };
-    return { transfer, short, durability, asked: performance.now(), answered: Infinity, told: undefined };
+    return { transfer, short, durability, asked: performance.now(), answered: Infinity, answer: undefined };
   }
 
   #homeOf({ from }: Transfer): NodeId {
@@ -226,14 +227,14 @@ export class TransferWorkload {
   }
 }
 
-/** All clients may wait for it. */
+/** A controller for whose signal any number of clients may wait. */
 function openEnd(): AbortController {
   const end = new AbortController();
   setMaxListeners(0, end.signal);
   return end;
 }
 
-/** A server that is down, a round that failed: what becomes of the transfer is known later. */
+/** After a server was down or a round has failed, a repetition finds the outcome. */
 function expectSynodError(error: unknown): void {
   if (!(error instanceof SynodError)) throw error;
 }

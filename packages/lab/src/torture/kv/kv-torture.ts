@@ -10,9 +10,10 @@ import { monotonicTime } from '../../record/monotonic-time.js';
 import { pause } from '../../record/pause.js';
 import type { Recorder } from '../../record/recorder.js';
 import { Workload, type Subject } from '../../record/workload.js';
-import { lastingAtMost } from '../lasting.js';
-import { tortureCluster, type Clients } from '../replica/cluster-torture.js';
-import type { KvCounts, TortureOptions, TortureReport } from '../report.js';
+import type { TortureSystem } from '../driver.js';
+import { onReplicas, type Clients } from '../replica/cluster-torture.js';
+import type { KvCounts, TortureOptions } from '../report.js';
+import { runFor } from '../time-limit.js';
 import { KvServers } from './kv-servers.js';
 import { auditLock, type Hold } from './lock-audit.js';
 import type { HolderOptions } from './lock-holder.js';
@@ -28,19 +29,13 @@ const watchers = [0, 1, 2];
 /** A snapshot is due after 4 MiB of log, so about every four seconds. The stored bytes make it several chunks long. */
 const ballast = { everyMs: 250, loggedBytes: 256 << 10, storedBytes: 32 << 10 };
 
-/** Runs `synod-kv-server` under faults, and verifies reads, writes, locks and watches. Rejects with `SynodError`. */
-export function tortureKv(options: TortureOptions): Promise<TortureReport> {
+/** `synod-kv-server`, whose reads, writes, locks and watches are verified. */
+export const kvTorture: TortureSystem = onReplicas({
+  system: 'kv',
   // A few seconds of history, so that compaction runs all the time, and soon in a short run.
-  const keepRevisions = options.seconds < 60 ? 200 : 1000;
-  return tortureCluster(
-    {
-      system: 'kv',
-      servers: (directory, founders) => new KvServers(directory, founders, keepRevisions),
-      clients: (local, recorder) => new KvClients(local, recorder, options),
-    },
-    options,
-  );
-}
+  servers: (directory, founders, { seconds }) => new KvServers(directory, founders, seconds < 60 ? 200 : 1000),
+  clients: (local, recorder, options) => new KvClients(local, recorder, options),
+});
 
 class KvClients implements Clients {
   readonly #local: KvServers;
@@ -92,7 +87,7 @@ class KvClients implements Clients {
         const client = this.#client(`watcher ${watcher}`);
         while (!signal.aborted) {
           const watch = async (until: AbortSignal) => this.#watch(await client(), watcher, until);
-          await lastingAtMost(signal, 3 + watcher, undefined, watch);
+          await runFor(3 + watcher, signal, watch);
         }
       }),
     ];
@@ -172,7 +167,7 @@ class KvClients implements Clients {
     const load = { recorder: this.#recorder, subjects, clients: clientCount, readShare: 0.4, perSecond };
     for (let round = 0; !signal.aborted; round++) {
       const keys = Array.from({ length: keyCount }, (_, i) => `k${round * keyCount + i + 1}`);
-      await lastingAtMost(signal, keySeconds, undefined, (until) =>
+      await runFor(keySeconds, signal, (until) =>
         new Workload({ ...load, keys, seed: seed + round, signal: until }).run(),
       );
     }

@@ -2,24 +2,22 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@synod/cluster';
-import { SynodError, type NodeId } from '@synod/kernel';
+import { SynodError } from '@synod/kernel';
 import { failpointNames } from '@synod/server';
 import { emptied } from '@synod/server/writable';
-import { settleAll } from '../../settle-all.js';
-import { decide, loadHistory } from '../../check/judge.js';
-import { killAtFirstMeetings } from '../../nemesis/first-meetings.js';
 import { Recorder } from '../../record/recorder.js';
-import { summarise } from '../../record/summary.js';
-import { keepingEvidence, passingEvidence, wantedEvidence, type Evidence } from '../evidence.js';
-import { countHits, hasOpen, planFailpoints } from '../failpoint-plan.js';
-import { lasting } from '../lasting.js';
+import { settleAll } from '../../settle-all.js';
 import {
-  reportOf,
-  secondsForAllFailpoints,
-  secondsForTheRest,
-  type TortureOptions,
-  type TortureReport,
-} from '../report.js';
+  judgeHistory,
+  type Output,
+  type Servers,
+  type SystemFindings,
+  type TortureSystem,
+  type Trial,
+} from '../driver.js';
+import type { TortureOptions, TortureReport } from '../report.js';
+import { runFor } from '../time-limit.js';
+import type { TortureRun } from '../torture-run.js';
 import { FaultRounds } from './fault-rounds.js';
 import type { Host, LocalReplicas, Member } from './local-replicas.js';
 
@@ -27,7 +25,7 @@ import type { Host, LocalReplicas, Member } from './local-replicas.js';
 export interface Application<Local extends LocalReplicas> {
   readonly system: TortureReport['system'];
   /** Returns its servers, none of them started. */
-  servers(directory: string, founders: readonly Host[]): Local;
+  servers(directory: string, founders: readonly Host[], options: TortureOptions): Local;
   clients(local: Local, recorder: Recorder, options: TortureOptions): Clients;
 }
 
@@ -52,106 +50,88 @@ const commonMessages = 'introduce acquainted accept accepted heartbeat ack forwa
 const rareMessages =
   'probe stance prepare promise nack takeover change declined fetch blocks offer pull chunk join members'.split(' ');
 
-/** Runs an application on replicas under faults, and verifies the result. Rejects with `SynodError`. */
-export async function tortureCluster<Local extends LocalReplicas>(
-  application: Application<Local>,
-  options: TortureOptions,
-): Promise<TortureReport> {
-  const wanted = await wantedEvidence('--history', options.output);
-  const directory = await mkdtemp(join(tmpdir(), `synod-${application.system}-`));
-  const hosts = new Hosts();
-  const founders = await hosts.founders(options.servers);
-  const spare = () => application.servers(directory, founders);
-  const local = spare();
-  const stop = () => local.stop();
-  const close = () => stop().then(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }));
-  const cluster = { directory, stop, close };
-  const evidence = wanted ?? (await passingEvidence(cluster, 'history.jsonl'));
-  return keepingEvidence(cluster, `synod check ${evidence.path}`, () =>
-    torture(application, options, { local, hosts, evidence, spare }),
-  );
-}
-
-interface Setup<Local> {
+interface Replicas<Local> extends Servers {
   readonly local: Local;
   /** Returns other processes for the same founders, none of them started. */
   readonly spare: () => Local;
   readonly hosts: Hosts;
-  readonly evidence: Evidence;
 }
 
-async function torture<Local extends LocalReplicas>(
+/** An application of the replica as a system to torture. */
+export function onReplicas<Local extends LocalReplicas>(
   application: Application<Local>,
-  options: TortureOptions,
-  { local, spare, hosts, evidence }: Setup<Local>,
-): Promise<TortureReport> {
-  const { servers, seconds, classes, seed, tell, interrupted } = options;
-  const plan = planFailpoints(failpointNames(commonMessages), classes);
-  const rare = planFailpoints(failpointNames(rareMessages), classes).atWork;
-  const caught: string[] = [];
-  const onCaught = (server: NodeId, name: string) => {
-    caught.push(name);
-    tell(`killed ${server} at ${name}`);
+): TortureSystem<Replicas<Local>> {
+  return {
+    name: application.system,
+    output: 'history',
+    failpoints: failpointNames(commonMessages),
+    async start({ options }) {
+      const directory = await mkdtemp(join(tmpdir(), `synod-${application.system}-`));
+      const hosts = new Hosts();
+      const founders = await hosts.founders(options.servers);
+      const spare = (): Local => application.servers(directory, founders, options);
+      const local = spare();
+      const stop = (): Promise<void> => local.stop();
+      const close = (): Promise<void> =>
+        stop().then(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }));
+      return { directory, stop, close, local, spare, hosts };
+    },
+    prepare: (replicas, run, output) => trialOf(application, replicas, run, output),
   };
+}
+
+async function trialOf<Local extends LocalReplicas>(
+  application: Application<Local>,
+  { local, spare, hosts }: Replicas<Local>,
+  run: TortureRun,
+  { path, file }: Output,
+): Promise<Trial> {
+  const { options } = run;
   // This takes a dozen starts, which would outlast a short run.
-  if (seconds >= secondsForAllFailpoints) await killAtFirstMeetings(plan.atMeetings, spare, { onCaught, interrupted });
+  if (run.isLong) await run.killAtFirstMeetings(spare);
   for (const server of local.servers) local.launch(server);
 
   let round = 0;
-  const failpoints = () => (round++ % 2 === 0 ? plan.atWork : rare);
-  const rounds = new FaultRounds({ ...options, local, failpoints, newHost: (members) => hosts.joiner(members) });
-  rounds.faulty.failpoints.onCaught = onCaught;
-  const recorder = new Recorder((await emptied(evidence.file)).createWriteStream());
+  const rare = options.classes.includes('kill') ? failpointNames(rareMessages) : [];
+  const failpoints = (): readonly string[] => (round++ % 2 === 0 ? run.atWork : rare);
+  const rounds = new FaultRounds(run, { local, failpoints, newHost: (members) => hosts.joiner(members) });
+  const recorder = new Recorder((await emptied(file)).createWriteStream());
   const clients = application.clients(local, recorder, options);
-  const problems: string[] = [];
-  const over = new AbortController();
+  const stalls: string[] = [];
 
-  const run = async () => {
+  const work = async (): Promise<void> => {
     await rounds.untilServing();
     await clients.prepare?.();
-    const isOpen = () =>
-      rounds.hasOpenClasses ||
-      Boolean(clients.missing?.length) ||
-      (seconds >= secondsForAllFailpoints && hasOpen(plan, caught));
-    const time = lasting(seconds, { isOpen, seconds: secondsForTheRest });
-    const { signal } = over;
-    signal.addEventListener('abort', time.release);
-    const work = [rounds.run(time.signal), ...clients.work(signal)];
-    await settleAll(work.map((part) => part.finally(() => over.abort())));
+    const extension = run.extension(
+      options.classes,
+      () => rounds.lacksReplicaClass || Boolean(clients.missing?.length),
+    );
+    const faults = runFor(options.seconds, run.signal, (signal) => rounds.run(signal), extension);
+    await settleAll([faults, ...clients.work(run.signal)].map((part) => part.finally(run.end)));
     await rounds.untilServing();
     await clients.finish();
   };
-  const stalled = (error: unknown) => {
+  const noteStall = (error: unknown): void => {
     if (!(error instanceof SynodError) || error.code !== 'unavailable') throw error;
-    problems.push(`no progress: ${error.message}`);
+    stalls.push(`no progress: ${error.message}`);
   };
-  try {
-    await Promise.race([interrupted, rounds.faulty.failed, run().catch(stalled)]);
-  } finally {
-    over.abort();
-    rounds.faulty.failpoints.close();
+  const close = async (): Promise<void> => {
     await clients.close?.();
     await recorder.end();
-  }
-
-  const { problems: found, repeats = 0, kv } = await clients.judge();
-  problems.push(...found);
-  const packed = await loadHistory(evidence.path);
-  const { operations, milliseconds, longestGapMs, faults } = summarise(packed.unpack(), rounds.faults);
-  const { leaderChanges, snapshotsInstalled } = local;
-  const { membershipChanges, orderlyStops } = rounds;
-  return reportOf(
-    {
-      ...{ system: application.system, seed, servers, operations, milliseconds, longestGapMs, faults, problems },
-      perSecond: Math.round((1000 * operations.ok) / Math.max(milliseconds, 1)),
-      failpoints: countHits({ ...plan, atWork: [...plan.atWork, ...rare.filter((it) => caught.includes(it))] }, caught),
+  };
+  const judge = async (): Promise<SystemFindings> => {
+    const { problems, repeats = 0, kv } = await clients.judge();
+    // A key with compare-and-set is always searched, in steps that grow with its history.
+    const { findings } = await judgeHistory(path, (length) => ({ maxSteps: 2e6 + 200 * length }));
+    const [{ leaderChanges, snapshotsInstalled }, { membershipChanges, orderlyStops }] = [local, rounds];
+    return {
+      ...findings,
+      problems: [...stalls, ...problems],
       replica: { leaderChanges, snapshotsInstalled, membershipChanges, orderlyStops, repeats },
       ...(kv && { kv, missing: clients.missing }),
-      // A key with compare-and-set is always searched, in steps that grow with its history.
-      judgement: decide(evidence.path, packed, { maxSteps: 2e6 + 200 * packed.length }),
-    },
-    seconds,
-  );
+    };
+  };
+  return { faulty: rounds.faulty, work: () => work().catch(noteStall), close, judge };
 }
 
 /** Gives each server an id and ports that no server of this run has had. */

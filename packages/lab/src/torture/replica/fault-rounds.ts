@@ -7,13 +7,12 @@ import { replaceServer } from '../../cluster/replace-server.js';
 import { settleAll } from '../../settle-all.js';
 import { drawOne, shuffled } from '../../nemesis/draw-fault.js';
 import { FailpointHunt } from '../../nemesis/failpoint-hunt.js';
-import { faultClasses, type Fault } from '../../nemesis/fault.js';
 import { FaultyServers } from '../../nemesis/faulty-servers.js';
-import { Nemesis, showEvent, type FaultEvent } from '../../nemesis/nemesis.js';
-import { monotonicTime } from '../../record/monotonic-time.js';
+import { Nemesis } from '../../nemesis/nemesis.js';
 import { pause } from '../../record/pause.js';
-import { lastingAtMost } from '../lasting.js';
-import { openClasses, type TortureOptions } from '../report.js';
+import type { TortureOptions } from '../report.js';
+import { runFor } from '../time-limit.js';
+import type { TortureRun } from '../torture-run.js';
 import { stepTimeoutMs, type Host, type LocalReplicas, type Member } from './local-replicas.js';
 
 const roundSeconds = 6;
@@ -25,7 +24,7 @@ const sizes = [1, 3, 3, 3, 5, 5];
 /** Armed when a server starts on an empty disk, because chance rarely interrupts the transfer of a snapshot. */
 const catchUpFailpoints = { atServer: failpointNames(['offer', 'chunk', 'blocks']), atPeers: failpointNames(['pull']) };
 
-export interface FaultRoundsOptions extends TortureOptions {
+export interface FaultRoundsOptions {
   readonly local: LocalReplicas;
   /** The failpoints to arm in the next round. */
   readonly failpoints: () => readonly string[];
@@ -39,29 +38,29 @@ export interface FaultRoundsOptions extends TortureOptions {
  */
 export class FaultRounds {
   readonly faulty: FaultyServers;
-  readonly faults: FaultEvent[] = [];
   membershipChanges = 0;
   orderlyStops = 0;
-  readonly #options: FaultRoundsOptions;
+  readonly #run: TortureRun;
+  readonly #options: FaultRoundsOptions & TortureOptions;
   readonly #local: LocalReplicas;
   readonly #random: Random;
   #size: number;
 
-  constructor(options: FaultRoundsOptions) {
-    const { local, seed, servers } = options;
-    this.#options = options;
+  constructor(run: TortureRun, options: FaultRoundsOptions) {
+    this.#run = run;
+    this.#options = { ...run.options, ...options };
+    const { local, seed, servers, classes } = this.#options;
     this.#local = local;
     this.#random = seededRandom(seed, 'rounds');
     this.#size = servers === 5 ? 3 : 5;
     this.faulty = new FaultyServers({ local, lostDisk: 'stays out', seed });
-    if (options.classes.includes('kill')) this.faulty.failpoints.ofRecovery = catchUpFailpoints;
+    if (classes.includes('kill')) this.faulty.failpoints.ofRecovery = catchUpFailpoints;
   }
 
-  /** Whether a requested class of faults has not occurred yet. `membership` needs a removal. */
-  get hasOpenClasses(): boolean {
-    const { classes, replicaClasses } = this.#options;
+  /** Whether a requested `stop` or `membership` has not occurred yet. The latter needs a removal. */
+  get lacksReplicaClass(): boolean {
     const counts = { stop: this.orderlyStops, membership: this.#local.leaving.size };
-    return openClasses(classes, this.faults).length > 0 || replicaClasses.some((name) => counts[name] === 0);
+    return this.#options.replicaClasses.some((name) => counts[name] === 0);
   }
 
   /** Resolves after the signal, when all is healed. Rejects with `SynodError` `unavailable` if progress stops. */
@@ -93,14 +92,14 @@ export class FaultRounds {
   }
 
   async #round(signal: AbortSignal): Promise<void> {
-    const { replicaClasses, tell } = this.#options;
+    const { replicaClasses, log } = this.#options;
     const before = this.#local.servers;
     while (this.#size === before.length) this.#size = drawOne(this.#random, sizes);
     const growth = replicaClasses.includes('membership') ? this.#size - before.length : 0;
     const joiner = growth > 0 ? await this.#addHost() : undefined;
     const leaver = growth < 0 ? this.#victim() : undefined;
     const after = this.#local.servers.filter((server) => server !== leaver);
-    await lastingAtMost(signal, roundSeconds, undefined, async (until) => {
+    await runFor(roundSeconds, signal, async (until) => {
       const change = async () => {
         if (joiner !== undefined) await settleAll([this.#interruptTransfer(until), this.#join(joiner)]);
         if (leaver === undefined) return;
@@ -112,27 +111,27 @@ export class FaultRounds {
         if (!replicaClasses.includes('stop')) return;
         const server = this.#victim();
         await this.faulty.restart(server, () => {
-          tell(`stop ${server}`);
+          log(`stop ${server}`);
           this.orderlyStops++;
           return this.#local.terminate(server);
         });
       };
-      await settleAll([change(), stop(), this.#rage([before, after], until), this.#hunt(until)]);
+      await settleAll([change(), stop(), this.#injectFaults([before, after], until), this.#hunt(until)]);
     });
     if (leaver !== undefined) await this.#forget(leaver);
   }
 
-  async #rage(replicaSets: readonly (readonly NodeId[])[], signal: AbortSignal): Promise<void> {
+  async #injectFaults(replicaSets: readonly (readonly NodeId[])[], signal: AbortSignal): Promise<void> {
     const requested = this.#options.classes.filter((name) => name !== 'disk');
     // Classes that have not occurred yet come first, because a run lasts until it has had them all.
-    const open = openClasses(requested, this.faults);
+    const open = this.#run.missingClasses(requested);
     const classes = open.length > 0 ? open : requested;
     if (classes.length === 0) return pause(roundSeconds * 1000, signal);
     await new Nemesis({
       ...{ breakable: this.faulty, classes, replicaSets, signal, seed: this.#nextSeed() },
       mayTakeMajority: this.#random() < 0.2 || replicaSets.every((set) => set.length < 3),
       target: () => (this.#random() < 0.5 ? this.#local.leader : undefined),
-      log: (event) => this.#log(event),
+      log: this.#run.onFault,
     }).run();
   }
 
@@ -150,11 +149,8 @@ export class FaultRounds {
   /** Starts a server on wrong disks, then destroys its own. It is replaced, or removed for a new server. */
   async #loseDisk(signal: AbortSignal): Promise<void> {
     const node = this.#victim();
-    const swap = { kind: 'swapped-disk', node } as const;
-    const losses = faultClasses.disk.filter((kind) => kind !== swap.kind);
-    await this.#do('made', swap);
-    await this.#do('healed', swap);
-    await this.#do('made', { kind: drawOne(this.#random, losses), node });
+    await this.#run.swapDisk(this.faulty, node);
+    await this.#run.loseDisk(this.faulty, node, this.#random);
     if (!this.#options.replicaClasses.includes('membership') || this.#random() < 0.5) return this.#replace(node);
     await this.#requestRemoval(node);
     await this.#forget(node);
@@ -163,7 +159,7 @@ export class FaultRounds {
 
   /** Gives the server a new disk, as `synod cluster replace` does. */
   async #replace(server: NodeId): Promise<void> {
-    this.#options.tell(`replace ${server}`);
+    this.#options.log(`replace ${server}`);
     this.membershipChanges++;
     await this.faulty.start(server, ['--replacement']);
     const ask = this.#local.servers.filter((other) => other !== server).map((other) => this.#addressOf(other));
@@ -180,7 +176,7 @@ export class FaultRounds {
 
   /** The new server asks to join. In half of the cases a member is asked to add it at the same time. */
   async #join(id: NodeId): Promise<void> {
-    this.#options.tell(`add ${id}`);
+    this.#options.log(`add ${id}`);
     this.membershipChanges++;
     const add = () => this.#local.addMember(this.#anyServer(id), this.#member(id));
     await settleAll([
@@ -199,7 +195,7 @@ export class FaultRounds {
 
   async #requestRemoval(server: NodeId): Promise<void> {
     const local = this.#local;
-    this.#options.tell(`remove ${server}${server === local.leader ? ' (leader)' : ''}`);
+    this.#options.log(`remove ${server}${server === local.leader ? ' (leader)' : ''}`);
     this.membershipChanges++;
     local.leaving.add(server);
     await this.#local.retry(`${server} was not removed`, () =>
@@ -241,16 +237,5 @@ export class FaultRounds {
 
   #nextSeed(): number {
     return drawIndex(this.#random, 2 ** 32);
-  }
-
-  async #do(step: FaultEvent['step'], fault: Fault): Promise<void> {
-    const began = monotonicTime();
-    await this.faulty[step === 'made' ? 'make' : 'heal'](fault);
-    this.#log({ step, fault, began, ended: monotonicTime() });
-  }
-
-  #log(event: FaultEvent): void {
-    this.faults.push(event);
-    this.#options.tell(showEvent(event));
   }
 }

@@ -6,9 +6,10 @@ import type { ReplicaStatus } from '@synod/replica';
 import { monotonicTime } from '../../record/monotonic-time.js';
 import type { Recorder } from '../../record/recorder.js';
 import { Workload } from '../../record/workload.js';
-import type { TortureOptions, TortureReport } from '../report.js';
+import type { TortureSystem } from '../driver.js';
+import type { TortureOptions } from '../report.js';
 import { audit } from './audit.js';
-import { tortureCluster, type Clients } from './cluster-torture.js';
+import { onReplicas, type Clients } from './cluster-torture.js';
 import { callHost, type HostOptions } from './host-protocol.js';
 import type { StoreState } from './key-value-store.js';
 import { LocalReplicas, type Host, type Member } from './local-replicas.js';
@@ -17,11 +18,12 @@ import { ReplicaClients } from './replica-clients.js';
 const clientCount = 16;
 const keys = ['k1', 'k2', 'k3', 'k4', 'k5'];
 
-/** Runs a small key-value store on replicas under faults, and verifies the result. Rejects with `SynodError`. */
-export function tortureReplica(options: TortureOptions): Promise<TortureReport> {
-  const servers = (directory: string, founders: readonly Host[]) => new ReplicaHosts(directory, founders);
-  return tortureCluster({ system: 'replica', servers, clients: clientsOf }, options);
-}
+/** A small key-value store on replicas. Its history must be linearizable, and each write applied once. */
+export const replicaTorture: TortureSystem = onReplicas({
+  system: 'replica',
+  servers: (directory, founders) => new ReplicaHosts(directory, founders),
+  clients: clientsOf,
+});
 
 /** Processes that run `replica-host.ts`. */
 class ReplicaHosts extends LocalReplicas {
