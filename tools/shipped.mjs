@@ -20,9 +20,9 @@ export function shippedWorkspaces() {
     .map((folder) => {
       /** @type {Manifest} */
       const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-      // Exports without conditions are files, such as package.json and workers. Patterns are internal.
+      // Exports without conditions are files, such as package.json and workers. Internal ones serve other workspaces.
       const paths = Object.keys(manifest.exports).filter(
-        (path) => typeof manifest.exports[path] !== 'string' && !path.includes('*'),
+        (path) => typeof manifest.exports[path] !== 'string' && !path.startsWith('./internal/'),
       );
       return {
         folder,

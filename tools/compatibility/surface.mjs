@@ -67,7 +67,7 @@ async function readPackage(folder) {
   const { name, exports = {}, bin = {} } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   for (const [subpath, target] of Object.entries(exports)) {
     const [entry, file] = [name + subpath.slice(1), join(folder, target.default ?? target)];
-    if (!existsSync(file)) continue;
+    if (subpath.startsWith('./internal/') || !existsSync(file)) continue;
     offered.add(`entry ${entry}`);
     if (!target.types) continue;
     entries.push({ entry, declarations: join(folder, target.types), module: await import(pathToFileURL(file).href) });

@@ -2,7 +2,7 @@ import { fingerprint, readCluster, writeCluster, type Cluster } from '@synod/clu
 import type { StoreConfiguration } from '@synod/server';
 
 /** Names the records of the ledger and their version. */
-const format = 'ledger-2';
+export const format = 'ledger-2';
 
 /** A store keeps the `cluster.yaml` it was made with. Addresses in it may change, members and accounts not. */
 export function storeConfiguration(cluster: Cluster): StoreConfiguration {

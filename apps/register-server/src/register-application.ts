@@ -31,6 +31,7 @@ import { MembershipEvents } from './observation/membership-events.js';
 import { RegisterObserver } from './observation/register-observer.js';
 import { checkInitial, type RegisterServerOptions } from './options.js';
 import { RegisterHandler } from './register-handler.js';
+import { storeConfiguration } from './store-configuration.js';
 import { TokenDesk } from './token-desk.js';
 
 /** All that makes a server a node of registers and tokens. */
@@ -125,18 +126,6 @@ function replicasByName({ replicas }: { readonly replicas: readonly NodeId[] }):
 /** Every node that shares a register with this one, itself included, in natural order. */
 function peersOf(self: NodeId, config: RegisterConfig): NodeId[] {
   return [...new Set([self, ...replicaSetsOf(self, config).flat()])].sort(compareNatural);
-}
-
-/** The store of a node: replica sets are kept with the registers themselves, and compared by the machine. */
-function storeConfiguration({ servers }: RegisterConfig): StoreConfiguration {
-  return {
-    format: 'register-1',
-    configuration: servers.map(({ id }) => id).join('\n'),
-    difference: () => undefined,
-    whenDamaged:
-      'Move the data directory aside and start the node again: it copies its registers from its peers, which must all be running. ' +
-      'If one is lost too, use `synod cluster replace`; if a majority is, `synod recover` or `synod restore`.',
-  };
 }
 
 /** The register that a silence is about. Throws `SynodError` `unknown_token` or `unknown_key`. */

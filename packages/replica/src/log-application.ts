@@ -3,6 +3,7 @@ import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol }
 import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@synod/server/embed';
 import type { Application, Instruments } from '@synod/server/embed';
 import type { CheckedOptions } from './check-options.js';
+import { format } from './format.js';
 import { fromReplica1 } from './migration.js';
 import type { ExactOptions } from './options.js';
 import { progressOf } from './progress.js';
@@ -10,7 +11,6 @@ import { ReplicaNode } from './replica-node.js';
 import type { Replica } from './replica.js';
 import { restoreFrom } from './restore-from.js';
 
-const format = 'replica-2';
 /** So many of the last events are searched for why peers refuse this server. */
 const refusalsAmong = 1_000;
 /** How long a stop waits for another server to take the leadership. */

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { ByteReader, ByteWriter, SynodError, type KeyRange } from '@synod/kernel';
+import { corrupt, type Image } from '@synod/server/internal/backup';
 import { refusePath, replaceFile } from '../files/output-file.js';
-import { corrupt, type Image } from './image.js';
 
 // The format is described in docs/reference/formats.md.
 const version = 1;

@@ -8,11 +8,11 @@ import { transferCodec, type LedgerRecord } from '@synod/ledger';
 import { makeBlock, noBallot, paxosKeys } from '@synod/paxos';
 import { firstHead, multiKeys, type MultiRecord } from '@synod/paxos/multi';
 import { configurationKey } from '@synod/server';
+import { ledger } from '@synod/paxos-server/internal/backup';
+import { registers } from '@synod/register-server/internal/backup';
+import { replica } from '@synod/replica/internal/backup';
+import type { Image, System } from '@synod/server/internal/backup';
 import { runMain } from '../../test/run-main.js';
-import type { Image, System } from './image.js';
-import { ledger } from './ledger.js';
-import { registers } from './registers.js';
-import { replica } from './replica.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-restore-'));
 const file = join(folder, 'cluster.yaml');

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { ByteWriter, historyRecord, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { LevelStorage, syncPath } from '@synod/storage';
+import { allKeys, type Image, type NewCluster, type NewStore } from '@synod/server/internal/backup';
 import { makeDirectory, remove, undoOnFailure, type Undo } from '../files/undo.js';
 import { readBackup, writeBackup, type Backup } from './backup-file.js';
-import { allKeys, type Image, type NewCluster, type NewStore } from './image.js';
 import { checkBackup, checkImages, readDisks, systemOf, type BackupReport, type Report } from './verify.js';
 
 /** One write of a restore holds about this many bytes. */

@@ -4,12 +4,12 @@ import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type 
 import { fromReplica1 } from '@synod/replica/migration';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { Inspection, isLocked } from '@synod/storage';
+import { ledger } from '@synod/paxos-server/internal/backup';
+import { registers } from '@synod/register-server/internal/backup';
+import { replica } from '@synod/replica/internal/backup';
+import { allKeys, corrupt, type Contents, type Image, type System } from '@synod/server/internal/backup';
 import { withTemporaryDirectory } from '../files/undo.js';
 import { readBackup, type Backup } from './backup-file.js';
-import { allKeys, corrupt, type Contents, type Image, type System } from './image.js';
-import { ledger } from './ledger.js';
-import { registers } from './registers.js';
-import { replica } from './replica.js';
 
 /** What a sound backup or data directory holds. */
 export interface Report extends Contents {

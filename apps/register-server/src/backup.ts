@@ -7,7 +7,8 @@ import {
   type RegisterRecord,
 } from '@synod/register';
 import { loadRegisterConfig, replicationIn, type RegisterConfig } from '@synod/tokens';
-import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from './image.js';
+import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from '@synod/server/internal/backup';
+import { format, storeConfiguration } from './store-configuration.js';
 
 /**
  * Registers and tokens. Each register gets the cell with the highest timestamp, which may be a tombstone. Writers read that
@@ -15,7 +16,7 @@ import { corrupt, counted, recordsIn, type Image, type NewStore, type System } f
  */
 export const registers: System<RegisterRecord> = {
   name: 'registers',
-  format: 'register-1',
+  format,
   codec,
   risk: 'acknowledged writes, deletions and drops that had not reached these nodes, and all registers that they do not hold',
 
@@ -39,7 +40,7 @@ export const registers: System<RegisterRecord> = {
   async plan(images, configFile) {
     const config = await loadRegisterConfig(configFile);
     const servers = config.servers.map(({ id }) => id);
-    const configuration = servers.join('\n');
+    const { configuration } = storeConfiguration(config);
     return { id: config.id, servers, configuration, fill: (server, store) => fill(images, config, server, store) };
   },
 };

@@ -13,9 +13,9 @@ import {
 } from '@synod/ledger';
 import { compareBallots, defaultLimits, entriesOf, hasItsHash, makeBlock, paxosKeys } from '@synod/paxos';
 import type { MissingBlocks } from '@synod/paxos';
-import { storeConfiguration } from '@synod/paxos-server';
 import { configurationKey } from '@synod/server';
-import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from './image.js';
+import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from '@synod/server/internal/backup';
+import { format, storeConfiguration } from './store-configuration.js';
 
 /** What one server holds beside its blocks and outcomes. */
 interface Home {
@@ -34,7 +34,7 @@ interface Home {
  */
 export const ledger: System<LedgerRecord> = {
   name: 'ledger',
-  format: 'ledger-2',
+  format,
   codec,
   risk: 'blocks that these servers had not received, although their transfers were answered as committed',
 

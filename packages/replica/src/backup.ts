@@ -9,9 +9,8 @@ import {
   type Head,
   type MultiRecord,
 } from '@synod/paxos/multi';
-import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from './image.js';
-
-const format = 'replica-2';
+import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from '@synod/server/internal/backup';
+import { format } from './format.js';
 
 /** The ends of one server's log. */
 interface Log extends Omit<MultiRecord<'log'>, 'type'>, Pick<MultiRecord<'snapshots'>, 'current' | 'first'> {
