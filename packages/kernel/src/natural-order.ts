@@ -1,7 +1,7 @@
 /**
- * Natural order of names: digit runs compare as numbers, the rest by UTF-16 code unit, so `S2` stands before `S10`.
- * It is the one order of names everywhere: ballots, timestamps, blocks, queues, reports.
- * Total and independent of locale: names that differ only in leading zeros fall back to code unit order.
+ * Natural order of names: digit runs compare as numbers, the rest by UTF-16 code unit, so `S2` comes before `S10`. It
+ * is the one order of names everywhere: ballots, timestamps, blocks, queues, reports. Total and independent of locale:
+ * names that differ only in leading zeros fall back to code unit order.
  */
 export function compareNatural(a: string, b: string): number {
   if (a === b) return 0;
@@ -25,7 +25,7 @@ export function compareNatural(a: string, b: string): number {
   return a.length - i - (b.length - j) || (a < b ? -1 : 1);
 }
 
-/** Of the digits, or of what is none, from `start` on. */
+/** The end of the run of digits, or of non-digits, that begins at `start`. */
 function endOfRun(name: string, start: number): number {
   const digits = isDigit(name, start);
   let end = start + 1;

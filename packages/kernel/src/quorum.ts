@@ -11,7 +11,7 @@ export function quorumSize(members: number): number {
 
 /** Counts distinct members until they are a quorum; strangers and repeats do not count. */
 export class Quorum {
-  /** A handful: to look through them takes less time than to hash a name. */
+  /** An array, because searching a handful of names is faster than hashing one. */
   readonly #members: readonly NodeId[];
   #heard: NodeId[] = [];
   readonly #count: number;
@@ -48,14 +48,14 @@ export class Quorum {
   }
 }
 
-/** Who is named twice is a member once. */
+/** Counts the distinct members. */
 function countOf(members: readonly NodeId[]): number {
   let count = 0;
   for (let i = 0; i < members.length; i++) if (!holds(members, members[i]!, i)) count++;
   return count;
 }
 
-/** Among the first `length`. A list of a handful is looked through before V8's own search has begun. */
+/** Whether `node` is among the first `length` members. For a handful, this loop is faster than V8's built-in search. */
 function holds(members: readonly NodeId[], node: NodeId, length = members.length): boolean {
   for (let i = 0; i < length; i++) if (members[i] === node) return true;
   return false;

@@ -101,7 +101,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     this.#inspection = new Inspection(self, this.#books, this.#consensus);
   }
 
-  /** One record of what a crash left. */
+  /** Restores one stored record. */
   recover(key: string, record: LedgerRecord): void {
     if (isPaxos(record)) this.#consensus.recover(key, record);
     this.#books.recover(record);
@@ -148,7 +148,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
         this.#consensus.wake(effects, now);
         if (this.#queueRounds.take(now)) this.#shortage.attemptQueues(effects, now);
         break;
-      case 'turn': // it gathers nothing
+      case 'turn': // the ledger batches nothing per turn
         break;
     }
     if (this.#books.queues.isEmpty) this.#queueRounds.rest();
@@ -179,14 +179,15 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     const hasBlock = end.kind === 'fresh' || end.kind === 'other';
     if (hasBlock && this.#logRounds.isLong(this.#consensus.log.length))
       this.#consensus.requestRound(undefined, effects, now);
-    // One block may not hold all that an interval has gathered.
+    // One block may not hold all the entries of an interval.
     const leftSome = end.kind === 'fresh' && end.more && this.#consensus.log.length > 0;
     if (leftSome && this.#commitTimer.isOn) this.#consensus.requestRound(undefined, effects, now);
   }
 
   #link(peer: NodeId, up: boolean, now: Time): void {
     this.#consensus.link(peer, up, this.#effects, now);
-    // Not only the one that completes a majority: whoever comes back may hold in its log what the queue waits for.
+    // Every link counts, not only the one that completes a majority: the peer's log may hold the money that a queue
+    // needs.
     const hasMajority = this.#consensus.linked.size + 1 >= quorumSize(this.#members.length);
     if (up && hasMajority && !this.#books.queues.isEmpty) this.#queueRounds.hurry(now);
   }
@@ -247,7 +248,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     }
     const { queues } = this.#books;
     const waiting = queues.lengthOf(transfer.from);
-    // Who is behind one that waits for a round may join the queue with it.
+    // A transfer behind one that waits for a round may end up in the queue with it, so it counts towards the limit.
     const joins = command.short === 'queue' && (isBehindOthers || waiting > 0);
     if (joins && queues.length + this.#shortage.undecided.length >= this.#pendingEntries) {
       return this.#refuse(id, tooManyPending(this.#self, this.#pendingEntries));
@@ -273,14 +274,14 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (withdrawn) this.#shortage.applied([], this.#books.executeHeads(account, effects), effects);
   }
 
-  /** Why this is not an account whose transfers are decided here. */
+  /** Returns an error unless this server is the account's home. */
   #validateOwner(id: AccountId): SynodError | undefined {
     const account = this.#books.accounts.get(id);
     if (!account) return unknownAccount('account', id);
     return account.home === this.#self ? undefined : wrongHome(account, this.#self);
   }
 
-  /** An id is taken from arrival on: a repeat joins what is under way, or gets its outcome. */
+  /** Handles a repeated id, which joins the transfer in flight or gets its outcome. Returns false if the id is new. */
   #repeat(id: OperationId, command: TransferCommand, now: Time): boolean {
     const { transfer, durability } = command;
     const outcome = this.#books.outcomes.find(transfer.from, transfer.id);
@@ -304,7 +305,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     return true;
   }
 
-  /** Why nothing is decided here yet, or any more. */
+  /** The error for requests while this server is not ready; undefined if it is. */
   get #unready(): SynodError | undefined {
     const { ready, disk } = this.#consensus;
     return ready ? undefined : notReady(this.#self, this.#members, disk);

@@ -1,10 +1,10 @@
-/** What a register holds. `null` is no value: the register as it was before its first write, unless told otherwise. */
+/** What a register holds. `null` is no value, which by default is the state before the first write. */
 export type Value = string | number | boolean | null;
 
 /** What a value can be, for people. */
 export const valueForms = 'text, true, false, null or a number (decimal text above 2^53-1)';
 
-/** A whole number above 2^53-1 is none: it may have been rounded already. */
+/** Rejects whole numbers above 2^53-1, because they may have been rounded already. */
 export function isValue(value: unknown): value is Value {
   if (typeof value !== 'number') return value === null || typeof value === 'string' || typeof value === 'boolean';
   return Number.isSafeInteger(value) || (Number.isFinite(value) && !Number.isInteger(value));
@@ -24,7 +24,7 @@ export const functions = ['read', 'write', 'cas', 'append'] as const;
 
 /** One operation on one register, from its invocation to its end. */
 export interface Operation {
-  /** Who ran it: one operation at a time, and none after an unknown outcome. */
+  /** The client that ran it. A process runs one operation at a time, and none after an unknown outcome. */
   readonly process: number | bigint;
   /** `cas` writes `value` if the register holds `expected`. `append` adds the text `value` to its end. */
   readonly f: (typeof functions)[number];
@@ -46,8 +46,8 @@ export interface Operation {
 export type History = readonly Operation[];
 
 /**
- * Where an operation that may still happen ends. Instants and infinity compare exactly in any mixture: JavaScript
- * compares a bigint with a number by their mathematical values.
+ * The end of an operation, or infinity if it may still happen. Instants and infinity compare exactly in any mixture:
+ * JavaScript compares a bigint with a number by their mathematical values.
  */
 export function endOf({ end }: Operation): Instant {
   return end ?? Infinity;

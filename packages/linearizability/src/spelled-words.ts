@@ -2,7 +2,7 @@ import { grown } from '@synod/kernel';
 import type { Value } from './operation.js';
 import { noWord, Words, type Word } from './words.js';
 
-/** FNV-1a (Fowler, Noll, Vo): what the hash of no bytes is, and what one more byte makes of it. */
+/** The initial value of FNV-1a (Fowler, Noll, Vo). `hashWith` adds one byte. */
 export const emptyHash = 0x811c9dc5 | 0;
 export function hashWith(hash: number, byte: number): number {
   return Math.imul(hash ^ byte, 0x01000193);
@@ -12,20 +12,20 @@ export function hashWith(hash: number, byte: number): number {
 const plain = /^[ !#-[\]-~]*$/;
 
 /**
- * Words that may come as the bytes of a file. They are kept so, in a hash table with linear probing: most never become a string, and the
- * collector has nothing to copy.
+ * Words that can be looked up by the bytes of a file. They are stored as bytes, in a hash table with linear probing, so
+ * most never become a string and the garbage collector has nothing to copy.
  */
 export class SpelledWords extends Words {
   /** All spellings, one after the other; where each ends, and its hash. */
   #bytes = new Uint8Array(256);
   #ends = new Uint32Array(32);
   #hashes = new Int32Array(32);
-  /** Twice as many as there is room for words. `noWord`: free. */
+  /** The hash table, with two slots per word of capacity. `noWord` marks a free slot. */
   #slots = new Int32Array(64);
-  /** Of a text that is looked for. */
+  /** A scratch buffer for the bytes of a text that is looked up. */
   #spelling = new Uint8Array(64);
 
-  /** Of the plain text between two positions. `hash`: of these bytes. */
+  /** Finds or adds the word for the plain text from `from` to `to`. `hash` is the hash of those bytes. */
   spelled(bytes: Uint8Array, from: number, to: number, hash: number): Word {
     const slots = this.#slots;
     const mask = slots.length - 1;

@@ -1,8 +1,10 @@
-// Of the library this class alone: the whole is 45 modules, which every server would load as it starts.
+// Imports only this class: the whole library is 45 modules, which every server would load at its start.
 import histogram from 'hdr-histogram-js/dist/Int32Histogram.js';
 
 const MICROSECONDS = 1000;
-/** Nearly all durations are shorter, microseconds: they are counted one by one until somebody asks, in a fraction of the time. */
+/**
+ * Nearly all durations are below this many microseconds. Counting them in a plain array until they are read is faster.
+ */
 const SHORT = 1 << 14;
 const [LEAST, GREATEST_AT_FIRST, DIGITS] = [1, 2, 3];
 
@@ -14,7 +16,7 @@ export class Times {
   readonly #histogram = new histogram.default(LEAST, GREATEST_AT_FIRST, DIGITS);
   /** What is not in the histogram yet: how often each number of microseconds was recorded. */
   readonly #short = new Uint32Array(SHORT);
-  /** There is something in it. */
+  /** Whether `#short` holds any counts. */
   #isUnsettled = false;
   #count = 0;
   #totalMs = 0;
@@ -82,7 +84,7 @@ export class Times {
     return this.quantileMs(100);
   }
 
-  /** Below which so many of a hundred stay. 0 if nothing was recorded. */
+  /** The duration at a percentile from 0 to 100; 0 if nothing was recorded. */
   quantileMs(percentile: number): number {
     this.#settle();
     return this.#count === 0 ? 0 : this.#histogram.getValueAtPercentile(percentile) / MICROSECONDS;

@@ -9,7 +9,7 @@ export interface Entry<T> {
   readonly value: T;
 }
 
-/** Gives a server another disk and address: decided like entries, by the block that carries it. */
+/** Assigns a new disk and address to a server. Like an entry, it is decided by the block that carries it. */
 export interface Change {
   readonly server: NodeId;
   /** The identity of its new disk: 16 hexadecimal digits. */
@@ -32,7 +32,7 @@ export interface Block<T> {
   readonly ballot: Ballot;
   /** By owner in natural order, then by sequence. Empty only beside a change. */
   readonly entries: readonly Entry<T>[];
-  /** Who is another from the next height on. */
+  /** Replaces a server from the next height on. */
   readonly change?: Change;
   /** Hexadecimal SHA-256 of all the above in canonical bytes. */
   readonly hash: string;
@@ -60,8 +60,8 @@ export function sizeOf<T>(value: T, codec: ValueCodec<T>): number {
 }
 
 /**
- * What the hash of a block was made of, for as long as the block is in memory: it is stored twice, as accepted and as
- * committed, and to write a hundred thousand entries takes longer than to hash them. Blocks are never changed.
+ * Caches the bytes that a block's hash covers. A block is stored twice, as accepted and as committed, and encoding a
+ * hundred thousand entries takes longer than hashing them. Blocks are immutable.
  */
 const contents = new WeakMap<Block<unknown>, Uint8Array>();
 
@@ -118,7 +118,7 @@ export function readEntry<T>(reader: ByteReader, codec: ValueCodec<T>): Entry<T>
   return { owner: reader.name(), sequence: reader.number(), value: codec.read(reader) };
 }
 
-/** How many there are, then each. */
+/** Writes the count, then each entry. */
 export function writeEntries<T>(writer: ByteWriter, entries: readonly Entry<T>[], codec: ValueCodec<T>): void {
   writer.number(entries.length);
   for (const entry of entries) writeEntry(writer, entry, codec);
@@ -130,7 +130,9 @@ export function readEntries<T>(reader: ByteReader, codec: ValueCodec<T>): Entry<
   return entries;
 }
 
-/** Field by field: to V8 a copy with one field more is of a new kind each time, and whoever reads it is slow. */
+/**
+ * Copies field by field: a spread with an added field gets a new hidden class in V8 each time, which slows its readers.
+ */
 function blockOf<T>(content: BlockContent<T>, bytes: Uint8Array, hash: string): Block<T> {
   const { height, previous, ballot, entries, change } = content;
   const plain = { height, previous, ballot, entries, hash };
@@ -149,7 +151,10 @@ function hashOf(bytes: Uint8Array): string {
   return digest('sha256', bytes, 'hex');
 }
 
-/** Stands where a height does, which is never 0: blocks without a change have the bytes they always had. */
+/**
+ * Marks a change in place of the height, which is never 0, so that blocks without a change keep their original
+ * encoding.
+ */
 const changeFollows = 0;
 
 function readChange(reader: ByteReader): Change {

@@ -52,10 +52,10 @@ export class Consensus<T> {
   readonly #lasting: Lasting<T>;
   #recoveredHeight = 0;
   #statusAt: Time;
-  /** Of the step that runs. */
+  /** The time of the current step. */
   #now: Time;
 
-  /** `reader`: for blocks. What a crash left is told by `recover` before anything else, record by record. */
+  /** `reader` reads stored blocks. Pass all other stored records to `recover` before anything else. */
   constructor(options: ConsensusOptions<T>, reader: RecordReader<PaxosRecord<T>>, now: Time) {
     this.#options = options;
     this.#timing = { ...defaultTiming, ...options.timing };
@@ -96,14 +96,14 @@ export class Consensus<T> {
     this.#statusAt = this.#now = now;
   }
 
-  /** One record of what a crash left. They come in key order. */
+  /** Restores one stored record. Records come in key order. */
   recover(key: string, record: PaxosRecord<T>): void {
     recoverRecord(key, record, this.#lasting);
   }
 
   /**
-   * Everything is recovered: those who link the servers must know where they are, before they do. Throws `SynodError`
-   * `replaced` if the chain on this disk says that it is another's turn.
+   * Ends recovery, and reports the disk and the members, which the links need before they start. Throws `SynodError`
+   * `replaced` if the stored chain has replaced this disk.
    */
   recovered(): void {
     this.#recoveredHeight = this.height;
@@ -129,8 +129,8 @@ export class Consensus<T> {
   }
 
   /**
-   * Somebody begins to wait for a round that begins later, and so sees all that was appended before. Returns a number: the end of
-   * such a round has one at least as high (`LocalCoverage.asked`). The round is asked for with `requestRound`.
+   * Numbers a request for a round that begins after now, and so sees everything appended so far. Such a round ends with
+   * a `LocalCoverage.asked` at least as high. Start the round with `requestRound`.
    */
   nextRequestNumber(): number {
     return this.#proposer.shared.ask();
@@ -151,12 +151,12 @@ export class Consensus<T> {
     return this.#registration.ready;
   }
 
-  /** This server's disk: who it is, and whether it waits, takes part or was replaced. */
+  /** This server's disk: its identity, and whether it waits to be admitted or was replaced. */
   get disk(): Pick<DiskRegistration<T>, 'identity' | 'waits' | 'replaced'> {
     return this.#registration;
   }
 
-  /** Who was replaced, and why a server can not be. */
+  /** The replaced servers, and the validation of further replacements. */
   get membership(): Pick<Membership<T>, 'get' | 'standing' | 'validate' | 'objectionTo'> {
     return this.#membership;
   }
@@ -211,9 +211,9 @@ export class Consensus<T> {
   }
 
   /**
-   * Gives a server another disk and address, by a block: returns what the chain says if it says so already. Otherwise
-   * rounds follow until a block holds the change, or another change of that server, or there is no majority: the
-   * application sees it in `membership` when a round ends. The caller has asked `membership.validate`.
+   * Replaces a server's disk and address through a block. Returns the member if the chain already holds this change.
+   * Otherwise it runs rounds until a block holds this or another change of that server, or there is no majority; the
+   * application checks `membership` when a round ends. The caller must have called `membership.validate`.
    */
   replace(change: Change, effects: PaxosEffects<T>, now: Time): Member | undefined {
     const standing = this.#membership.want(change);
@@ -318,8 +318,8 @@ export class Consensus<T> {
   }
 
   /**
-   * A round ended without what this server's log holds: its promise took longer than anybody waits. The next one would end like
-   * it, and whoever lacks what stands here would lack it for ever.
+   * Whether a round ended without this server's log, because its promise came too late. Later rounds of others would
+   * end the same way, so it must lead one itself, or its entries would never be committed.
    */
   #isLeftOut(message: PaxosMessage<T>): boolean {
     if ((message.type !== 'commit' && message.type !== 'withdraw') || !message.survey) return false;
@@ -335,7 +335,7 @@ export class Consensus<T> {
     this.#proposer.refused(message, now);
   }
 
-  /** Until it takes part a server does not listen: then it asks where the others stand. */
+  /** A server ignores its peers until it is ready, so at that moment it exchanges its status with them. */
   #acquainted(
     from: NodeId,
     message: Acquainted,

@@ -4,9 +4,9 @@ import type { Block, Entry } from './block.js';
 import type { Member } from './membership/member.js';
 
 /**
- * What servers tell one another. Every message names ballot and height; a reply counts only if both match the phase
- * that runs. (Phases 1 and 2 of *Paxos Made Simple*, section 2.2, one instance per height, with two additions: a
- * Promise carries the local log, and a Nack carries the blocks a proposer is missing.)
+ * The messages between servers. Every message names ballot and height; a reply counts only if both match the phase that
+ * runs. (Phases 1 and 2 of *Paxos Made Simple*, section 2.2, one instance per height, with two additions: a Promise
+ * carries the local log, and a Nack carries the blocks a proposer is missing.)
  */
 export type PaxosMessage<T> =
   | Prepare
@@ -42,9 +42,9 @@ export interface PromiseMessage<T> {
   readonly log: readonly Entry<T>[];
   /** The local log holds more than these. */
   readonly more: boolean;
-  /** The promising server waits to lead a round of its own: others' do not serve it. */
+  /** The sender needs to lead a round itself, because rounds of others do not serve it. */
   readonly wants: boolean;
-  /** Who waits here for a round that begins later has asked up to this number; 0: nobody. */
+  /** The sender's highest request number that still waits for a round; 0 if none. */
   readonly asked: number;
 }
 
@@ -55,7 +55,10 @@ export interface Nack<T> {
   readonly ballot: Ballot;
   readonly height: number;
   readonly promised: Ballot;
-  /** The height `promised` was promised for: below `committed + 1` its instance is decided and nobody to wait for. */
+  /**
+   * The height that `promised` was promised for. Below `committed + 1` that instance is decided, so waiting is
+   * pointless.
+   */
   readonly promisedFor: number;
   /** The refusing server's committed height. */
   readonly committed: number;
@@ -78,13 +81,13 @@ export interface Accepted {
   readonly height: number;
   /** As in the promise. */
   readonly asked: number;
-  /** Since the promise something came that waits for a block. */
+  /** Whether a new request for a block has arrived since the promise. */
   readonly more: boolean;
 }
 
 /**
- * What the round that ends was for: it gathered the logs of all that are named here, and began after all that had been asked up to
- * these numbers. So it tells those who asked what a round of their own would.
+ * What a finished round covered: it gathered the logs of these servers, and began after each server's requests up to
+ * these numbers. For those requests it is as good as a round of their own server.
  */
 export interface RoundCoverage {
   readonly gathered: readonly NodeId[];
@@ -94,8 +97,8 @@ export interface RoundCoverage {
 }
 
 /**
- * The block with this hash is chosen at this height. Who does not hold that very block fetches it. `next`: whose turn it is
- * to lead a round, of those who waited; the others give it time. A courtesy, on which nothing rests.
+ * The block with this hash is chosen at this height. A server that does not hold that block fetches it. `next` names
+ * the waiting server that should lead the next round. The others give it time, but safety does not depend on that.
  */
 export interface Commit {
   readonly type: 'commit';
@@ -112,11 +115,11 @@ export interface Withdraw {
   readonly type: 'withdraw';
   readonly ballot: Ballot;
   readonly height: number;
-  /** If no log held anything. */
+  /** Set if all gathered logs were empty. */
   readonly survey: RoundCoverage | undefined;
 }
 
-/** Background exchange: where a server stands. Who is behind is decided by height and hash alone. */
+/** The periodic report of a server's chain. Only height and hash decide which server is behind. */
 export interface Status {
   readonly type: 'status';
   /** The highest ballot the sender has seen, so that the next proposal starts above it. */
@@ -127,7 +130,7 @@ export interface Status {
   readonly hash: string;
 }
 
-/** Asks for committed blocks from `height` on. Who asks from far behind is answered with a snapshot instead. */
+/** Asks for committed blocks from `height` on. A sender that is far behind gets a snapshot instead. */
 export interface Fetch {
   readonly type: 'fetch';
   readonly ballot: Ballot;
@@ -147,7 +150,7 @@ export interface Blocks<T> {
   readonly blocks: readonly Block<T>[];
 }
 
-/** Where the sender's chain stands, without its blocks: all that a server needs to go on from there. */
+/** The state of the sender's chain without its blocks: all that a server needs to continue from there. */
 export interface Snapshot {
   readonly type: 'snapshot';
   readonly ballot: Ballot;
@@ -157,7 +160,7 @@ export interface Snapshot {
   readonly hash: string;
   /** The highest sequence of each owner that a block holds; owners without one are left out. */
   readonly sequences: readonly (readonly [owner: NodeId, sequence: number])[];
-  /** Those that were ever replaced, as these blocks say. */
+  /** The servers that were replaced up to this height. */
   readonly members: readonly (readonly [server: NodeId, member: Member])[];
   /** The application's committed state, in bytes of its own. */
   readonly state: Uint8Array;
@@ -182,15 +185,15 @@ export interface History<T> {
   readonly blocks: readonly Block<T>[];
 }
 
-/** A server that starts tells who it is: the identity its disk was given when it was first used. */
+/** A starting server announces the identity that its disk was given when it was first used. */
 export interface Introduce {
   readonly type: 'introduce';
   readonly ballot: Ballot;
-  /** Of the block that made this disk the server's; 0 for its first disk. */
+  /** The height of the block that admitted this disk; 0 for the server's first disk. */
   readonly height: number;
   /** 16 hexadecimal digits. */
   readonly identity: string;
-  /** It takes part: enough others know it. */
+  /** Whether enough peers know this disk for it to vote. */
   readonly established: boolean;
 }
 
@@ -198,7 +201,7 @@ export interface Introduce {
 export interface Acquainted {
   readonly type: 'acquainted';
   readonly ballot: Ballot;
-  /** Of the block that says so; 0 if that server was never replaced, as far as the answering one has heard. */
+  /** The height of the block that admitted that disk; 0 if the sender knows of no replacement of that server. */
   readonly height: number;
   readonly identity: string;
 }

@@ -26,7 +26,7 @@ export interface Timing {
   /** After the k-th lost duel in a row a proposer waits a random part of this, times 2^k, at most `backoffMaxMs`. */
   readonly backoffMs: number;
   readonly backoffMaxMs: number;
-  /** Between two pages of old blocks that a snapshot let this server skip, so that they do not disturb what is new. */
+  /** The pause between two pages of blocks that a snapshot skipped, so that fetching them does not slow new rounds. */
   readonly backfillMs: number;
 }
 
@@ -50,11 +50,11 @@ export interface Limits {
   /** Entries of the blocks in one page; a page holds at least one block, whatever its size. */
   readonly pageEntries: number;
   /**
-   * Bytes, about, of either; one value of a replicated log may not be longer. A message that takes longer than a round is
-   * sent again and again, and no round ends; a block holds what all servers sent.
+   * Approximate bytes of a Promise or a page, and the limit for one value of a replicated log. A message that takes
+   * longer to send than a round lasts is resent for ever. A block holds the Promises of all servers.
    */
   readonly messageBytes: number;
-  /** Who lacks more entries than this is sent a snapshot instead of all the pages. */
+  /** A server that lacks more entries than this is sent a snapshot instead of pages. */
   readonly snapshotEntries: number;
 }
 
@@ -68,21 +68,21 @@ export const defaultLimits: Limits = {
   snapshotEntries: 1_048_576,
 };
 
-/** What a server is to its peers, beside its name. */
+/** The identity of a server's disk, as its peers see it. */
 export interface OwnDisk {
   /** 16 hexadecimal digits. */
   readonly identity: string;
-  /** Of the block that named it; 0 if it is the first one, so that no block had to. */
+  /** The height of the block that admitted it; 0 for the server's first disk. */
   readonly since: number;
   /** It waits for the block that names it. */
   readonly waits: boolean;
 }
 
-/** What a round has looked for: its own server's, or one that another led for this one, too. */
+/** What a round covered for this server, whichever server led it. */
 export interface LocalCoverage {
-  /** Of the last who asked before it began, see `Consensus.nextRequestNumber`. */
+  /** Highest request number issued before the round began (`Consensus.nextRequestNumber`). It covers all up to that. */
   readonly asked: number;
-  /** Whose logs it saw. */
+  /** The servers whose logs it gathered. */
   readonly gathered: readonly NodeId[];
   /** Some log held more than it could send. */
   readonly more: boolean;
@@ -94,29 +94,29 @@ export type RoundEnd =
   | (LocalCoverage & { readonly kind: 'fresh' })
   /** Nobody has anything in its log. */
   | (LocalCoverage & { readonly kind: 'empty' })
-  /** A block is committed that shows nothing more. */
+  /** A block is committed that says nothing about what the logs still hold. */
   | { readonly kind: 'other' }
   /** No majority answered in time, or fewer servers than a majority were to be gathered from. The block may be chosen yet. */
   | { readonly kind: 'no-quorum' }
   /** Servers that the round must gather from stayed silent. */
   | { readonly kind: 'silent'; readonly missing: readonly NodeId[] }
-  /** A block gives this server's place to another disk: it decides nothing any more, and ends when that is durable. */
+  /** A block has replaced this server's disk. It decides nothing more, and ends once that block is durable. */
   | { readonly kind: 'replaced'; readonly error: SynodError };
 
 /** What is replicated. Called inside a step; what it persists joins the same atomic write. */
 export interface Application<T> {
   /** The next block of the chain is committed: apply it. Called once per height, in order, but for those skipped. */
   apply(block: Block<T>, effects: PaxosEffects<T>, now: Time): void;
-  /** What all blocks so far amount to, for a server that is far behind; undefined: nobody gets a snapshot of it. */
+  /** The state after all blocks so far, for a server that is far behind. Return undefined to send blocks instead. */
   snapshot(): Uint8Array | undefined;
   /**
-   * The chain goes on at `height`: what all its blocks amount to is `state`, which another server's `snapshot` made.
-   * `own`: what left the local log because these blocks hold it.
+   * Continues the chain at `height` with `state`, which another server's `snapshot` made. `own` holds the entries that
+   * left the local log because the skipped blocks contain them.
    */
   adopt(state: Uint8Array, own: readonly Entry<T>[], height: number, effects: PaxosEffects<T>, now: Time): void;
-  /** A promise is about to tell the local log: what is appended now becomes durable with it. */
+  /** Called before a promise sends the local log. Entries that are appended now become durable with it. */
   promising?(effects: PaxosEffects<T>): void;
-  /** The proposer is idle again, or a block came. Call `want` if another round is needed. */
+  /** The proposer is idle again, or a block came. Call `requestRound` if another round is needed. */
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
 }
 
@@ -131,17 +131,17 @@ export interface ConsensusOptions<T> {
   readonly self: NodeId;
   /** The whole membership, self included. */
   readonly members: readonly NodeId[];
-  /** Stands before block 1: a hash of what all members must agree on. Hexadecimal SHA-256. */
+  /** The predecessor hash of block 1: a hash of what all members must agree on. Hexadecimal SHA-256. */
   readonly genesis: string;
   readonly codec: ValueCodec<T>;
   readonly random: Random;
   readonly application: Application<T>;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
-  /** Waits, with an empty disk, until a block names it as the disk of `self`. Of a disk that takes part it changes nothing. */
+  /** Makes an empty disk wait until a block names it as the disk of `self`. It has no effect on an admitted disk. */
   readonly replacement?: boolean;
-  /** Told of every server that was replaced: at the start, and when a block says so, before that is durable. */
+  /** Called for every replaced server: at the start, and when a block replaces it, before that block is durable. */
   readonly onMember?: (server: NodeId, member: Member) => void;
-  /** Told of the own disk: at the start, and when a block names it. */
+  /** Called with this server's disk: at the start, and when a block names it. */
   readonly onDisk?: (disk: OwnDisk) => void;
 }

@@ -5,11 +5,11 @@ export interface Look {
   readonly isBold: boolean;
   readonly isDim: boolean;
   readonly isInverse: boolean;
-  /** Of the 256 that terminals have by number; undefined: that of the terminal. */
+  /** An index into the terminal's 256 colours; undefined for the default colour. */
   readonly colour: number | undefined;
 }
 
-/** Characters of one line that stand together and look alike. */
+/** Adjacent characters of one line that have the same style. */
 export interface Piece extends Look {
   /** The column of the first, from 0. */
   readonly at: number;

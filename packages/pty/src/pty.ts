@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { spawn, type IPty } from '@lydell/node-pty';
-// CommonJS, whose names Node does not see.
+// a CommonJS module, whose named exports Node cannot detect
 import xterm from '@xterm/headless';
 import { isSame, lookOf, plain, type Piece } from './piece.js';
 
@@ -11,7 +11,7 @@ export interface PtyOptions {
   readonly rows?: number;
   /** Default: the current one. */
   readonly directory?: string;
-  /** Beside the environment of this process. */
+  /** Added to the environment of this process. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -43,7 +43,6 @@ export class Pty {
     });
   }
 
-  /** Of the process. */
   get pid(): number {
     return this.#process.pid;
   }
@@ -82,7 +81,7 @@ export class Pty {
     return this.pieces.some((line) => line.some((piece) => !isSame(piece, plain)));
   }
 
-  /** The screen that programs get which fill it, and give back. */
+  /** Whether the alternate screen is active, which full-screen programs use. */
   get isAlternate(): boolean {
     return this.#terminal.buffer.active.type === 'alternate';
   }
@@ -121,13 +120,13 @@ export class Pty {
     this.#terminal.dispose();
   }
 
-  /** What was written before this is on the screen. */
+  /** Resolves when all earlier output is on the screen. */
   #parsed(): Promise<void> {
     return new Promise((resolve) => this.#terminal.write('', resolve));
   }
 }
 
-/** Many programs draw nothing with CI set; the others are what the tests themselves run with. */
+/** Removes CI, with which many programs draw nothing, and the colour settings of the test run. */
 function inherited(): NodeJS.ProcessEnv {
   const env = { ...process.env };
   for (const name of ['CI', 'NO_COLOR', 'FORCE_COLOR']) delete env[name];

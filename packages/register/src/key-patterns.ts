@@ -7,8 +7,8 @@ export interface KeyPattern extends Replication {
 }
 
 /**
- * Who holds and writes the register of a key, as patterns say: a key itself comes before all patterns, a longer pattern
- * before a shorter one. Undefined: no pattern matches.
+ * Returns a lookup from a key to its pattern. An exact key wins over any prefix, and a longer prefix over a shorter
+ * one. The lookup returns undefined if no pattern matches.
  */
 export function replicationByPattern<P extends KeyPattern>(patterns: readonly P[]): (key: string) => P | undefined {
   const isPrefix = ({ key }: P): boolean => key.endsWith('*');

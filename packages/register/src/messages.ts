@@ -4,8 +4,8 @@ import type { ConfigId, Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
 
 /**
- * What nodes tell one another. The first four are those of the algorithm (Cachin, Guerraoui, Rodrigues, algorithms 4.6
- * and 4.7: READ, VALUE, WRITE, ACK); the others notice and heal a lost disk, and replace a node's disk for good.
+ * The messages between nodes. The first four are those of the algorithm (Cachin, Guerraoui, Rodrigues, algorithms 4.6
+ * and 4.7: READ, VALUE, WRITE, ACK). The others detect and heal a lost disk, or replace a node's disk permanently.
  */
 export type RegisterMessage =
   ReadMessage | ValueMessage | WriteMessage | AckMessage | Introduce | Acquainted | Copy | Page | ConfigurationMessage;
@@ -19,16 +19,16 @@ export interface RequestId {
   readonly number: number;
 }
 
-/** Several questions of one turn, to the same nodes; or the replies to them. Each is for itself. */
+/** A batch of independent requests from one turn to the same nodes, or the replies to them. */
 interface List<I> {
-  /** Of who asks: a part of each request. */
+  /** The requester's incarnation, which is part of each request's id. */
   readonly incarnation: Incarnation;
   readonly items: readonly I[];
 }
 
 /** A question about one register, or the reply to it. */
 export interface Item {
-  /** Of the request. */
+  /** The number of the request. */
   readonly number: number;
   readonly key: string;
 }
@@ -45,9 +45,9 @@ export interface WriteItem extends Item {
 /** Read phase: asks for cells. */
 export interface ReadMessage extends List<Item> {
   readonly type: 'read';
-  /** Of the sender's configuration: only who has the same one answers. */
+  /** The id of the sender's configuration. Only nodes with the same one reply. */
   readonly mark: ConfigId;
-  /** The replies are to be without values: who is about to write needs none. */
+  /** Omits the values from the replies, because a writer does not need them. */
   readonly timestampOnly: boolean;
 }
 
@@ -59,7 +59,7 @@ export interface ValueMessage extends List<ValueItem> {
 /** Write phase: imposes cells. */
 export interface WriteMessage extends List<WriteItem> {
   readonly type: 'write';
-  /** Of the sender's configuration: only who has the same one acknowledges. */
+  /** The id of the sender's configuration. Only nodes with the same one acknowledge. */
   readonly mark: ConfigId;
 }
 
@@ -73,7 +73,7 @@ export interface Introduce {
   readonly type: 'introduce';
   /** Given to the disk when it was first used. */
   readonly identity: Incarnation;
-  /** The sender knows, durably, that this former disk of its is lost: the peer may forget it. */
+  /** The sender's former disk, whose loss it has recorded durably. The peer may forget that disk. */
   readonly replaces: Incarnation | undefined;
 }
 
@@ -87,7 +87,7 @@ export interface Acquainted {
 export interface Copy {
   readonly type: 'copy';
   readonly request: RequestId;
-  /** Of the sender's configuration: only who has the same one answers. */
+  /** The id of the sender's configuration. Only nodes with the same one reply. */
   readonly mark: ConfigId;
   /** Position in the peer's own order, from 0. */
   readonly from: number;
@@ -95,7 +95,7 @@ export interface Copy {
   readonly members: readonly NodeId[];
 }
 
-/** Whose disk is which. */
+/** A node and the identity of its disk. */
 export interface Peer {
   readonly node: NodeId;
   readonly identity: Incarnation;
@@ -106,16 +106,18 @@ export interface Page {
   readonly type: 'page';
   readonly request: RequestId;
   readonly incarnation: Incarnation;
-  /** Of the sender's disk: the receiver lost what it knew about it. */
+  /** The identity of the sender's disk, which the receiver lost together with its own. */
   readonly identity: Incarnation;
-  /** The disks of others, as the sender knows them: a node that is away is not forgotten when all others are replaced. */
+  /**
+   * The other nodes' disks as the sender knows them, so that an absent node's disk is remembered across replacements.
+   */
   readonly peers: readonly Peer[];
   readonly cells: readonly KeyedCell[];
   /** Where the next page begins; undefined after the last. */
   readonly next: number | undefined;
 }
 
-/** All that the sender knows of replacements: told when nodes meet, when it grows, and when two are found to differ. */
+/** All replacements that the sender knows. Sent when nodes connect, when the list grows, and when two lists differ. */
 export interface ConfigurationMessage {
   readonly type: 'configuration';
   readonly replacements: readonly Replacement[];

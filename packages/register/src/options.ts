@@ -5,13 +5,13 @@ import type { Incarnation } from './membership/incarnation.js';
 
 /** All in milliseconds. */
 export interface Timing {
-  /** A phase is sent again to those who have not answered. */
+  /** The interval after which a phase is resent to replicas that have not answered. */
   readonly resendMs: number;
   /** An operation that found no quorum for this long is answered `no_quorum`. */
   readonly noQuorumMs: number;
   /** A replacement that takes longer is answered as of unknown outcome; it goes on. */
   readonly replaceMs: number;
-  /** How often all that waits is looked at: how late the three above may be. */
+  /** How often waiting work is checked. The three timeouts above may fire this much late. */
   readonly tickMs: number;
 }
 
@@ -19,11 +19,11 @@ export const defaultTiming: Timing = { resendMs: 200, noQuorumMs: 2000, replaceM
 
 /** Bounds of what a node takes and sends. */
 export interface Limits {
-  /** Of a value, in bytes. */
+  /** The largest value, in bytes. */
   readonly valueBytes: number;
   /**
-   * Of a page of cells, and of what one message asks or tells of several registers: in cells looked at, and in bytes of
-   * values; it holds at least one cell, whatever its size.
+   * The size of a page of cells, and of a message about several registers: in cells examined, and in bytes of values.
+   * Each holds at least one cell, whatever its size.
    */
   readonly pageCells: number;
   readonly pageBytes: number;
@@ -31,9 +31,9 @@ export interface Limits {
 
 export const defaultLimits: Limits = { valueBytes: 1_048_576, pageCells: 1000, pageBytes: 262_144 };
 
-/** Who holds a register, and who may write it. */
+/** The replicas and the writer of a register. */
 export interface Replication {
-  /** The one node that may, or `any`: all replicas may. */
+  /** The only node that may write, or `any` if every replica may. */
   readonly writer: NodeId;
   /** Distinct; with the writer, if it is one, they are the replica set. */
   readonly replicas: readonly NodeId[];
@@ -50,24 +50,24 @@ export interface RegisterOptions {
    * from all members.
    */
   readonly replicaSets?: readonly Replication[];
-  /** An empty disk is one that is to replace this node's: it takes no part before the operator says so. Default false. */
+  /** Makes an empty disk wait until the operator admits it as this node's replacement. Default false. */
   readonly replacement?: boolean;
   readonly random: Random;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
   /**
-   * Sees the values that operations of this node found or put on a quorum: per key and life of the node with rising
-   * timestamps, each at most once, not all of them. Called inside a step, before the operation is answered; of a register
-   * that this node holds alone, before what it put there is durable.
+   * Receives values that this node's operations found or stored on a quorum. For each key and incarnation the
+   * timestamps rise, but values may be skipped. Called inside a step, before the operation is answered. For a register
+   * that only this node holds, that is before the write is durable.
    */
   readonly onConfirmed?: (key: string, cell: Cell) => void;
-  /** Sees all replacements that are known: at the start, if there are any, and whenever there is news, before that is durable. */
+  /** Receives all known replacements: at the start if there are any, and after each change, before it is durable. */
   readonly onReplacements?: (replacements: readonly Replacement[]) => void;
-  /** Told of this node's disk: at the start, and when it becomes the node's. */
+  /** Called with this node's disk: at the start, and when it is admitted. */
   readonly onDisk?: (disk: OwnDisk) => void;
 }
 
-/** What a node's disk is to its peers, beside the node's name. */
+/** The identity of a node's disk, as its peers see it. */
 export interface OwnDisk {
   readonly identity: Incarnation;
   /** How often the node had been replaced when this disk became its own; 0: it is the first one. */

@@ -33,12 +33,12 @@ export type KeyCommand =
   /** The cell that this node itself holds, which may be old. */
   | { readonly type: 'inspect'; readonly key: string };
 
-/** What this replica answers in the read phases of somebody who is none: see `QuorumReadVotes`. */
+/** Asks this replica for its replies to a client's quorum read: see `QuorumReadVotes`. */
 export interface ConsultCommand {
   readonly type: 'consult';
-  /** Of the registers that are read. */
+  /** The keys of the registers to read. */
   readonly keys: readonly string[];
-  /** The values are left out: of those who are asked one must tell them. */
+  /** Omits the values, because only one of the replicas needs to send them. */
   readonly timestampOnly: boolean;
 }
 
@@ -67,8 +67,8 @@ export interface WriteCommand {
 export type RegisterResult =
   | ReadResult
   /**
-   * In order of the keys. Undefined: nothing can be said of that one. It is wrong, or not held here, or this node takes no
-   * part, or the values before it are as much as one answer holds.
+   * In order of the keys. A reply is undefined if the key is invalid or not held here, if this node is not ready, or if
+   * the earlier values already fill the answer.
    */
   | { readonly type: 'consulted'; readonly replies: readonly (ReplicaReply | undefined)[] }
   /** A write or a delete: durable on a majority. */
@@ -91,25 +91,24 @@ export interface ReadResult {
 
 /** What one replica says of one register. */
 export interface ReplicaReply {
-  /** Of its durable cell; undefined: it holds none. */
+  /** The timestamp of its durable cell; undefined if it holds none. */
   readonly timestamp: Timestamp | undefined;
   /** Undefined if there is none, or it was not asked for. */
   readonly value: Uint8Array | undefined;
-  /** How many there are of this register. */
+  /** The number of replicas of this register. */
   readonly replicas: number;
   readonly basis: QuorumId;
 }
 
 export interface RegisterStatus {
   readonly node: NodeId;
-  /** Of this incarnation. */
   readonly incarnation: Incarnation;
-  /** Of this disk. */
+  /** The identity of this node's disk. */
   readonly identity: Incarnation;
   readonly standing: MemberState;
-  /** It takes part in all its registers. */
+  /** Whether it is ready to serve all its registers. */
   readonly ready: boolean;
-  /** Those that are known here, in natural order of the nodes. */
+  /** The replacements that this node knows, in natural order of the nodes. */
   readonly replacements: readonly Replacement[];
   /** How many cells this node holds, tombstones included. */
   readonly cells: number;

@@ -42,7 +42,7 @@ export class ReplicaSets {
     return set;
   }
 
-  /** The set of a register as the configuration has it; `key` is for the complaint. */
+  /** The set for a configured register. `key` is only used in the error message. */
   of(key: string, replication: Replication): ReplicaSet {
     let set = this.#byReplication.get(replication);
     if (set) return set;
@@ -77,7 +77,7 @@ export function showReplicaSet({ writer, replicas }: ReplicaSet): string {
   return `writer ${writer}, replicas ${replicas.join(' ')}`;
 }
 
-/** Who holds it, in natural order. */
+/** The distinct nodes that hold a register, including its writer, in natural order. */
 export function replicasOf({ writer, replicas }: Replication): NodeId[] {
   return [...new Set(writer === 'any' ? replicas : [writer, ...replicas])].sort(compareNatural);
 }

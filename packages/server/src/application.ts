@@ -5,7 +5,7 @@ import type { RequestGate } from './handlers/request-gate.js';
 import type { Instruments } from './observation/instruments.js';
 import type { ServedProtocol } from './served-protocol.js';
 
-/** All that makes a server the server of one application; the start asks it for nothing else. */
+/** Everything that `startServer` needs from an application. */
 export interface Application<P extends ServedProtocol> {
   /** What all servers must agree on before they talk: a peer with another one is refused. */
   readonly fingerprint: string;
@@ -19,11 +19,11 @@ export interface Application<P extends ServedProtocol> {
   readonly store: StoreConfiguration;
   readonly definition: MachineDefinition<P>;
   readonly codec: MessageCodec<P['message']>;
-  /** What a message is about, in words for people: the same where it is sent and where it is received. */
+  /** Describes a message for people. It must return the same on the sender and the receiver. */
   subjectOf(message: P['message']): string;
   /**
-   * What a server still says of a message that goes to a peer while it is silent about something; undefined: nothing.
-   * Default: all of it, unless the whole server is silent.
+   * During a silence, returns the part of a peer message that is still sent, or undefined to drop it. By default the
+   * whole message is sent, unless the whole server is silent.
    */
   readonly audiblePart?: (message: P['message'], mutes: (topic: Topic) => boolean) => P['message'] | undefined;
   /**
@@ -33,13 +33,13 @@ export interface Application<P extends ServedProtocol> {
   readonly silenceKey?: (subject: SilenceSubject) => string;
   /** Types of messages and commands that failpoints are named after. */
   readonly failpointTypes: readonly (P['message'] | P['command'])['type'][];
-  /** Where callers reach the machine. The start opens it, the stop closes it. */
+  /** The gate through which requests reach the machine. It opens when the server starts, and closes when it stops. */
   readonly door: RequestGate<P>;
   /** What is served beside the links to peers and the admin service. */
   readonly services: readonly GrpcService[];
-  /** Tells what the machine did from what it released. Times and writes are measured without it. */
+  /** Observes the outputs that the machine releases. Times and writes are measured without it. */
   readonly observer?: Pick<Observer<P>, 'released'>;
-  /** Gives another server another disk and address, for good. Without it no server of this kind can be replaced. */
+  /** Permanently assigns a new disk and address to another server. Without it, servers cannot be replaced. */
   replace?(replacement: Replacement): Promise<Replaced>;
   /** Without it a server of this kind has no backups. */
   readonly backup?: {
@@ -50,7 +50,7 @@ export interface Application<P extends ServedProtocol> {
     /** Whether the disk is not admitted and holds no data. It then takes the generation of a restored cluster. */
     isEmpty(): Promise<boolean>;
   };
-  /** Whether the server takes part, for `GET /health`. May reject: then it does not. */
+  /** Whether the server is ready, for `GET /health`. A rejection counts as not ready. */
   ready(): Promise<boolean>;
   /**
    * How far the server is, for `/readyz`, `/metrics` and `synod status`. Asked only while the gate is open, and must not
@@ -90,5 +90,5 @@ export interface Recovered {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** Makes the application of one server. Throws `SynodError` `config` for options that it can not run with. */
+/** Builds the application of one server. Throws `SynodError` `config` if the options are invalid. */
 export type Build<P extends ServedProtocol> = (instruments: Instruments) => Application<P>;

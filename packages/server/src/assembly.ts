@@ -53,7 +53,7 @@ interface Security {
   readonly refusals: RefusalLog;
 }
 
-/** What may end a server, beside its machine and its storage. */
+/** The ways to end a server, apart from failures of its machine or storage. */
 export interface Ends {
   /** The admin service's shutdown. */
   readonly stop: () => void;
@@ -61,10 +61,7 @@ export interface Ends {
   readonly replaced: (reason: string) => void;
 }
 
-/**
- * Throws `SynodError` `config` for what the application can not run
- * with, and for failpoints that do not exist.
- */
+/** Throws `SynodError` `config` if the application rejects the options, or a failpoint does not exist. */
 export function assemble<P extends ServedProtocol>(
   options: ServerOptions,
   build: Build<P>,

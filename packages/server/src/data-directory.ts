@@ -15,18 +15,20 @@ export const configurationKey = 'server/configuration';
 /** Names the backup that the cluster was restored from. Absent if it never was. */
 export const generationKey = historyRecord.generationKey;
 
-/** What a store was made with, and may not change: servers that began otherwise can not agree any more. */
+/**
+ * The settings that a store was created with. They must not change, because servers that differ in them cannot agree.
+ */
 export interface StoreConfiguration {
   /** Names the records of the machine and their version. */
   readonly format: string;
-  /** Kept in the store as it is, to be compared with at every later start. */
+  /** Saved in the store, and compared at every later start. */
   readonly configuration: string;
   /**
-   * What of an earlier configuration keeps the store from being used with this one, to follow `was made with`;
-   * undefined if nothing does. `location` names the store in errors.
+   * Describes how the stored configuration conflicts with this one, as text that follows `was created with`; undefined
+   * if it does not. `location` names the store in errors.
    */
   difference(before: string, location: string): string | undefined;
-  /** What an operator does about a store that is damaged or cut short: a sentence, to end the line that says so. */
+  /** Advice for the operator if the store is damaged or truncated: one sentence, appended to the error message. */
   readonly whenDamaged: string;
   /** The store holds a log and snapshots: see `LevelStorageOptions.sequential`. */
   readonly sequential?: boolean;
@@ -47,12 +49,12 @@ export interface StoreUpgrade {
   run(storage: Storage): Promise<void>;
 }
 
-/** The data directory can not be this server's. Code `config`, `corrupt` or `storage_failed`. */
+/** This server cannot use the data directory. The code is `config`, `corrupt` or `storage_failed`. */
 export class DataDirectoryError extends SynodError {}
 
 /**
- * Opens the store of a server, or makes it. Rejects with `DataDirectoryError`: locked by another process, of another
- * cluster, server or configuration, damaged, or not to be had.
+ * Opens or creates the store of a server. Rejects with `DataDirectoryError` if it is locked by another process, belongs
+ * to another cluster, server or configuration, is damaged, or cannot be accessed.
  */
 export async function openStore(
   directory: string,
@@ -97,7 +99,7 @@ export async function openStore(
   }
 }
 
-/** What a machine says that can not go on, as it is configured or at all, from what the store holds. */
+/** Rewords the error of a machine that cannot recover from the store, because of its configuration or of damage. */
 export function refusedByStore(error: unknown, directory: string, made: StoreConfiguration): unknown {
   if (error instanceof DataDirectoryError && error.code === 'config') return error;
   if (!(error instanceof SynodError) || error.code !== 'config') return toldDamage(error, directory, made);
@@ -105,7 +107,7 @@ export function refusedByStore(error: unknown, directory: string, made: StoreCon
   return new DataDirectoryError(error.code, message, { cause: error });
 }
 
-/** Damage, or a cut, whoever found it, in a line that says where it is and what to do. Any other error as it is. */
+/** Adds the store's location and advice to a `corrupt` or `disk_cut` error. Returns any other error unchanged. */
 export function toldDamage<E>(error: E, directory: string, { whenDamaged }: StoreConfiguration): E | SynodError {
   if (!(error instanceof SynodError)) return error;
   const location = storeIn(directory);

@@ -10,21 +10,21 @@ export function failpointNames(types: readonly string[]): readonly string[] {
   return types.flatMap((type) => points.map((point) => `${type}:${point}`)).sort(compareNatural);
 }
 
-/** How often a point was reached, and after how many times more it acts. */
+/** How often a point was reached, and the hits left until it acts. */
 interface Counter {
   reached: number;
   armed: number;
 }
 
 /**
- * Points in the incarnation of a group of steps at which the process can be killed, named by what is in the group: a step
- * that took an input of that type counts once at each of the three points.
+ * Points in the life of a group of steps at which the process can be killed. They are named after input types: a step
+ * with an input of that type counts once at each of the three points.
  */
 export class Failpoints<P extends ServedProtocol> implements FailpointsPort<P> {
   readonly #counters: ReadonlyMap<string, Counter>;
   readonly #kill: () => void;
 
-  /** `types`: of the messages and commands that count. `kill` must not return. */
+  /** `types`: the message and command types that have failpoints. `kill` must not return. */
   constructor(types: readonly string[], kill: () => void) {
     this.#counters = new Map(failpointNames(types).map((name) => [name, { reached: 0, armed: 0 }]));
     this.#kill = kill;

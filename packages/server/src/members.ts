@@ -3,7 +3,7 @@ import type { DiskIdentity, LinkMember, PeerLinks, ServerAddress } from '@synod/
 import type { EventLog } from './observation/event-log.js';
 import type { ServerOptions } from './options.js';
 
-/** Who carries messages between the members. */
+/** The part of `PeerLinks` that `Members` keeps up to date. */
 export type MemberLinks = Pick<PeerLinks<unknown>, 'setDisk' | 'setMember'> &
   Partial<Pick<PeerLinks<unknown>, 'setPeers' | 'forgetMember' | 'addressOf' | 'health'>>;
 
@@ -32,7 +32,7 @@ export class Members {
     this.#events = events;
   }
 
-  /** Whom to tell; set before the machine recovers, which tells first of all. */
+  /** Sets the links to update. Call it before the machine recovers, because recovery reports the first members. */
   linkedBy(links: MemberLinks): void {
     this.#links = links;
     if (this.#membership) this.#updateLinks();
@@ -114,7 +114,7 @@ export class Members {
     this.#updateLinks();
   }
 
-  /** A server is another. Told again, it is no news. */
+  /** Records that a server was replaced. Does nothing if that replacement is already known. */
   setMember(server: NodeId, member: LinkMember): void {
     const { address, disk, since } = member;
     const before = this.#replaced.get(server);

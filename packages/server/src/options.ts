@@ -6,7 +6,7 @@ import type { ServerTlsOptions } from '@synod/rpc/server';
 import { diskIoModes, type DiskIo } from '@synod/storage';
 import { isLogLevel, loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
 
-/** How a server runs, whatever it serves. */
+/** The options that every kind of server has. */
 export interface RunOptions {
   /** Holds the store and the log; made if it is absent. */
   readonly dataDirectory: string;
@@ -15,15 +15,15 @@ export interface RunOptions {
   /** `host:port` to bind for health and metrics. Default: the server's admin address in `cluster`, if it has one. */
   readonly admin?: string;
   /**
-   * Who may do what, by certificate name; everything else is denied. Needs `tls`. Default: the cluster's `access` section,
-   * and without one every caller may do everything.
+   * The access rules, by certificate name; everything else is denied. Needs `tls`. Default: the cluster's `access`
+   * section, and without one every caller may do everything.
    */
   readonly access?: AccessConfig | undefined;
   /** Lets clients of the admin service lose messages and kill the process at a failpoint. Default false. */
   readonly allowFaults?: boolean;
   /** Failpoints armed from the start, `name` or `name:hits`. Needs `allowFaults`. */
   readonly failpoints?: readonly string[];
-  /** `none`: without links to peers until the admin service is told otherwise. Default `all`. */
+  /** With `none`, the server has no links to peers until the admin service allows them. Default `all`. */
   readonly links?: 'all' | 'none';
   /** What is logged. Default `info`. */
   readonly logLevel?: LogLevel;
@@ -49,7 +49,7 @@ export interface RunOptions {
 }
 
 export interface ServerOptions extends RunOptions {
-  /** Whose member the server is. */
+  /** The cluster that the server belongs to. */
   readonly cluster: Pick<Cluster, 'id' | 'servers' | 'tls' | 'access'>;
   /** Which of its servers this one is. */
   readonly id: NodeId;

@@ -7,11 +7,11 @@ import type { HealthPage } from './observation/health-page.js';
 import type { Instruments } from './observation/instruments.js';
 import type { ServedProtocol } from './served-protocol.js';
 
-/** What a stop waits for at most: what is under way, then the calls that wait for their last byte. */
+/** How long a stop waits for requests in flight, and then for their responses to be sent. */
 const drainMs = 3_000;
 const closeMs = 1_000;
 
-/** The parts of a server that its end concerns. */
+/** The parts of a server that must be closed when it ends. */
 export interface ServerParts extends Instruments {
   readonly host: GrpcHost;
   readonly page: HealthPage | undefined;
@@ -43,20 +43,20 @@ export class RunningServer {
     this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
   }
 
-  /** It serves no more, for it can not. */
+  /** Whether it has ended because of a failure. */
   get failed(): boolean {
     return this.#failed;
   }
 
-  /** Refuses new calls, finishes what is under way within a few seconds, closes the links and the store. */
+  /** Refuses new calls, gives those in flight a few seconds to finish, and closes the links and the store. */
   stop(): Promise<void> {
     this.#end ??= this.#stop();
     return this.#end;
   }
 
   /**
-   * Ends the server at once: nothing is acknowledged any more. It does so by itself when its storage fails, an
-   * invariant breaks or its disk turns out to be lost; a program can with an error that nobody caught.
+   * Ends the server at once, so that nothing more is acknowledged. The server calls it when its storage fails, an
+   * invariant breaks or its disk turns out to be lost. A program can call it with an uncaught error.
    */
   fail(error: Error): void {
     if (this.#failed) return;
@@ -67,7 +67,7 @@ export class RunningServer {
       events.add('error', 'fatal', error.message, { code: error instanceof SynodError ? error.code : error.name });
       events.end();
     } catch {
-      // The log may be what failed. Who waits for `ended` knows.
+      // The log may be what failed. `ended` still reports the error.
     }
     this.#end ??= this.#abandon(error);
   }
@@ -95,7 +95,7 @@ export class RunningServer {
       this.#resolveEnded(undefined);
     } catch (error) {
       this.fail(error as Error);
-      await this.#abandon(error as Error); // what the stop did not come to: above all the store, which is locked
+      await this.#abandon(error as Error); // closes the rest, above all the store, which holds a lock
     }
   }
 

@@ -1,6 +1,6 @@
 import type { Protocol, SynodError } from '@synod/kernel';
 
-/** A protocol that can be served: whatever is asked, answered or told carries its name, for figures and failpoints. */
+/** A protocol that a server can run. Commands, results and messages each have a `type`, for metrics and failpoints. */
 export interface ServedProtocol extends Protocol {
   command: { readonly type: string };
   /** One of type `error` is a `Refusal`. */
@@ -8,7 +8,7 @@ export interface ServedProtocol extends Protocol {
   message: { readonly type: string };
 }
 
-/** What a caller is answered when nothing else can be: by the machine, or by a gate that is closed. */
+/** The error result of a command, from the machine or from a closed gate. */
 export interface Refusal {
   readonly type: 'error';
   readonly error: SynodError;

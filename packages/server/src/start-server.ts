@@ -21,12 +21,12 @@ import { warnOfPlainText } from './tls.js';
 const judgedWithinMs = 1_000;
 /** How long a server that another history has stopped waits at its next start, for that one's servers to dial it again. */
 const outvotedWaitMs = 3_000;
-/** How often a server that does not take part yet looks whether it does. */
+/** How often a server checks whether it has become ready. */
 const readyStepMs = 250;
 
 /**
- * Starts one server of an application. Rejects with `SynodError`: `config`, having written nothing, if an option is wrong or an
- * address can not be had; `DataDirectoryError` if the data directory can not be this server's.
+ * Starts one server of an application. Rejects with `SynodError` `config`, having written nothing, if an option is
+ * wrong or an address cannot be bound, and with `DataDirectoryError` if it cannot use the data directory.
  */
 export function startServer<P extends ServedProtocol>(
   options: GivenRunOptions<ServerOptions>,
@@ -35,7 +35,7 @@ export function startServer<P extends ServedProtocol>(
   const stop = (): void => {
     started.then(
       (server) => server.stop(),
-      () => {}, // who started it knows
+      () => {}, // the caller of startServer gets the error
     );
   };
   const started = start(options, build, stop);
@@ -56,7 +56,10 @@ async function start<P extends ServedProtocol>(
   }
 }
 
-/** Who is refused has touched nothing: the options come first, then the addresses, then the data directory. */
+/**
+ * Checks the options and binds the addresses before it opens the data directory, so that a refused start writes
+ * nothing.
+ */
 async function open<P extends ServedProtocol>(
   options: ServerOptions,
   build: Build<P>,
@@ -88,7 +91,8 @@ async function open<P extends ServedProtocol>(
   const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery });
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
-  // A peer may remember what the disk has lost. Whoever can be asked is asked before this server votes or serves.
+  // A peer may know that this disk has lost writes, so every reachable one is contacted before this server votes or
+  // serves.
   await Promise.race([links.tried(), server.ended, sleep(judgedWithinMs, undefined, { ref: false })]);
   if (wasOutvoted) await Promise.race([server.ended, sleep(outvotedWaitMs, undefined, { ref: false })]);
   if (server.failed) return server;
@@ -132,7 +136,7 @@ function openPage<P extends ServedProtocol>(
   });
 }
 
-/** Makes the machine of what the store holds, and links it to its peers. */
+/** Recovers the machine from the store, and links it to its peers. */
 async function recover<P extends ServedProtocol>(
   { allowFaults, dataDirectory }: ServerOptions,
   { server, application, links, failpoints, trace, metrics }: Assembly<P>,
@@ -153,7 +157,7 @@ async function recover<P extends ServedProtocol>(
   });
 }
 
-/** gRPC's health service says what `GET /health` says: that the server takes part. Who has begun to does until its end. */
+/** Sets gRPC's health service to serving once `GET /health` would succeed. A ready server stays ready until it ends. */
 async function serveWhenReady<P extends ServedProtocol>(
   host: GrpcHost,
   { application, links }: Assembly<P>,
@@ -169,7 +173,7 @@ async function serveWhenReady<P extends ServedProtocol>(
   }
 }
 
-/** Tells what was recovered. Should the server fail before it knows, `ended` says why. */
+/** Logs what was recovered. If the server fails first, `ended` reports why. */
 function announce<P extends ServedProtocol>(address: string, { application, events }: Assembly<P>): void {
   application.recovered().then(
     ({ text, fields }) =>

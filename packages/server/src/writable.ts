@@ -3,13 +3,12 @@ import { dirname, join } from 'node:path';
 import { SynodError } from '@synod/kernel';
 
 /**
- * Makes a folder that an operator names, unless it is there, and sees whether it takes anything. Rejects with `SynodError`
- * `invalid_argument`.
+ * Creates a directory if it is missing, and checks that it is writable. Rejects with `SynodError` `invalid_argument`.
  */
 export async function ensureWritable(name: string, path: string): Promise<void> {
   try {
     await make(path);
-    // Permissions do not tell it all: a disk may be read-only, and /proc takes nothing from anybody.
+    // Permissions are not enough: the disk may be read-only, and /proc refuses every write.
     await rmdir(await mkdtemp(join(path, '.synod-')));
   } catch (error) {
     throw refused(`${name} ${path}`, error, 'a writable directory');
@@ -17,8 +16,7 @@ export async function ensureWritable(name: string, path: string): Promise<void> 
 }
 
 /**
- * Opens a file that an operator names, before there is anything to write: what it holds stays until it is `emptied`. Rejects
- * with `SynodError` `invalid_argument`.
+ * Opens an output file early, without truncating it: `emptied` does that. Rejects with `SynodError` `invalid_argument`.
  */
 export async function openWritable(name: string, path: string): Promise<FileHandle> {
   try {
@@ -28,13 +26,13 @@ export async function openWritable(name: string, path: string): Promise<FileHand
   }
 }
 
-/** The same file, without what it held. A pipe, or a device, holds nothing. */
+/** Truncates the file, unless it is a pipe or a device. */
 export async function emptied(file: FileHandle): Promise<FileHandle> {
   if ((await file.stat()).isFile()) await file.truncate();
   return file;
 }
 
-/** Not `recursive`: where a folder is there but takes none, as /proc, Node would try for ever. */
+/** Avoids `recursive`, with which Node retries for ever below a directory that refuses new entries, such as /proc. */
 async function make(path: string, hasParent = false): Promise<void> {
   try {
     await mkdir(path);

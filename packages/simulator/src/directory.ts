@@ -1,14 +1,14 @@
 import type { NodeId } from '@synod/kernel';
 
 /**
- * Who bears which name, and where each node looks for it. At first a node looks for a name at the node called so; one
- * that hears of a replacement looks at another node from then on, until it starts anew.
+ * Maps names to simulated nodes, separately for each node. A name leads to the node of that name until a replacement
+ * redirects it. A restart forgets the redirects.
  */
 export class Directory {
   readonly #spares: ReadonlyMap<NodeId, NodeId>;
   readonly #redirected = new Map<NodeId, Map<NodeId, NodeId>>();
 
-  /** `spares`: nodes beside those that bear their own names, and the names that they bear. */
+  /** `spares` maps each spare node to the name that it runs under. */
   constructor(spares: ReadonlyMap<NodeId, NodeId> = new Map()) {
     this.#spares = spares;
   }

@@ -84,8 +84,8 @@ function drawSwaps(seed: number, { nodes, kinds, forMs }: FaultDraw): Timed<Faul
 }
 
 /**
- * What a schedule lacks of the faults that each seed must at least have: where most find their node down, few happen. From
- * a stream of its own, so that other seeds stay what they are.
+ * Adds network faults until the schedule has the required minimum, since faults on a node that is down do not happen.
+ * It uses its own random stream, so that the other draws are unaffected.
  */
 function drawMissing(seed: number, { nodes, kinds, forMs }: FaultDraw, drawn: readonly Timed<Fault>[]): Timed<Fault>[] {
   const random = seededRandom(seed, 'missing faults');
@@ -112,10 +112,10 @@ function burstsAround(random: Random, faults: readonly Timed<Fault>[], forMs: nu
   };
 }
 
-/** Faults in whose time their node may be down. */
+/** Faults during which their node may be down. */
 const downingFaults: readonly FaultKind[] = [...forgetfulFaults, 'crash', 'crash-point', 'torn-tail', 'full-disk'];
 
-/** Those that begin whatever the run does: nothing has to allow them, and no other one can have taken their node down. */
+/** The faults that are certain to start: they need no permission, and no other fault can have taken their node down. */
 export function certainFaults(faults: readonly Timed<Fault>[]): Timed<Fault>[] {
   const downing = faults.filter(({ kind }) => downingFaults.includes(kind));
   return faults

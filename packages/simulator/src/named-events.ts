@@ -2,7 +2,7 @@ import { invariant, type NodeId, type DiskState, type TransportEvents } from '@s
 import type { Directory } from './directory.js';
 import type { SimulatedDisk } from './disk.js';
 
-/** What the network tells a node, in the names that its machine knows. */
+/** Passes network events to a node, translating simulated nodes into the names that its machine knows. */
 export class NamedEvents<M> implements TransportEvents<M> {
   readonly history: TransportEvents<M>['history'];
   readonly #node: NodeId;
@@ -11,10 +11,10 @@ export class NamedEvents<M> implements TransportEvents<M> {
   readonly #events: TransportEvents<M>;
   readonly #former: (from: NodeId) => void;
   readonly #linked = new Set<NodeId>();
-  /** Of the last incarnation of each node that asked for a link. */
+  /** The latest disk state of each node that asked for a link. */
   readonly #standings = new Map<NodeId, DiskState>();
 
-  /** `former`: told when a node is heard that bears its name no more, as far as this one knows. */
+  /** `former` is called for a message from a node that, as far as this one knows, does not hold its name. */
   constructor(
     node: NodeId,
     { directory, disk }: { readonly directory: Directory; readonly disk: SimulatedDisk },
@@ -40,7 +40,7 @@ export class NamedEvents<M> implements TransportEvents<M> {
     return this.#events.standing;
   }
 
-  /** The disk of one name is remembered: that of the node which bears it, as far as this one knows. */
+  /** Passes on only the greeting of the node that holds the name, as far as this one knows. */
   greet(peer: NodeId, standing: DiskState): string | undefined {
     this.#standings.set(peer, standing);
     if (!this.#knows(peer)) return undefined;

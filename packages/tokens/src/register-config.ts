@@ -25,7 +25,7 @@ export interface RegisterConfig {
   readonly registers: readonly KeyPattern[];
   /** Its nodes are ids of servers. */
   readonly tokens: readonly TokenConfig[];
-  /** Who may do what; absent if every caller may do everything. */
+  /** The access rules; absent if every caller may do everything. */
   readonly access?: AccessConfig | undefined;
   /** What the file holds that was ignored, one line each; absent if nothing was. */
   readonly notes?: readonly string[];
@@ -33,7 +33,7 @@ export interface RegisterConfig {
   readonly tls?: Cluster['tls'];
 }
 
-/** The cluster of a replication scheme that stands for itself. */
+/** The cluster id of a replication scheme that is used without a `cluster.yaml`. */
 const schemeCluster = 'tokens';
 
 /**
@@ -72,7 +72,7 @@ export function checkKeyRules(access: AccessConfig | undefined, file: string): v
   }
 }
 
-/** Who holds and writes the register of a key; undefined: it is not configured. */
+/** Returns a lookup from a key to its replicas and writer, or to undefined if the key is not configured. */
 export function replicationIn({ registers, tokens }: RegisterConfig): (key: string) => Replication | undefined {
   const byPattern = replicationByPattern(registers);
   const byToken = new Map(tokens.map((token) => [tokenKey(token.id), token]));

@@ -3,7 +3,7 @@ import type { Domain } from './domain.js';
 
 /** Which tokens there are, and where. Plain data. */
 export interface TokenScheme {
-  /** As written. */
+  /** In the order of the file. */
   readonly tokens: readonly TokenConfig[];
   /** Every access point that some token names, in natural order. */
   readonly nodes: readonly NodeId[];
@@ -15,8 +15,8 @@ export interface TokenConfig {
   readonly id: string;
   /** `host:port` of the one node that writes, creates and drops it. */
   readonly writer: NodeId;
-  /** Those that hold it and read it: writer and readers, in natural order, each once. */
+  /** The nodes that hold it: its writer and readers, in natural order, without duplicates. */
   readonly replicas: readonly NodeId[];
-  /** What its writer writes once, before anybody else has. */
+  /** The value that its writer stores once, if the token was never written. */
   readonly initial: { readonly name: string; readonly domain: Domain } | undefined;
 }

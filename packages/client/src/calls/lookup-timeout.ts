@@ -2,13 +2,13 @@ import type { CallOptions } from '@synod/transport/client';
 
 const usualMs = 2_000;
 const mostMs = 32_000;
-/** Of the time of a question this process was at work for so much: it may have heard the answer too late. */
+/** Above this event loop utilization, a lookup may have timed out only because this process was too busy. */
 const busy = 0.5;
 
 /**
- * How long the servers may take to tell what many calls wait for. A hundred thousand that begin, fail and begin again keep this
- * process from reading an answer that is there; the next one would come too late again, for ever. So after such a time the next
- * one is twice as long.
+ * The timeout for a lookup that many calls wait for. A hundred thousand calls that start, fail and retry can keep this
+ * process from reading an answer in time, and would do so again at every retry. So the timeout doubles after a failure
+ * during which the process was busy.
  */
 export class LookupTimeout {
   #ms = usualMs;

@@ -12,9 +12,9 @@ import { tooLate } from './too-late.js';
 import type { Circumstances } from './traffic.js';
 import { begin, end, noTries, withdraw, type Tries, type Try } from './tries.js';
 
-/** How often one operation is sent on. Servers that do not agree on the layout would send it round for ever. */
+/** Limits the redirects of one operation, because servers that disagree on the layout would redirect it for ever. */
 const maxRedirects = 3;
-/** A change that waits this long for a connection goes to another server that may, if there is one. */
+/** A change that waits this long for a connection goes to another eligible server, if there is one. */
 const connectMs = 1_000;
 /** A server without a majority refuses after 2 s; this leaves room for a busy one. */
 const refusalMs = 4_000;
@@ -22,9 +22,9 @@ const refusalMs = 4_000;
 const noReplicas: readonly NodeId[] = [];
 
 /**
- * One operation of a register or token until it is decided or its time is up: where it goes, and whether it goes
- * again. Reads are repeated freely, also beside one that is under way; a change only when it certainly did not happen.
- * Times are those of `performance.now()`.
+ * Routes and retries one register or token operation until it completes or times out. Reads are retried freely, even
+ * while another try is in flight. A change is retried only if it certainly did not happen. Times are those of
+ * `performance.now()`.
  */
 export class Operation<Command, Outcome> implements Timed, Chooser {
   due = 0;
@@ -36,18 +36,18 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   readonly #number: number;
   readonly #isRead: boolean;
   #tries: Tries = noTries;
-  /** The place among the servers that may where the next try goes; undefined before the first. */
+  /** The index among the eligible servers where the next try starts; undefined before the first. */
   #place: number | undefined;
-  /** By which it went there. */
+  /** The routes that the last try used. */
   #routes: Routes | undefined;
   #failures = 0;
   #redirects = 0;
   #backoff: Backoff | undefined;
   /** When to try again; 0: not planned. */
   #againAt = 0;
-  /** When to see whether what is under way takes too long; 0: never. */
+  /** When to check whether the try in flight takes too long; 0: never. */
   #lookAt = 0;
-  /** What stands in the way, and may pass. */
+  /** The retryable error to report if the operation times out. */
   #problem: SynodError | undefined;
   /** A change was sent and its answer is lost. */
   #mayHaveHappened = false;
@@ -55,7 +55,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #wasRefused = false;
   #settled = false;
 
-  /** `number`: among those of its call. */
+  /** `number` is its index within its call. */
   constructor(call: Circumstances<Command, Outcome>, command: Command, number: number) {
     this.#call = call;
     this.#command = command;
@@ -104,7 +104,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     const access = traffic.access(this.#routes, this.#command);
     const rejection = access ? undefined : traffic.rejection(this.#command);
     if (rejection) return this.#settle(rejection);
-    // What the layout of a moment ago does not have may have come since.
+    // The key or token may have been added since the layout was fetched.
     if (!access) return this.#redirect(traffic.unknown(this.#command), 1);
     this.replicas = access.readers;
     const nodes = this.#isRead ? access.readers : access.writers;
@@ -121,8 +121,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   }
 
   /**
-   * Whether a read goes ahead of this change: at a server that has no majority, a change that is still unanswered at the
-   * deadline has an unknown outcome, and a read has not. A read that may search for long is only worth it near the deadline.
+   * Whether to send a read before this change, to check a server that recently had no majority. A change that it leaves
+   * unanswered has an unknown outcome, while a failed read is harmless. A slow read is only worth it near the deadline.
    */
   #mustCheck({ health }: ServerLink, now: number): boolean {
     const refusal = this.#isRead ? undefined : health.refusal(this.replicas);
@@ -180,16 +180,16 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     if (!error.definite) this.#mayHaveHappened = true;
     const asked = { isRead: this.#isRead, repeatable: this.#call.retryIndefinite };
     if (!mayTryAgain(error, asked)) return this.#settle(error);
-    // That a server has no majority says more than that the others are down.
+    // `no_quorum` is more informative than a later `unavailable` from another server.
     if (error.code !== 'unavailable' || !error.definite || this.#problem?.code !== 'no_quorum') this.#problem = error;
     this.#failures++;
-    // Those that have not been asked since the last pause are asked at once.
+    // Tries each candidate once before it backs off.
     if (this.#failures % candidates > 0) return this.#attempt(now);
     if (!this.#backoff) (this.#backoff = new Backoff()).next();
     this.#againAt = now + this.#backoff.next();
   }
 
-  /** It was the wrong server, or there is none: what the servers say of the layout now decides. */
+  /** Refreshes the layout and retries, because the server was the wrong one or none is known. */
   #redirect(error: SynodError, limit: number, refusedBy?: ServerLink): void {
     if (this.#redirects >= limit) return this.#settle(error);
     this.#redirects++;
@@ -211,7 +211,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     );
   }
 
-  /** A read has been under way for long. */
+  /** Handles a read that has been in flight for too long. */
   #lookAtRead(now: number): void {
     const { core, traffic } = this.#call;
     this.#lookAt = now + core.hedging.waitLimitMs;
@@ -257,20 +257,22 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     this.#call.settled(this.#number, result instanceof SynodError ? this.#withCertainty(result) : result);
   }
 
-  /** Answers whether it may have reached its server. */
+  /** Returns whether the try may have reached its server. */
   #withdraw(withdrawn: Try): boolean {
     this.#tries = end(this.#tries, withdrawn, this.#call.core.hedging);
     return withdraw(withdrawn);
   }
 
-  /** Answers whether one of them may have reached its server. */
+  /** Returns whether any try may have reached its server. */
   #withdrawAll(): boolean {
     let sent = false;
     for (const one of this.#tries) sent = this.#withdraw(one) || sent;
     return sent;
   }
 
-  /** A read changes nothing. What was sent and not answered may have happened, whatever a later try was told. */
+  /**
+   * A read changes nothing. A change that was sent and not answered may have happened, whatever a later try returned.
+   */
   get #isDefinite(): boolean {
     return this.#isRead || !this.#mayHaveHappened;
   }

@@ -6,16 +6,16 @@ import { isOfServer } from '../routing/lasting-session.js';
 import type { ServerLink } from '../routing/server-link.js';
 import type { Timed, TimerWheel } from '../calls/timer-wheel.js';
 
-/** Who asks about a register. */
+/** A read of one register that is part of a batch. */
 export interface QuorumReader {
   readonly key: string;
-  /** When its time is up, as `performance.now()` counts. */
+  /** Its deadline, in `performance.now()` time. */
   readonly end: number;
-  /** It has not left. */
+  /** Whether it is still part of the batch. */
   readonly waits: boolean;
-  /** Undefined: the replica says nothing of it, or can not be asked. */
+  /** Receives a replica's reply; undefined if the replica has none for this register, or cannot be reached. */
   told(from: Asked, reply: ReplicaReply | undefined, now: number): void;
-  /** Somebody takes too long: it leaves. */
+  /** Called when a replica takes too long. The read must leave the batch. */
   late(now: number): void;
   giveUp(why: string): void;
 }
@@ -31,8 +31,8 @@ export interface Asked {
 }
 
 /**
- * What the reads of one moment ask of a majority of the same replicas: each of these once, about all of their registers,
- * and one wait for all of them.
+ * Batches the reads that start together and use the same majority of replicas. Each replica gets one request for all of
+ * their registers, and they share one timer.
  */
 export class QuorumReadBatch implements Timed {
   due = 0;
@@ -45,7 +45,7 @@ export class QuorumReadBatch implements Timed {
   #waiting = 0;
   #missing: number;
   #sentAt = 0;
-  /** When it is due, if anybody waits. */
+  /** When the timer is due, while any read waits. */
   #at = 0;
 
   constructor(asked: readonly Asked[], wheel: TimerWheel, hedging: Hedging) {
@@ -59,7 +59,7 @@ export class QuorumReadBatch implements Timed {
     return this.#inquirers.length;
   }
 
-  /** Everybody has answered. */
+  /** Whether every replica has answered. */
   get isComplete(): boolean {
     return this.#missing === 0;
   }
@@ -70,7 +70,7 @@ export class QuorumReadBatch implements Timed {
     if (this.#waiting === 1 || quorumReader.end < this.#at) this.#arm(quorumReader.end, now);
   }
 
-  /** One of them does not wait any more: when none does, nothing is kept for an answer that may never come. */
+  /** Called when a read stops waiting. After the last one, the unanswered requests are withdrawn. */
   leave(): void {
     this.#waiting--;
     if (this.#waiting > 0) return;
@@ -89,7 +89,7 @@ export class QuorumReadBatch implements Timed {
     }
   }
 
-  /** Somebody takes too long. A read by a replica as well may be one too many. */
+  /** A replica takes too long. The reads fall back to an ordinary read only if hedging allows the extra load. */
   onDue(): void {
     const now = performance.now();
     const late = this.#asked.find(({ answered }) => !answered)!;

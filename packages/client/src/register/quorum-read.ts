@@ -8,23 +8,22 @@ import { tooLate } from '../calls/too-late.js';
 import type { Circumstances } from '../calls/traffic.js';
 
 /**
- * A read that asks a majority of the replicas itself, which takes half as long as a server that asks them. Whatever stands
- * in its way, replies that differ above all, makes it a read as any other, by a replica.
+ * A read that queries a majority of the replicas directly, which takes half as long as going through a server. On any
+ * problem, above all replies that differ, it falls back to an ordinary read through one replica.
  */
 export class QuorumRead implements QuorumReader {
   readonly #call: Circumstances<KeyOperation, OperationOutcome>;
   readonly #command: KeyOperation;
   readonly #number: number;
   readonly #votes = new QuorumReadVotes();
-  /** Of which it is a part. */
   #batch: QuorumReadBatch | undefined;
-  /** Of the one that was asked for the value. */
+  /** The reply of the replica that was asked for the value. */
   #first: ReplicaReply | undefined;
   #byReplica: Operation<KeyOperation, OperationOutcome> | undefined;
   /** No replica's reply matters any more. */
   #over = false;
 
-  /** `number`: among those of its call. */
+  /** `number` is its index within its call. */
   constructor(call: Circumstances<KeyOperation, OperationOutcome>, command: KeyOperation, number: number) {
     this.#call = call;
     this.#command = command;
@@ -46,7 +45,7 @@ export class QuorumRead implements QuorumReader {
   start(now: number): void {
     const { core, traffic } = this.#call;
     const { routes } = core.layout;
-    // What can not be a key is refused by itself: it would end the session of all that it is asked together with.
+    // An invalid key stays out of the batch, because it would end the session for all the other reads.
     const nodes = traffic.rejection(this.#command)
       ? undefined
       : routes && traffic.access(routes, this.#command)?.readers;

@@ -2,19 +2,19 @@ import type { NodeId } from '@synod/kernel';
 import type { ServerLink } from './server-link.js';
 import type { Servers } from './servers.js';
 
-/** Who chooses. */
+/** The operation for which a server is chosen. */
 export interface Chooser {
-  /** Where the same is asked already. */
+  /** The servers where it is already in flight. */
   readonly busy: readonly { readonly link: ServerLink }[];
   /** The replicas of which the server needs a majority. */
   readonly replicas?: readonly NodeId[];
-  /** It would have been the turn of this server, but it failed before. */
+  /** Called for a server that is skipped because it failed earlier. */
   passOver(link: ServerLink, now: number): void;
 }
 
 /**
- * The place, in a list of servers that may, of the one to ask next: from place `first` on, round and round, one that is
- * not busy with the same already, if possible none that failed or lacks a majority. -1: none is left.
+ * Returns the index in `nodes` of the server to try next, or -1 if none is left. It searches round robin from `first`,
+ * skips servers where the operation is in flight, and prefers those that have not failed and have a majority.
  */
 export function choose(
   nodes: readonly NodeId[],

@@ -3,7 +3,7 @@ import type { Session, SessionOptions, Submission } from '@synod/transport/clien
 import { Backoff } from '../calls/backoff.js';
 import type { ServerHealth } from './server-health.js';
 
-/** A session to one server that is opened on first use, and anew, with backoff, after it ended. */
+/** A session to one server that opens on first use, and reopens with backoff after it has ended. */
 export class LastingSession<Command, Result> {
   readonly #open: (options: SessionOptions) => Session<Command, Result>;
   readonly #health: ServerHealth;
@@ -18,7 +18,7 @@ export class LastingSession<Command, Result> {
     this.#health = health;
   }
 
-  /** The server took it. What is submitted while it did not is not sent yet. */
+  /** Whether the server has accepted the session. Until then, submitted commands are not sent. */
   get isOpen(): boolean {
     return this.#isOpen;
   }
@@ -34,8 +34,8 @@ export class LastingSession<Command, Result> {
   }
 
   /**
-   * Asks a server that failed something that nobody waits for, from time to time: whether it answers again is found out
-   * at nobody's expense. `replicas`: those of which the command needs a majority.
+   * Occasionally sends a background command to a server that has failed, to notice its recovery without delaying a
+   * caller. `replicas` lists the servers of which the command needs a majority.
    */
   probe(command: Command, now: number, replicas?: readonly NodeId[]): void {
     if (!this.#health.takeProbe(now, replicas)) return;
@@ -61,7 +61,7 @@ export class LastingSession<Command, Result> {
   }
 }
 
-/** Whether the server itself has said this, and not the session on its behalf. */
+/** Whether the result came from the server itself, and not from a failure of the session. */
 export function isOfServer(result: unknown): boolean {
   return !(result instanceof SynodError) || (result.definite && result.code !== 'unavailable');
 }

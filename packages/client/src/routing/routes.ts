@@ -2,15 +2,15 @@ import type { NodeId } from '@synod/kernel';
 import { replicationByPattern } from '@synod/register/vocabulary';
 import type { RegisterLayout, TokenLayout } from '@synod/transport/client';
 
-/** Who may do what with one register or token. */
+/** The servers that may read and write one register or token. */
 export interface Access {
-  /** Any of them. */
+  /** Any one of these can serve a read. */
   readonly readers: readonly NodeId[];
-  /** Any of them; for most there is one. */
+  /** Any one of these can serve a write. Usually there is only one. */
   readonly writers: readonly NodeId[];
 }
 
-/** Where operations go, by one layout. */
+/** The servers for each key and token, according to one layout. */
 export class Routes {
   readonly tokens: readonly TokenLayout[];
   readonly #ofKey: (key: string) => Access | undefined;
@@ -34,7 +34,7 @@ export class Routes {
   }
 }
 
-/** Where the same may read, the list of them is one and the same: by it, reads that ask the same replicas are gathered. */
+/** Equal lists of readers share one array, because reads are batched by the identity of that array. */
 function accesses(): (owner: Pick<TokenLayout, 'writer' | 'replicas'>) => Access {
   const lists = new Map<string, readonly NodeId[]>();
   const listOf = (nodes: readonly NodeId[]): readonly NodeId[] => {

@@ -12,27 +12,27 @@ import type { Deadline } from '../calls/deadline.js';
 import type { ConnectOptions } from '../options.js';
 import { ServerLink } from './server-link.js';
 
-/** A server that does not say who it is in this time is taken for silent. */
+/** A server that does not identify itself within this time counts as silent. */
 const waitLimitMs = 2_000;
-/** It is waited for this long before the address is used that the cluster itself gives for it. */
+/** How long to wait for an unidentified server before using the address that the cluster gives. */
 const strangerMs = 250;
-/** So often at most the servers are asked where the others are, while one of them can not be reached. */
+/** The least time between two searches for a server that cannot be reached. */
 const seekMs = 1_000;
 
 /**
- * The servers of the cluster: those that the caller named, and others of whom these told. What the caller said of a
- * server's address holds whatever the cluster says of it, until the server is found where the cluster says, and not there any
- * more or said to have moved.
+ * The servers of the cluster: those that the caller named, and those learned from them. The caller's address for a
+ * server wins over the cluster's, until the server answers at the cluster's address and has either left the old one or
+ * is reported to have moved.
  */
 export class Servers {
   readonly #options: ConnectionOptions;
   readonly #given: readonly ServerLink[];
   #learned: readonly ServerLink[] = [];
-  /** Where the cluster said last that its servers are. */
+  /** The addresses that the cluster reported last. */
   readonly #said = new Map<NodeId, string>();
-  /** Of the caller's, those whose servers are elsewhere by now. */
+  /** The caller's links whose servers have moved. */
   readonly #left = new Set<ServerLink>();
-  /** As `performance.now()` counts. */
+  /** The earliest time of the next search, in `performance.now()` time. */
   #seekAt = 0;
   readonly #byId = new Map<NodeId, ServerLink>();
   #meeting: Promise<unknown> | undefined;
@@ -55,7 +55,7 @@ export class Servers {
     for (const link of this.#given) if (link.id !== undefined) this.isCalled(link, link.id);
   }
 
-  /** Those of the caller first. */
+  /** All current links, the caller's first. */
   get all(): readonly ServerLink[] {
     return [...this.#given.filter((link) => !this.#left.has(link)), ...this.#learned];
   }
@@ -65,7 +65,7 @@ export class Servers {
     return this.#byId.get(id);
   }
 
-  /** The server of this id or address. `limitMs`: how long one that is silent is waited for. */
+  /** Finds the server with this id or address. `limitMs` bounds the wait for a silent server. */
   async named(name: string, deadline: Deadline, limitMs = waitLimitMs): Promise<ServerLink> {
     const known = this.#find(name);
     if (known) return known;
@@ -78,7 +78,7 @@ export class Servers {
       if (others.some(({ id, address }) => id === name || address === name)) isLocated();
       throw new SynodError('unknown_server', `${link.address} is ${link.id}`);
     });
-    // Who is silent may be the one, but is not waited for long once another has said where it is.
+    // A silent server may be the wanted one, but it gets little time once another has reported the address.
     const patience = located.then(() => sleep(deadline.rest(strangerMs).timeoutMs, undefined, { ref: false }));
     const found = await Promise.race([Promise.any(asked), patience]).catch((error: AggregateError) => error);
     if (found instanceof ServerLink) return found;
@@ -88,14 +88,14 @@ export class Servers {
     const silent = found?.errors.find((it: Error) => !isUnknown(it)) as Error | undefined;
     const all = this.all.map(({ id, address }) => id ?? address).join(', ');
     if (!silent) throw new SynodError('unknown_server', `there is no server '${name}'; there are ${all}`);
-    // Nothing was asked of the server that is meant, and the next try may find it: the caller's time is not up.
+    // Nothing was sent to the wanted server and the caller has time left, so the error must allow a retry.
     const isSilent = silent instanceof SynodError && silent.code === 'deadline';
     throw isSilent
       ? new SynodError('unavailable', `no address is known for server '${name}'`, { cause: silent })
       : silent;
   }
 
-  /** A server has said who it is. */
+  /** Records the id that a server has reported. */
   isCalled(link: ServerLink, id: NodeId): void {
     link.isCalled(id);
     if (link.id !== id || this.#left.has(link)) return;
@@ -103,7 +103,7 @@ export class Servers {
     if (!known || this.#learned.includes(known)) this.#byId.set(id, link);
   }
 
-  /** The cluster has said where its servers are. */
+  /** Records the addresses that the cluster has reported. */
   async areAt(addresses: readonly ServerAddress[]): Promise<void> {
     for (const { id, address } of addresses) {
       const same = this.#given.find((link) => link.id === undefined && link.address === address);
@@ -115,7 +115,7 @@ export class Servers {
     this.#hear(addresses);
   }
 
-  /** Asks those servers of the caller who they are that have not said so yet. Never rejects. */
+  /** Asks the caller's servers that are still unidentified for their ids. Never rejects. */
   async meetStrangers(): Promise<void> {
     const strangers = this.#given.filter(({ id }) => id === undefined);
     if (strangers.length === 0) return;
@@ -131,12 +131,12 @@ export class Servers {
   }
 
   /**
-   * A server can not be reached: it may be somewhere else by now. The others are asked; where they differ, what most of
-   * them say is believed. Never rejects.
+   * Searches for a server that cannot be reached and may have moved. Asks the others, and trusts the address that most
+   * of them report. Never rejects.
    */
   async #seek(): Promise<void> {
     if (this.#closed || performance.now() < this.#seekAt) return;
-    this.#seekAt = Infinity; // whom this itself does not reach is no reason to begin again
+    this.#seekAt = Infinity; // failures during the search must not start another one
     await this.meetStrangers();
     const asked = this.all;
     const met = await Promise.allSettled(asked.map((link) => this.#meet(link, { timeoutMs: waitLimitMs })));
@@ -151,7 +151,7 @@ export class Servers {
     this.#seekAt = performance.now() + seekMs;
   }
 
-  /** Goes on with a server at the address that the others give, if it is there and not where it was known to be. */
+  /** Switches to the address that the others report for a server, if it is new and the server answers there. */
   async #follow(doubted: ServerLink, said: readonly ServerAddress[]): Promise<void> {
     const now = said.find(({ id, address }) => id === doubted.id && address !== doubted.address && isAddress(address));
     if (!now || this.#byId.get(now.id) !== doubted) return;
@@ -166,7 +166,7 @@ export class Servers {
     else link.close();
   }
 
-  /** Asks a server who it is, and where the others are. */
+  /** Asks a server for its id and the addresses of the others. */
   async #meet(link: ServerLink, options: CallOptions): Promise<NodeDescription> {
     const description = await link.calls.node.describe(options);
     this.isCalled(link, description.server);
@@ -177,7 +177,7 @@ export class Servers {
     for (const link of this.#learn(addresses)) void this.#follow(link, addresses);
   }
 
-  /** Takes in servers that were not known. Returns those that are said to be elsewhere than they were said to be before. */
+  /** Adds unknown servers. Returns the known ones whose reported address has changed. */
   #learn(addresses: readonly ServerAddress[]): ServerLink[] {
     const moved: ServerLink[] = [];
     for (const { id, address } of addresses) {
@@ -191,7 +191,7 @@ export class Servers {
     return moved;
   }
 
-  /** What is under way at the former address fails, and is sent to where the server is now. */
+  /** Calls in flight at the old address fail, and their retries go to the new one. */
   #move(from: ServerLink | undefined, to: ServerLink): void {
     if (from && this.#given.includes(from)) this.#left.add(from);
     this.#learned = [...this.#learned.filter((other) => other !== from), to];
@@ -204,7 +204,7 @@ export class Servers {
   }
 }
 
-/** Of what several servers say, for each id the address that is said most often. */
+/** For each id, the address that is reported most often. */
 function mostSaid(said: readonly ServerAddress[]): ServerAddress[] {
   const times = new Map<string, number>();
   const most = new Map<NodeId, { readonly address: string; readonly count: number }>();
@@ -225,7 +225,9 @@ function isUnknown(error: Error): boolean {
   return error instanceof SynodError && error.code === 'unknown_server';
 }
 
-/** Whether anybody is at an address, `host:port`. grpc-js would try for minutes, and keep the process from ending meanwhile. */
+/**
+ * Whether `host:port` accepts a TCP connection. grpc-js would try for minutes, and keep the process alive meanwhile.
+ */
 function takesConnections(address: string, timeoutMs: number): Promise<boolean> {
   const at = address.lastIndexOf(':');
   const host = address.slice(0, at).replace(/^\[(.*)\]$/, '$1');

@@ -10,7 +10,7 @@ import type { Replies } from '../replies.js';
 import type { AccountId, Durability, GatherFrom, LoggedTransfer, Transfer, ShortPolicy } from '../transfer.js';
 import { Waiting } from '../state/waiting.js';
 
-/** Who waits for the outcome of a transfer, and how sure it must be. */
+/** A caller that waits for the outcome of a transfer, and the durability that it needs. */
 interface Asker {
   readonly id: OperationId;
   readonly durability: Durability;
@@ -19,21 +19,21 @@ interface Asker {
 /** A transfer that is short and waits for a round. It is in no log and no queue: a crash forgets it. */
 interface Undecided {
   readonly transfer: Transfer;
-  /** As the first caller wished. */
+  /** The policy of the first caller. */
   readonly short: ShortPolicy;
   readonly gather: GatherFrom;
   /** The first caller and those who repeated it meanwhile. */
   readonly askers: Asker[];
-  /** Only a round that begins after this asking shows that the money is not there. */
+  /** Its request number. Only a round that begins after that request can prove that the money is missing. */
   readonly asked: number;
 }
 
 type LedgerEffects = Effects<LedgerProtocol>;
 
 /**
- * All that waits for a round: transfers that are short, attempts of queues, clients that want their transfer
- * committed. Many share one round. Only a fresh one that began after them, committed or found empty, shows that the money
- * is nowhere: nothing else makes a transfer pending or refused, but for a missing majority.
+ * Tracks everything that waits for a round: transfers that are short of money, queue attempts, and clients that wait
+ * for a commit. Many share one round. Only a fresh or empty round that began after them proves that the money is
+ * missing. Apart from a missing majority, nothing else makes a transfer pending or refused.
  */
 export class Shortage {
   readonly undecided = new Waiting<Undecided>();
@@ -44,7 +44,7 @@ export class Shortage {
   readonly #replies: Replies;
   readonly #commits = new CommitWaiters();
   readonly #attempts = new QueueAttempts();
-  /** The queues have asked for a round. */
+  /** The request number of the round that the queues wait for, if any. */
   #queuesAsked: number | undefined;
 
   constructor(context: {
@@ -61,7 +61,7 @@ export class Shortage {
     this.#replies = context.replies;
   }
 
-  /** A transfer that can not be executed now waits for a round, behind those of its account that already do. */
+  /** Makes a transfer that cannot be executed now wait for a round, behind earlier ones of its account. */
   add(command: TransferCommand, asker: OperationId, effects: LedgerEffects, now: Time): void {
     const { transfer, short, durability, gather } = command;
     const askers = [{ id: asker, durability }];
@@ -90,7 +90,7 @@ export class Shortage {
     this.#consensus.requestRound(this.#hasRound(gather) ? gather : undefined, effects, now);
   }
 
-  /** These entries are committed: somebody may have waited for them. Heads of queues were executed. */
+  /** Answers the callers that wait for these committed entries, and records the queued transfers that were executed. */
   applied(entries: readonly LoggedTransfer[], executed: readonly Outcome[], effects: LedgerEffects): void {
     for (const { outcome, askers } of this.#commits.committed(entries, this.#self)) {
       this.#replies.decided(askers, outcome, effects);
@@ -98,7 +98,7 @@ export class Shortage {
     this.#attempts.executed(executed, () => this.#consensus.nextRequestNumber());
   }
 
-  /** A round ended, or a block came: decides what is decided by it, and asks for the next round if somebody needs one. */
+  /** Called when a round ends or a block arrives. Decides what it can, and requests another round if one is needed. */
   ended(end: RoundEnd, effects: LedgerEffects, now: Time): void {
     for (const account of this.undecided.accounts()) this.#decide(account, end, effects);
     const noQuorum = end.kind === 'no-quorum';
@@ -115,7 +115,7 @@ export class Shortage {
     this.#wantMore(effects, now);
   }
 
-  /** Nobody decides anything here any more. What only this log and this queue hold is lost. */
+  /** Fails all waiting callers, because this server has stopped deciding. What only its log and queue hold is lost. */
   fail(error: SynodError, effects: LedgerEffects): void {
     const undecided = this.undecided.takeAll().flatMap(({ askers }) => askers.map(({ id }) => id));
     const committing = this.#commits.takeAll().flatMap(({ askers }) => askers);
@@ -167,7 +167,7 @@ export class Shortage {
     for (const { id } of askers) effects.answer(id, { type: 'error', error: silent(missing) });
   }
 
-  /** What was executed stays executed; that it is committed can not be said. */
+  /** Answers the callers that wait for a commit: their transfers stay executed, but are not known to be committed. */
   #giveUpCommits(effects: LedgerEffects): void {
     const reason = `executed, but not committed yet: ${this.#noMajority()}`;
     for (const { outcome, askers } of this.#commits.takeAll()) this.#replies.decided(askers, outcome, effects, reason);
@@ -219,13 +219,16 @@ export class Shortage {
   }
 }
 
-/** Whether the round shows that money is nowhere: it began later, and gathered all logs to their ends, also of those that had to be. */
+/**
+ * Whether the round proves that money is missing: it began later, and gathered complete logs, including the required
+ * ones.
+ */
 function decides(end: RoundEnd, { asked, gather }: { readonly asked: number; readonly gather: GatherFrom }): boolean {
   if ((end.kind !== 'empty' && end.kind !== 'fresh') || end.more) return false;
   return asked <= end.asked && (!gather || gather.every((server) => end.gathered.includes(server)));
 }
 
-/** Whether the round failed those who had to gather from servers that stayed silent; others go on without these. */
+/** Whether the round failed because a server in `gather` stayed silent. Requests without `gather` are unaffected. */
 function fails(end: RoundEnd, gather: GatherFrom): end is Extract<RoundEnd, { kind: 'silent' }> {
   return end.kind === 'silent' && gather !== undefined && gather.some((server) => end.missing.includes(server));
 }

@@ -13,15 +13,18 @@ interface Submission {
   /** Its place in the order of arrival; undefined if a crash between arrival and answer makes that uncertain. */
   arrival: number | undefined;
   life: number | undefined;
-  /** Given to a home that was replaced since, or did not take part yet: its place in the order is not known. */
+  /** Its home was replaced or was not ready, so its place in the order is unknown. */
   replaced: boolean;
 }
 
-/** Clients that repeat a transfer under its id until they are told what became of it, and hold every answer to the last. */
+/**
+ * Clients that repeat a transfer under its id until they get an outcome, and check each answer against the previous
+ * one.
+ */
 export class Clients {
   readonly #bank: SimulatedBank;
   readonly #submissions: Submission[] = [];
-  /** How often clients were told what. */
+  /** The number of answers, by status. */
   readonly answers: Partial<Record<TransferStatus, number>> = {};
   #arrivals = 0;
 
@@ -30,7 +33,7 @@ export class Clients {
     bank.onReplaced = (server) => this.#replaced(server);
   }
 
-  /** But for those whose home is lost. */
+  /** Whether every transfer has an answer, except those whose home is lost. */
   get allTold(): boolean {
     return this.#submissions.every((submission) => submission.told ?? this.#bank.isLost(this.#homeOf(submission)));
   }
@@ -81,7 +84,7 @@ export class Clients {
     this.#bank.simulation.after(timeoutMs, () => this.#untilTold(submission));
   }
 
-  /** Who gave a transfer to a server that is replaced asks the new one what became of it. */
+  /** Makes the clients of a replaced server ask its replacement for the outcomes of their transfers. */
   #replaced(server: NodeId): void {
     for (const submission of this.#submissions) {
       if (this.#homeOf(submission) !== server) continue;
@@ -100,10 +103,10 @@ export class Clients {
     else if (submission.life !== life && !submission.told) submission.arrival = undefined;
     submission.life = life;
     this.#bank.simulation.invoke(node, submission.command, (result) => {
-      if (this.#bank.nodeOf(home) !== node) return; // nobody believes a server that was replaced
-      if (this.#bank.isLost(home)) return; // it is worth nothing
+      if (this.#bank.nodeOf(home) !== node) return; // answers of a replaced server are ignored
+      if (this.#bank.isLost(home)) return; // so are those of a lost disk
       if (result.type === 'error' && isNotYet(result.error, node !== home)) {
-        Object.assign(submission, { arrival: undefined, replaced: true }); // it was turned away: it arrives later
+        Object.assign(submission, { arrival: undefined, replaced: true }); // it was refused, and arrives again later
         return;
       }
       invariant(result.type === 'outcome', `${submission.command.transfer.id} is answered ${result.type}`);
@@ -136,7 +139,7 @@ export class Clients {
   }
 }
 
-/** A replacement takes part when it has the block that names it; another server may have shown it before. */
+/** A replacement is ready only once it has the block that names it, and another server may have that block earlier. */
 function isNotYet({ code }: SynodError, isReplacement: boolean): boolean {
   return isReplacement && (code === 'not_ready' || code === 'replaced');
 }

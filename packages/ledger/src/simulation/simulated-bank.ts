@@ -18,7 +18,7 @@ export interface BankOptions
   readonly seed?: number;
   /** Default: S1 to S5. */
   readonly servers?: readonly NodeId[];
-  /** Who is going to be replaced, in that order: each has a node that waits for it. */
+  /** The servers that will be replaced, in order. Each gets a spare node. */
   readonly replacements?: readonly NodeId[];
   /** Default: one account of 100 per server, of its name. */
   readonly accounts?: readonly Account[];
@@ -26,7 +26,7 @@ export interface BankOptions
 
 export const genesis = '0'.repeat(64);
 
-/** A simulated ledger under the eyes of an audit: the first event that breaks what is always true ends the run. */
+/** A simulated ledger with an audit. The first event that breaks an invariant ends the run. */
 export class SimulatedBank {
   readonly servers: readonly NodeId[];
   readonly accounts: readonly Account[];
@@ -34,9 +34,9 @@ export class SimulatedBank {
   readonly audit: LedgerAudit;
   /** How often each node has started. */
   readonly lives = new Map<NodeId, number>();
-  /** Told when a block first says that a server is another. */
+  /** Called when a block first replaces a server. */
   onReplaced: (server: NodeId) => void = () => {};
-  /** Of the disk that each node started with. */
+  /** The identity of the disk that each node started with. */
   readonly #identities = new Map<NodeId, string | undefined>();
   /** Which node bears each name, as the longest chain says. */
   readonly #current = new Map<NodeId, NodeId>();
@@ -101,7 +101,10 @@ export class SimulatedBank {
     for (const server of servers) this.#identities.set(server, this.#disk(server));
   }
 
-  /** Its disk is gone, unreadable or has forgotten: it serves no more, and what stood there alone is lost. */
+  /**
+   * Whether the server's disk is gone, damaged or has lost writes. It no longer serves, and data held only there is
+   * lost.
+   */
   isLost(server: NodeId): boolean {
     return this.#isWorthless(this.nodeOf(server));
   }
@@ -111,12 +114,12 @@ export class SimulatedBank {
     return damaged || cut || (this.#identities.has(node) && this.#disk(node) !== this.#identities.get(node));
   }
 
-  /** Those that still have their disk. */
+  /** The servers that still have their disk. */
   get surviving(): readonly NodeId[] {
     return this.servers.filter((server) => !this.isLost(server));
   }
 
-  /** Those of them that nobody is replacing, and that take part: a replacement counts from when it has its block. */
+  /** The surviving servers that are ready and not being replaced. A replacement counts once it has its block. */
   get firm(): readonly NodeId[] {
     return this.surviving.filter((server) => {
       const node = this.nodeOf(server);
@@ -137,8 +140,8 @@ export class SimulatedBank {
   }
 
   /**
-   * Begins to replace a server by the next node that waits for it: `dead`, or only cut off. `done` when a server says
-   * that it happened. Returns whether it could begin.
+   * Starts to replace a server by its next spare node, after crashing it or cutting it off. Calls `done` when a server
+   * confirms the replacement. Returns whether it could start.
    */
   replace(server: NodeId, how: { readonly cutOff: boolean; readonly rebootMs: number }, done: () => void): boolean {
     const { simulation } = this;
@@ -166,7 +169,7 @@ export class SimulatedBank {
     return this.simulation.nodes.some((node) => this.simulation.disk(node).swapped && this.simulation.disk(node).cut);
   }
 
-  /** Nobody is being replaced any more. */
+  /** Whether no replacement is in progress. */
   get allReplaced(): boolean {
     return this.#replacing.size === 0;
   }
@@ -186,7 +189,7 @@ export class SimulatedBank {
     }
   }
 
-  /** As an operator does: asks one server after the other, again and again. */
+  /** Requests the replacement from one server after another until it succeeds, as an operator would. */
   #ask(server: NodeId, next: NodeId, done: () => void, turn = 0): void {
     const { simulation } = this;
     const disk = this.#disk(next);
@@ -221,11 +224,13 @@ export class SimulatedBank {
       this.simulation.after(50, () => this.simulation.isUp(node) || this.simulation.restart(node));
       return true;
     }
-    // Whoever has heard of its successor alone knows the former disk as little as a lost one.
+    // To a peer that knows only the replacement, the former disk looks like a lost one.
     return this.nodeOf(server) !== node && (code === 'replaced' || code === 'disk_lost');
   }
 
-  /** `node` does not know `from` by its name. It is answered where it is, if the chain is with it. */
+  /**
+   * Handles a sender that `node` does not know under its name. If the chain names `from`, `node` is redirected to it.
+   */
   #meet(node: NodeId, from: NodeId): LedgerProtocol['message'] | undefined {
     const server = this.#nameOf(from);
     if (this.nodeOf(server) !== from || this.#nameOf(node) === server) return this.#farewell(from);
@@ -233,7 +238,10 @@ export class SimulatedBank {
     return undefined;
   }
 
-  /** The name is another's: told by who refuses the disk, or by the block itself. Who still waits is not told so. */
+  /**
+   * The message that shows a former disk that it was replaced: a refusal, or the block itself. A waiting spare gets
+   * none.
+   */
   #farewell(node: NodeId): LedgerProtocol['message'] | undefined {
     const server = this.#nameOf(node);
     const { chain } = this.audit;
@@ -267,7 +275,7 @@ export class SimulatedBank {
     return home;
   }
 
-  /** What a server answers. Lets time pass. */
+  /** Runs a command on a server, and advances the simulation until it is answered. */
   ask<T extends LedgerResult['type']>(server: NodeId, command: LedgerCommand, type: T, within = 10_000): Result<T> {
     let answer: LedgerResult | undefined;
     this.simulation.invoke(this.nodeOf(server), command, (result) => (answer = result));
@@ -279,7 +287,7 @@ export class SimulatedBank {
     return answer as Result<T>;
   }
 
-  /** Of those that still have their disk. Lets time pass. */
+  /** The status of each surviving server. Advances the simulation. */
   states(): LedgerStatus[] {
     return this.surviving.map((server) => this.ask(server, { type: 'status' }, 'status').status);
   }

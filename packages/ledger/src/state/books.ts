@@ -40,7 +40,7 @@ export class Books {
   readonly #self: NodeId;
   readonly #consensus: Consensus<Transfer>;
 
-  /** `reader`: for outcomes. What else a crash left is told by `recover`. */
+  /** `reader` reads stored outcomes. All other stored records are passed to `recover`. */
   constructor(options: {
     readonly self: NodeId;
     readonly accounts: readonly Account[];
@@ -54,7 +54,7 @@ export class Books {
     this.#stored = new StoredBalances(this.accounts);
   }
 
-  /** One record of what a crash left. Records arrive in the order of their keys. */
+  /** Restores one stored record. Records come in key order. */
   recover(record: LedgerRecord): void {
     switch (record.kind) {
       case 'account':
@@ -90,7 +90,7 @@ export class Books {
     return this.outcomes.add({ transfer, status: 'rejected', sequence: 0, reason }, effects);
   }
 
-  /** A pending transfer is never executed; undefined: it is not pending. */
+  /** Rejects a pending transfer, so that it is never executed. Returns undefined if it is not pending. */
   withdraw(account: AccountId, id: string, effects: LedgerEffects): Outcome | undefined {
     const record = this.queues.take(account, id);
     if (!record) return undefined;
@@ -121,15 +121,17 @@ export class Books {
     const { waits } = this.#consensus.disk;
     if (waits) this.#inherit(block, effects);
     const changed = this.accounts.apply(block, waits ? undefined : this.#self);
-    // No head was covered before, and only a credit covers one: whom the block does not name waits on.
+    // Only a credit can cover the head of a queue, so only the accounts that the block changed need a check.
     const waiting = this.queues.isEmpty ? [] : this.queues.accounts(changed.map(({ account }) => account));
     return this.#committed(changed, waiting, effects);
   }
 
-  /** Blocks were skipped: so much is committed now, `own` of the local log with it. Covered heads are executed. */
+  /**
+   * Takes over the balances of a snapshot, which includes the entries `own` of the local log. Executes covered heads.
+   */
   adopt(balances: ReadonlyMap<AccountId, bigint>, own: readonly LoggedTransfer[], effects: LedgerEffects): Outcome[] {
     const changed = this.accounts.adopt(balances, own);
-    // Of all accounts: one that was credited as much as it had spent has the balance that it had, and more to spend.
+    // Checks all accounts: one that received as much as it spent has an unchanged balance, but more to spend.
     return this.#committed(changed, this.queues.accounts(), effects);
   }
 
@@ -139,7 +141,10 @@ export class Books {
     return waiting.flatMap((account) => this.executeHeads(account, effects));
   }
 
-  /** What the disk before this one has executed: whoever asks again must not get it twice. How, nobody knows any more. */
+  /**
+   * Records the transfers that the former disk executed, so that a repeat is not executed twice. Their original status
+   * is lost.
+   */
   #inherit({ entries }: LedgerBlock, effects: LedgerEffects): void {
     for (const { owner, sequence, value: transfer } of entries) {
       if (owner !== this.#self) continue;

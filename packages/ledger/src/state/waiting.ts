@@ -34,14 +34,14 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
     this.#length++;
   }
 
-  /** Takes the first of an account's line out of it. */
+  /** Removes and returns the first transfer of an account. */
   shift(account: AccountId): T {
     const first = this.#lines.get(account)?.first;
     invariant(first, () => `a transfer of ${account} waits`);
     return this.take(account, first.transfer.id)!;
   }
 
-  /** Takes one out of its line, wherever it stands there; undefined: it does not wait. */
+  /** Removes a transfer from any position in its line. Returns undefined if it is not waiting. */
   take(account: AccountId, id: string): T | undefined {
     const line = this.#lines.get(account);
     const item = line?.take(id);
@@ -51,7 +51,7 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
     return item;
   }
 
-  /** Accounts for which something waits, in natural order; `among`: only those of these. */
+  /** The accounts with waiting transfers, in natural order. `among` restricts them to these. */
   accounts(among?: readonly AccountId[]): AccountId[] {
     return (among?.filter((account) => this.#lines.has(account)) ?? [...this.#lines.keys()]).sort(compareNatural);
   }
@@ -76,12 +76,12 @@ interface Place<T> {
   after: Place<T> | undefined;
 }
 
-/** A list that is linked both ways, so that any item leaves it at once. */
+/** A doubly linked list, so that any item can be removed in constant time. */
 class Line<T> {
   length = 0;
   #first: Place<T> | undefined;
   #last: Place<T> | undefined;
-  /** Those that joined behind another: most lines never have one. */
+  /** Indexes the items that joined behind another. Created on demand, because most lines never have one. */
   #byId: Map<string, Place<T>> | undefined;
 
   get first(): T | undefined {

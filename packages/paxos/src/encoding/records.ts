@@ -14,8 +14,8 @@ import {
 import type { Member } from '../membership/member.js';
 
 /**
- * How a disk came by its part. `new`: not known to enough peers yet. `replacement`: waits for the block that names it.
- * `established`: takes part, until a block names another one.
+ * The admission state of a disk. `new`: not known to enough peers yet. `replacement`: waits for the block that names
+ * it. `established`: votes, until a block names another disk.
  */
 export type MemberState = 'new' | 'established' | 'replacement';
 
@@ -37,10 +37,13 @@ export type PaxosRecord<T> =
   | { readonly kind: 'peer'; readonly identity: string }
   /** The heights whose blocks a snapshot let this server skip, not filled in yet; `hash`: that of block `to`. */
   | { readonly kind: 'missing'; readonly from: number; readonly to: number; readonly hash: string }
-  /** Who a replaced server is, as the chain says. */
+  /** The current disk and address of a replaced server, according to the chain. */
   | ({ readonly kind: 'member' } & Member);
 
-/** An entry of the local log, and those right before it that share its record: a run, under the key of the one it began with. */
+/**
+ * An entry of the local log, linked to the earlier entries that share its record. The run is stored under its first
+ * key.
+ */
 export interface EntryRecord<T> {
   readonly kind: 'entry';
   readonly entry: Entry<T>;
@@ -97,7 +100,7 @@ const kinds = [
   'missing',
   'member',
 ] as const;
-/** By the number that is written for it. */
+/** Indexed by their stored number. */
 const memberStates: readonly MemberState[] = ['new', 'established', 'replacement'];
 
 /** Writes a record as a kind number and its fields. */

@@ -14,9 +14,9 @@ export class Backfill<T> {
   readonly #pauseMs: number;
   readonly #limits: PageLimits;
   #asked: { readonly from: NodeId; readonly height: number } | undefined;
-  /** The next page is due, or the one that was asked for is given up. */
+  /** When to request the next page, or to give up on the pending request. */
   #at: Time = 0;
-  /** Who delivered last, or is asked next. */
+  /** The peer that delivered the last page, or that will be asked next. */
   #source: NodeId | undefined;
 
   constructor(chain: Chain<T>, timing: Pick<Timing, 'backfillMs'>, limits: PageLimits) {
@@ -44,7 +44,7 @@ export class Backfill<T> {
     effects.to(from, { type: 'backfill', ballot, height: missing.to });
   }
 
-  /** A page arrived. One that brings nothing is waited out like one that never comes: then another server is asked. */
+  /** Handles a page. A useless one is left to time out, after which another server is asked. */
   received(from: NodeId, { height, blocks }: History<T>, effects: PaxosEffects<T>, now: Time): void {
     if (this.#asked?.from !== from || this.#asked.height !== height) return;
     if (this.#chain.fill(blocks, effects) === 0) return;

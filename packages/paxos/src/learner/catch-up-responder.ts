@@ -6,14 +6,14 @@ import type { Fetch, Status } from '../messages.js';
 import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
 import type { Lasting } from '../encoding/recovery.js';
 
-/** What is told, and who asks for what it does not know. */
+/** The state that the responder serves, and the `CatchUp` that fetches what this server lacks. */
 interface CatchUpResponderContext<T> extends Lasting<T> {
   readonly options: Pick<ConsensusOptions<T>, 'application'>;
   readonly limits: Limits;
   readonly catchUp: CatchUp<T>;
 }
 
-/** Tells peers where this server's chain stands and what it holds, and notices who stands elsewhere. */
+/** Serves this server's status and blocks to peers, and notices when a peer is ahead or behind. */
 export class CatchUpResponder<T> {
   readonly #context: CatchUpResponderContext<T>;
 
@@ -42,7 +42,7 @@ export class CatchUpResponder<T> {
     effects.to(from, answerToFetch(fetch, { chain, membership, limits, application }, acceptor.promised));
   }
 
-  /** Sends old blocks to who skipped them. */
+  /** Sends old blocks to a peer that skipped them. */
   recall(to: NodeId, height: number, effects: PaxosEffects<T>): void {
     const { chain, limits, acceptor } = this.#context;
     const blocks = chain.pageDown(height, limits);

@@ -56,7 +56,7 @@ export class Learner<T> {
     this.#registration.skip(snapshot.members);
     const changed = this.#membership.adopt(snapshot.members, effects);
     this.tell(changed);
-    // Then the chain holds entries of another disk of this name, which this one can not tell from its own.
+    // If this disk was replaced, the chain holds its successor's entries, which it cannot distinguish from its own.
     const { replaced } = this.#registration;
     if (replaced) {
       const error = new SynodError('replaced', replaced.message, { definite: false }); // a block that was skipped may hold it
@@ -84,7 +84,9 @@ export class Learner<T> {
     if (this.#chain.height > before) this.ended({ kind: 'other' }, effects, now);
   }
 
-  /** A block is chosen. The proposer that says so sends its hash: who does not hold that very block fetches it. */
+  /**
+   * Handles a Commit, which carries only the chosen block's hash. A server that does not hold that block fetches it.
+   */
   learn(from: NodeId, message: Commit, effects: PaxosEffects<T>, now: Time): void {
     const { ballot, height, hash } = message;
     if (height <= this.#chain.height) return;
@@ -93,7 +95,8 @@ export class Learner<T> {
     const accepted = this.#acceptor.accepted?.block;
     const block = own?.block ?? (accepted?.height === height && accepted.hash === hash ? accepted : undefined);
     if (block?.change && this.#registration.isReplacedBy(block.change)) {
-      // Whoever stops can tell nobody. So it stops when one who goes on holds the block, and says so.
+      // This block would stop this server before it could pass the block on. So it waits to get it from a surviving
+      // peer.
       if (own) this.#proposer.askAgain(now);
     } else if (block) {
       const found = isOwn ? undefined : this.#proposer.shared.foundBy(message.survey, now);
@@ -103,7 +106,10 @@ export class Learner<T> {
     } else if (!isOwn) this.#catchUp.fetch(from, height, ballot, effects, now);
   }
 
-  /** Who still wants something asks again: the application by itself, a change here. */
+  /**
+   * Reports the end of a round. The application requests another if it needs one; for a pending change that is done
+   * here.
+   */
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {
     const { replaced } = this.#registration;
     if (replaced) {
@@ -125,17 +131,17 @@ export class Learner<T> {
     this.#proposer.advanced(now, message);
     this.#options.application.apply(block, effects, now);
     if (!block.change) return;
-    // From the next height on a server is another. A replacement votes for no height up to this one, and the disk before
-    // it for none above: whoever waits here has not voted, and whoever is replaced stops in this very step.
+    // The server is replaced from the next height on. A replacement votes for no height up to this one, and the former
+    // disk for none above: a waiting disk has not voted, and a replaced one stops in this very step.
     const last = this.#chain.committedSequence(block.change.server);
     const member = this.#membership.apply(block, block.change, last, effects);
     this.#registration.changed(effects);
     this.tell([[block.change.server, member]]);
-    // Who was replaced stops when it hears so, and the new one is told where the others stand when it tells them.
+    // The status makes the former disk learn of its replacement and stop, and gets the new one the status of its peers.
     if (!this.#registration.replaced) effects.toAll(this.#linked, this.#status());
   }
 
-  /** Who is at the other end of a link may be another. */
+  /** Reports this server's disk and the replaced members, so that the links can follow them. */
   tell(members: Snapshot['members']): void {
     this.#options.onDisk?.(this.#registration.own);
     for (const [server, member] of members) this.#options.onMember?.(server, member);

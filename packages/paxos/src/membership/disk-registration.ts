@@ -8,14 +8,14 @@ import type { OwnDisk, PaxosEffects } from '../options.js';
 import { paxosKeys, type MemberState } from '../encoding/records.js';
 
 /**
- * Notices a lost disk. Every disk gets a random identity when it is first used, and takes no part before a majority of
- * the *other* servers knows it durably. A server that comes back with an empty disk, and so with a new identity, meets
- * one that knew it under another one, for any two majorities of the others share a member, and stops: it has forgotten
- * promises it made and sequence numbers it used. (A quorum that counts the server itself would not do: of five, S1 may
- * be known to S2 and S3, and come back as a stranger to S4 and S5.)
+ * Detects a lost disk. Every disk gets a random identity when it is first used, and does not vote until a majority of
+ * the *other* servers has stored that identity. A server that returns with an empty disk has a new identity. Any two
+ * majorities of the others share a member, so it meets a peer that knows its old one, and stops: it has forgotten its
+ * promises and sequence numbers. (A quorum that includes the server itself would not work: of five, S1 could be known
+ * to S2 and S3, and return as a stranger to S4 and S5.)
  *
- * A replacement takes part by another way: it waits for the block that names its disk. From that block on the disk it
- * replaces takes part no more: of two disks with one name, each height has one that votes.
+ * A replacement is admitted differently: it waits for the block that names its disk. The former disk stops voting at
+ * that block, so at each height only one disk votes under a name.
  */
 export class DiskRegistration<T> {
   readonly #self: NodeId;
@@ -53,10 +53,10 @@ export class DiskRegistration<T> {
     this.#known.set(peer, identity);
   }
 
-  /** Everything is recovered. Throws `SynodError` `replaced` if the chain on this disk says that it is another's turn. */
+  /** Ends recovery. Throws `SynodError` `replaced` if the stored chain has replaced this disk. */
   recovered(hasBlocks = true): void {
     if (this.replaced) throw this.replaced;
-    // A replacement that holds nothing is what its options say, like an empty disk.
+    // A replacement without any blocks is treated as an empty disk, so the options decide its role.
     if (this.#state === 'replacement' && !this.#isReplacement && !hasBlocks) this.#state = undefined;
   }
 
@@ -75,7 +75,7 @@ export class DiskRegistration<T> {
     return this.#state === 'replacement' || (this.#isReplacement && this.#state !== 'established');
   }
 
-  /** Whether it has taken part. */
+  /** Whether this disk has ever been allowed to vote. */
   get wasAdmitted(): boolean {
     return this.#state === 'established';
   }
@@ -93,14 +93,14 @@ export class DiskRegistration<T> {
     return { identity, since: waits ? 0 : this.since, waits };
   }
 
-  /** Of the block that named this disk; 0 if it is the first one, so that no block had to. */
+  /** The height of the block that admitted this disk: 0 for the server's first disk, and infinity while it waits. */
   get since(): number {
     if (this.waits) return Number.POSITIVE_INFINITY;
     const own = this.#membership.get(this.#self);
     return own?.disk === this.#identity ? own.height : 0;
   }
 
-  /** What this server ends with, if a block gave its place to another disk. */
+  /** The error that ends this server if a block has replaced its disk. */
   get replaced(): SynodError | undefined {
     const { height, disk, address } = this.#successor ?? {};
     return disk === undefined ? undefined : this.#replacedBy(`disk ${disk} at ${address}`, height!);
@@ -112,8 +112,8 @@ export class DiskRegistration<T> {
   }
 
   /**
-   * Blocks are about to be skipped that say this of the members. Throws `SynodError` `replaced` if one of them gave this
-   * disk its place anew: between two such blocks it was another's, whose entries can not be told from those in this log.
+   * Checks the members of a snapshot. Throws `SynodError` `replaced` if a skipped block admitted this disk a second
+   * time: another disk held the name in between, and its entries cannot be distinguished from those in this log.
    */
   skip(members: Snapshot['members']): void {
     const own = members.find(([server]) => server === this.#self)?.[1];
@@ -125,26 +125,32 @@ export class DiskRegistration<T> {
     );
   }
 
-  /** Who does not take part yet hears who it is; a replacement that waits, the chain as well; who was replaced, nothing. */
+  /**
+   * Whether to process a message. A disk that is not ready takes only introductions, a waiting replacement also follows
+   * the chain, and a replaced disk takes nothing.
+   */
   hears(from: NodeId, { type }: PaxosMessage<T>): boolean {
     if (this.replaced) {
-      // What a server tells itself is released when it is durable: now it will not start again either.
+      // Its own message arrives only once the replacement is durable, so the server can stop now and will not start
+      // again.
       if (from === this.#self) throw this.replaced;
       return false;
     }
-    // This disk may be a lost one's successor: until enough others know it, it takes no part.
+    // This disk may be the successor of a lost one, so it stays out of the protocol until enough peers know it.
     if (this.ready || type === 'introduce' || type === 'acquainted') return true;
     return this.waits && (type === 'status' || type === 'commit' || type === 'blocks');
   }
 
-  /** The first effect of a server's first step on an empty disk. One that never took part may become a replacement. */
+  /**
+   * Stores the identity in the first step on an empty disk. A disk that was never admitted may become a replacement.
+   */
   begin(effects: PaxosEffects<T>): void {
     const isFirst = this.#state === undefined;
     if (!isFirst && !(this.#isReplacement && this.#state === 'new')) return;
     this.#save(this.#isReplacement ? 'replacement' : this.#needed === 0 ? 'established' : 'new', effects);
   }
 
-  /** A committed block gives this server a disk. */
+  /** Called after a committed change. Admits this disk if the change names it. */
   changed(effects: PaxosEffects<T>): void {
     const own = this.#membership.get(this.#self);
     if (own?.disk === this.#identity && this.#state !== 'established') this.#save('established', effects);
@@ -170,7 +176,8 @@ export class DiskRegistration<T> {
     const isLate = this.#state === 'new' || this.since > 0;
     const isOverruled = !member && message.established && isLate && identity !== message.identity;
     if (identity === undefined || isOverruled) {
-      // A replacement does not know whom the disk before it knew: it can not vouch for one that has never taken part.
+      // A replacement does not know which disks its predecessor knew, so it cannot vouch for one that was never
+      // admitted.
       if (this.since > 0 && !message.established) return;
       identity = message.identity;
       this.#known.set(from, identity);
@@ -187,7 +194,7 @@ export class DiskRegistration<T> {
     unproven: readonly NodeId[] = [],
   ): void {
     if (identity !== this.#identity) {
-      if (height < this.since) return; // it has not heard yet
+      if (height < this.since) return; // the peer does not know of the replacement yet
       if (this.#state === 'established' && height > 0) throw this.#replacedBy(`disk ${identity}`, height);
       throw new SynodError(
         'disk_lost',
@@ -201,7 +208,7 @@ export class DiskRegistration<T> {
     if (this.#state === 'new' && this.#acquainted.size >= this.#needed) this.#save('established', effects);
   }
 
-  /** Who took this disk's place. */
+  /** The member that has replaced this disk, if any. */
   get #successor(): Member | undefined {
     const own = this.#membership.get(this.#self);
     return this.#state === 'established' && own && own.disk !== this.#identity ? own : undefined;

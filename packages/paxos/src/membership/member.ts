@@ -1,11 +1,11 @@
-/** What the chain says about a server that was replaced: who it is for every height above `height`. */
+/** The disk and address of a replaced server for every height above `height`, according to the chain. */
 export interface Member {
-  /** Of the block that says so. */
+  /** The height of the block that replaced the server. */
   readonly height: number;
   /** The identity of its disk. */
   readonly disk: string;
   /** `host:port`. */
   readonly address: string;
-  /** The last entry of the disk before it that a block holds; 0 if none. What that disk held beyond it is lost. */
+  /** Sequence number of the former disk's last entry that is in a block; 0 if none. Its later entries are lost. */
   readonly sequence: number;
 }

@@ -6,9 +6,9 @@ import type { PaxosEffects } from '../options.js';
 import { paxosKeys } from '../encoding/records.js';
 
 /**
- * Who the members are. Their names never change; a *replacement* gives a name another disk and address, from the block
- * that carries it on. Keeps the changes that this server was asked for until a block holds them: one is proposed at a
- * time, with the own fresh round.
+ * The members of the cluster. Their names never change; a *replacement* gives a name a new disk and address, starting
+ * with the block that carries it. Requested changes are kept until a block holds them, and are proposed one at a time
+ * in this server's fresh rounds.
  */
 export class Membership<T> {
   readonly #self: NodeId;
@@ -30,7 +30,7 @@ export class Membership<T> {
     return this.#replaced.get(server);
   }
 
-  /** All that were ever replaced. */
+  /** All servers that were ever replaced. */
   all(): Iterable<readonly [server: NodeId, member: Member]> {
     return this.#replaced;
   }
@@ -40,13 +40,13 @@ export class Membership<T> {
     return this.#wanted[0];
   }
 
-  /** Where the chain says just this, if it does. */
+  /** Returns the member if the chain already holds exactly this change. */
   standing(change: Change): Member | undefined {
     const member = this.#replaced.get(change.server);
     return member && isOf(member, change) ? member : undefined;
   }
 
-  /** Why a change can not be asked of this server. */
+  /** Returns an error if this server cannot propose the change. */
   validate({ server, disk, address }: Change): SynodError | undefined {
     if (!this.#names.includes(server)) {
       const names = this.#names.join(', ');
@@ -69,7 +69,7 @@ export class Membership<T> {
     return this.validate(change);
   }
 
-  /** Returns what the chain says if it says this already. Otherwise the change is wanted until a block holds it. */
+  /** Returns the member if the chain already holds this change. Otherwise keeps the change until a block holds it. */
   want(change: Change): Member | undefined {
     const standing = this.standing(change);
     if (standing) return standing;
@@ -77,7 +77,7 @@ export class Membership<T> {
     return undefined;
   }
 
-  /** No majority: whoever asked is told so, and asks again. */
+  /** Drops the pending changes because there is no majority. Their callers get an error, and may retry. */
   giveUp(): void {
     this.#wanted = [];
   }
@@ -89,7 +89,7 @@ export class Membership<T> {
     return member;
   }
 
-  /** Blocks were skipped that say this. Returns those that are others than before. */
+  /** Takes over the members of a snapshot. Returns those that have changed. */
   adopt(members: Snapshot['members'], effects: PaxosEffects<T>): Snapshot['members'] {
     const changed = members.filter(([server, { height }]) => height > (this.#replaced.get(server)?.height ?? 0));
     for (const [server, member] of changed) this.#set(server, member, effects);
@@ -98,7 +98,7 @@ export class Membership<T> {
 
   #set(server: NodeId, member: Member, effects: PaxosEffects<T>): void {
     this.#replaced.set(server, member);
-    // Another change of the same server came first: who asked for ours is told, and decides anew.
+    // Any other pending change of this server has lost. Its caller gets an error, and decides again.
     this.#wanted = this.#wanted.filter((wanted) => wanted.server !== server);
     effects.put(paxosKeys.member(server), { kind: 'member', ...member });
   }

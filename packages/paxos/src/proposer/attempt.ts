@@ -4,19 +4,22 @@ import { makeBlock, type Block, type Change, type Entry, type ValueCodec } from 
 import type { Chain } from '../log/chain.js';
 import type { Accept, Prepare, PromiseMessage, RoundCoverage } from '../messages.js';
 
-/** So often the time until a phase is sent again doubles. */
+/** How often the resend interval of a phase doubles, at most. */
 const mostDoublings = 3;
 
 /** One attempt of a proposer to get a block chosen: a ballot of its own, phase 1, then phase 2. */
 export class Attempt<T> {
   readonly ballot: Ballot;
   readonly height: number;
-  /** Servers whose logs the block must gather; undefined: those in reach, also when it goes on without some that it should. */
+  /**
+   * Servers whose logs the block must gather. Undefined means the reachable ones, also after it gave up on a required
+   * one.
+   */
   gather: readonly NodeId[] | undefined;
-  /** What had been asked, of this server and others, when it began. */
+  /** The highest known request number of each server when the attempt began. */
   readonly asked: ReadonlyMap<NodeId, number>;
   readonly promises = new Map<NodeId, PromiseMessage<T>>();
-  /** Who answered the running phase. */
+  /** The servers that have answered the current phase. */
   heard: Quorum;
   /** Set in phase 1 when a quorum has promised: when that was, and how long to wait for the rest that is in reach. */
   quorumAt: Time | undefined;
@@ -27,7 +30,7 @@ export class Attempt<T> {
   readonly #resendMs: number;
   /** Set in phase 2. */
   proposal: Proposal<T> | undefined;
-  /** Since the promises something came that waits for a block. */
+  /** Whether a new request for a block has arrived since the promises. */
   grown = false;
 
   constructor(fields: {
@@ -52,7 +55,7 @@ export class Attempt<T> {
     return this.proposal === undefined ? 'prepare' : 'accept';
   }
 
-  /** Whose logs, or accepted blocks, it goes on with. */
+  /** The servers that have promised. */
   get gathered(): NodeId[] {
     return [...this.promises.keys()];
   }
@@ -62,13 +65,13 @@ export class Attempt<T> {
     return [...this.promises.values()].some((promise) => promise.more);
   }
 
-  /** What it tells those who asked before it began. */
+  /** What it covers, for the requests that were made before it began. */
   get survey(): RoundCoverage {
     const { gathered, more, asked } = this;
     return { gathered, more, asked: [...asked] };
   }
 
-  /** What the running phase asks of all. */
+  /** The message of the current phase. */
   get request(): Prepare | Accept<T> {
     const { ballot, height, proposal } = this;
     return proposal ? { type: 'accept', ballot, height, block: proposal.block } : { type: 'prepare', ballot, height };
@@ -84,10 +87,7 @@ export class Attempt<T> {
     this.resendAt = now + this.#resendMs;
   }
 
-  /**
-   * It is sent again, the next time after twice as long: a block of many transfers takes its time, and asking again and
-   * again would make it longer.
-   */
+  /** Doubles the interval after a resend, because a large block takes time and more resends would only slow it down. */
   resent(now: Time): void {
     this.#resends = Math.min(this.#resends + 1, mostDoublings);
     this.resendAt = now + this.#resendMs * 2 ** this.#resends;

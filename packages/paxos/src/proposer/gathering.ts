@@ -4,7 +4,7 @@ import type { Attempt } from './attempt.js';
 import type { RoundRequests } from './round-requests.js';
 import type { Timing } from '../options.js';
 
-/** How long an attempt waits for promises when a quorum has promised: a block should hold every log in reach. */
+/** Decides how long an attempt waits for more promises after a quorum, so that the block holds every reachable log. */
 export class Gathering {
   readonly #self: NodeId;
   readonly #linked: ReadonlySet<NodeId>;
@@ -35,36 +35,36 @@ export class Gathering {
     return this.connected.filter((node) => !this.#responsiveness.isLate(node, now));
   }
 
-  /** Whether all have promised that should. */
+  /** Whether all the promises that are worth waiting for have arrived. */
   isComplete(attempt: Attempt<unknown>, now: Time): boolean {
     if (!attempt.heard.reached) return false;
     if (this.#requests.awaited(attempt, this.responsive(now)).length > 0) {
       this.limit(attempt, now);
       return false;
     }
-    // Who was given more time than usual is not waited for again at once: others would wait in each round.
+    // A peer that needed extra time is not waited for again at once, or it would delay every round.
     if (attempt.quorumAt !== undefined)
       this.#responsiveness.waitedFor(attempt.gathered.at(-1)!, now - attempt.quorumAt, now);
     return true;
   }
 
-  /** Whom any round serves does not wait for long. */
+  /** Sets a deadline for the remaining promises, unless the attempt must wait for named servers. */
   limit(attempt: Attempt<unknown>, now: Time): void {
     if (attempt.gatheredAt !== undefined || !attempt.heard.reached || this.#requests.isPatient(attempt)) return;
     const { gatherMs, noQuorumMs } = this.#timing;
     const timeoutMs = this.#responsiveness.timeoutMs(attempt.missing(this.responsive(now)));
     attempt.quorumAt = now;
-    // Well before the round would end for want of answers: there is a quorum.
+    // Well before the no-quorum timeout, which must not end a round that has a quorum.
     attempt.gatheredAt = now + Math.max(gatherMs, Math.min(timeoutMs, noQuorumMs / 2));
   }
 
-  /** Others have beaten it, perhaps for it waited too long. */
+  /** Notes which peers a beaten attempt was still waiting for, because that wait may have cost it the round. */
   beaten(attempt: Attempt<unknown>, now: Time): void {
     if (attempt.phase !== 'prepare' || !attempt.heard.reached) return;
     for (const peer of attempt.missing(this.responsive(now))) this.#responsiveness.keptWaiting(peer, now);
   }
 
-  /** Whether it goes on without the rest. */
+  /** Whether the deadline has passed, so that the attempt goes on without the missing promises. */
   isOver(attempt: Attempt<unknown>, now: Time): boolean {
     if (attempt.gatheredAt === undefined || now < attempt.gatheredAt) return false;
     for (const peer of attempt.missing(this.responsive(now))) this.#responsiveness.missed(peer, now);

@@ -24,7 +24,7 @@ export interface ProposerContext<T> {
   readonly chain: Chain<T>;
   readonly responsiveness: PeerResponsiveness;
   readonly membership: Pick<Membership<T>, 'wanted'>;
-  /** May vote: a server that others may not know yet leads nothing either. */
+  /** Whether this server may vote. Until then it leads no rounds either. */
   ready(): boolean;
   /** Peers whose links are up. */
   readonly linked: ReadonlySet<NodeId>;
@@ -42,10 +42,10 @@ export class Proposer<T> {
   readonly #gathering: Gathering;
   readonly #backoff: ProposerBackoff;
   readonly shared: SharedRounds;
-  /** Who hears a ballot remembers it here, so that the next own one is above it. */
+  /** Every ballot that this server sees is recorded here, so that its next one is higher. */
   readonly ballots: Ballots<T>;
   #attempt: Attempt<T> | undefined;
-  /** A quorum has accepted its block: the Commit is under way, to this server as to all, and nothing can fail any more. */
+  /** An attempt whose block a quorum has accepted. Its Commit is in flight to all servers, including this one. */
   #chosen: Attempt<T> | undefined;
 
   constructor(usual: ProposerContext<T>) {
@@ -69,8 +69,8 @@ export class Proposer<T> {
   }
 
   /**
-   * Asks for a round, once: after every end, and every block, who still needs one asks again. While an attempt runs
-   * nothing starts; its end is the moment to ask.
+   * Requests one round. A caller that still needs one after a round ends or a block arrives must request it again.
+   * Nothing starts while an attempt is running.
    */
   requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
     this.#requests.add(gather, now);
@@ -78,22 +78,23 @@ export class Proposer<T> {
     this.startIfIdle(effects, now);
   }
 
-  /** A peer is in reach again: what it was asked meanwhile may be lost. */
+  /** Resends the current phase to a peer that has reconnected, because the first message may be lost. */
   linked(peer: NodeId, effects: PaxosEffects<T>): void {
     const attempt = this.#attempt;
     if (attempt) effects.toAll(attempt.missing([peer]), attempt.request);
   }
 
-  /** A peer is out of reach: nobody waits for it. */
+  /** Stops waiting for a peer whose link is down. */
   unlinked(peer: NodeId, effects: PaxosEffects<T>, now: Time): void {
     this.proposeIfGathered(effects, now);
-    // Who is cut off itself should not come back with a ballot for a height that is long decided: all would answer with the same blocks.
+    // A server that is itself cut off keeps waiting. If it returned with a ballot for an old height, every peer would
+    // send it the same blocks.
     const { members } = this.#context;
     if (this.#gathering.connected.length >= quorumSize(members.length)) this.#backoff.unlinked(peer);
     else this.#roundTimeout.forget();
   }
 
-  /** Starts what is wanted, unless it is under way or waits for its time. Called when the server begins to take part. */
+  /** Starts a requested round, unless one is in flight or backing off. Also called when the server becomes ready. */
   startIfIdle(effects: PaxosEffects<T>, now: Time): void {
     const isIdle = !this.#attempt && !this.#chosen && this.#backoff.until === undefined;
     if (this.wants && isIdle) this.#start(effects, now);
@@ -104,7 +105,7 @@ export class Proposer<T> {
     this.#backoff.yieldTo(ballot, height, now);
   }
 
-  /** A round of another server ended without a block. It may have found out what one of this server would. */
+  /** Another server's round ended without a block. It may still cover this server's requests. */
   withdrawn({ ballot, height, survey }: Withdraw, effects: PaxosEffects<T>, now: Time): void {
     const isWaitedFor = this.#backoff.withdrawn(ballot);
     if (this.#attempt || !this.wants) return;
@@ -114,8 +115,8 @@ export class Proposer<T> {
   }
 
   /**
-   * A block was committed: an attempt for its height is over, and so is every wait. `message`: what told of it, if it may
-   * be another server's turn.
+   * A block was committed, which ends any attempt for its height and any backoff. `message` is its Commit, which may
+   * give another server the next turn.
    */
   advanced(now: Time, message?: Commit): void {
     const { height } = this.#context.chain;
@@ -129,7 +130,9 @@ export class Proposer<T> {
     }
   }
 
-  /** Proposes if all have promised that should, and the height is open here: the attempt may have begun with the Commit before it. */
+  /**
+   * Proposes once the promises are complete and the previous block is applied here. An attempt may begin before that.
+   */
   proposeIfGathered(effects: PaxosEffects<T>, now: Time): void {
     const attempt = this.#attempt;
     if (attempt?.phase !== 'prepare' || attempt.height > this.#context.chain.height + 1) return;
@@ -137,8 +140,8 @@ export class Proposer<T> {
   }
 
   /**
-   * If it is this server's turn, but the block was all it waited for: it goes on for others if it has led this round, and otherwise
-   * says that nobody needs to wait for it.
+   * Handles a turn that this server no longer needs. If it led the last round it leads another for the other servers;
+   * otherwise it withdraws, so that they do not wait for it.
    */
   takeTurn({ ballot, height, next }: Commit, effects: PaxosEffects<T>, now: Time): void {
     const { self } = this.#context;
@@ -157,8 +160,9 @@ export class Proposer<T> {
   }
 
   /**
-   * What a quorum has durably accepted is chosen, whatever this server writes: all hear of it at once, itself too, and
-   * all make it durable at the same time. If somebody waits for another round it begins with the same message.
+   * A block that a quorum has durably accepted is chosen, whatever this server writes. So the Commit goes to all
+   * servers at once, including this one, and they store it in parallel. If another round is needed, its Prepare goes
+   * out with the Commit.
    */
   accepted(from: NodeId, message: Accepted, effects: PaxosEffects<T>, now: Time): void {
     this.shared.heard(from, message);
@@ -173,7 +177,7 @@ export class Proposer<T> {
     effects.toAll(this.#context.members, { type: 'commit', ballot, height, hash: proposal.block.hash, next, survey });
     this.#chosen = attempt;
     this.#attempt = undefined;
-    // Whether its own clients still need named servers this one knows when it has appended the block.
+    // Whether local requests still need named servers is known only after the block is appended.
     if (next !== this.#context.self || this.#requests.gather) return;
     this.#requests.add(undefined, now);
     this.#begin(height + 1, effects, now);
@@ -194,18 +198,18 @@ export class Proposer<T> {
     this.#gathering.beaten(this.#attempt, now);
     const { chain, timing } = this.#context;
     if (message.promisedFor > chain.height) {
-      // Whose link is down does not tell how its round ends.
+      // A rival whose link is down cannot report the end of its round, so it is not waited for.
       if (this.#context.linked.has(message.promised.server)) this.yieldTo(message.promised, message.promisedFor, now);
       this.askAgain(now);
     } else {
       this.#attempt = undefined;
-      this.#backoff.waitUntil(now); // that ballot is history: nobody to wait for
+      this.#backoff.waitUntil(now); // that ballot's height is decided, so there is nobody to wait for
     }
-    // Nobody votes for a server that lacks blocks. They are on their way, and may be long.
+    // No peer votes for a server that lacks blocks, so leave time for them to arrive.
     if (message.committed > chain.height) this.#backoff.waitUntil(now + timing.resendMs);
   }
 
-  /** The attempt came to nothing here: the next one follows after a while. */
+  /** Abandons the attempt, and starts the next after a backoff. */
   askAgain(now: Time): void {
     this.#attempt = undefined;
     this.#chosen = undefined;

@@ -2,15 +2,15 @@ import type { NodeId, Random } from '@synod/kernel';
 import type { RoundCoverage } from '../messages.js';
 
 /**
- * Who waits, here and elsewhere, for a round that begins later: only such a one has looked for what they need. Each server
- * numbers those who ask it, and tells the last number with its answers. The next round of whoever heard that begins after them.
+ * Tracks the requests, here and on other servers, that need a round which begins after them. Each server numbers its
+ * requests, and sends the highest number with its replies. The next round of the receiver then covers them.
  *
- * The numbers of an incarnation begin at a random place, for answers of the incarnation before may still be on their way.
+ * Each incarnation starts at a random number, because replies of the previous one may still be in flight.
  */
 export class RequestWatermarks {
   readonly #self: NodeId;
   readonly #before: number;
-  /** Of the last who asked here, and of the last for whom a round has looked. */
+  /** The number of the last local request, and of the last one that a round has covered. */
   #last: number;
   #served: number;
   readonly #heard = new Map<NodeId, number>();
@@ -22,12 +22,12 @@ export class RequestWatermarks {
     this.#served = this.#before;
   }
 
-  /** Somebody begins to wait here. Returns the number by which the end of a round tells whether it began later. */
+  /** Numbers a new local request. Comparing it with a round's coverage shows whether that round began later. */
   add(): number {
     return ++this.#last;
   }
 
-  /** What is told to others: the last number, or 0 if a round has looked for all. */
+  /** The number to send to peers: the last request, or 0 if rounds have covered all. */
   get open(): number {
     return this.#last > this.#served ? this.#last : 0;
   }
@@ -37,23 +37,23 @@ export class RequestWatermarks {
     else this.#heard.set(from, asked);
   }
 
-  /** What a round that begins now comes after. */
+  /** The highest request number of each server that a round beginning now would cover. */
   get all(): ReadonlyMap<NodeId, number> {
     const all = new Map(this.#heard);
     return this.#last > this.#before ? all.set(this.#self, this.#last) : all;
   }
 
-  /** Whether somebody waits who asked after a round had begun that came after `asked`. */
+  /** Whether another server has a request that a round with the numbers `asked` does not cover. */
   isAhead(asked: ReadonlyMap<NodeId, number>): boolean {
     return [...this.#heard].some(([server, number]) => asked.get(server) !== number);
   }
 
-  /** A round has looked everywhere for those who asked here up to this number. */
+  /** Records that a round has completely covered the local requests up to this number. */
   served(asked: number): void {
     this.#served = Math.max(this.#served, asked);
   }
 
-  /** Up to which number another server's round came after those who asked here; undefined: after none of this incarnation. */
+  /** The highest local request that another server's round covered; undefined if none of this incarnation. */
   in({ asked }: RoundCoverage): number | undefined {
     const number = asked.find(([server]) => server === this.#self)?.[1] ?? 0;
     return number > this.#before && number <= this.#last ? number : undefined;

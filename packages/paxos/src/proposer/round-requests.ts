@@ -3,38 +3,38 @@ import type { PeerResponsiveness } from './peer-responsiveness.js';
 import type { Attempt } from './attempt.js';
 import type { RoundEnd, Timing } from '../options.js';
 
-/** For each entry of a block a quorum has so much longer to accept it, milliseconds: it is sent, checked and written down. */
+/** Extra milliseconds per entry that a quorum gets to accept a block, because each must be sent, checked and stored. */
 const entryMs = 0.05;
 
-/** When what is wanted has failed, and how it ends then. */
+/** When the pending requests time out, and with which result. */
 export interface Failure {
   readonly at: Time;
   readonly end: (now: Time) => RoundEnd;
 }
 
-/** What waits for a round: somebody who needs the logs of `gather`, or whom any round serves, or both. */
+/** The pending requests: some need the logs of `gather`, and if `any` is set, some are served by any round. */
 interface Want {
   readonly gather: readonly NodeId[] | undefined;
   readonly any: boolean;
 }
 
 /**
- * What waits for a round of this server, and how long it still does. Answers decide, not attempts: a minority whose members beat
- * one another's ballots for ever, or hear servers that do not hear them, ends in the same time as one that is silent.
+ * The requests that wait for a round of this server, and their timeouts. Timeouts depend on answers, not attempts, so a
+ * minority times out equally fast whether it is silent, duels for ever, or has one-way links.
  */
 export class RoundRequests {
   readonly #responsiveness: PeerResponsiveness;
   readonly #timing: Timing;
   #want: Want | undefined;
-  /** When the running want began, or when its phase 2 did: a quorum had answered then, if long ago. */
+  /** When the current requests began to wait, or when phase 2 began, which shows that a quorum had answered. */
   #since: Time = 0;
   /** The same for servers that must answer; undefined while none must. */
   #namedSince: Time | undefined;
-  /** What a round leaves unserved and is added again in the same step has waited all along: patience goes on. */
+  /** When the last round ended. A request that is added again in the same step keeps its original timeout. */
   #endedAt: Time | undefined;
   /** The same, for servers that must answer. */
   #namedEndedAt: Time | undefined;
-  /** Somebody began to wait since this server last told what it holds. */
+  /** Whether a request has arrived since this server's last promise. */
   #isNew = false;
   /** The last round went on without a server that must answer. */
   #passedOver = false;
@@ -44,7 +44,7 @@ export class RoundRequests {
     this.#timing = timing;
   }
 
-  /** Somebody waits. */
+  /** Whether any request is pending. */
   get exists(): boolean {
     return this.#want !== undefined;
   }
@@ -53,7 +53,7 @@ export class RoundRequests {
     return this.exists && this.#isNew;
   }
 
-  /** This server tells what it holds. */
+  /** Called when this server sends its log with a promise. */
   told(): void {
     this.#isNew = false;
   }
@@ -69,7 +69,7 @@ export class RoundRequests {
     return this.#want?.gather;
   }
 
-  /** The last moment at which a quorum is known to have answered, or at which it was fair to begin to ask. */
+  /** The start of the no-quorum timeout: when a quorum last answered, or when the requests began to wait. */
   get since(): Time {
     return Math.max(this.#since, this.#responsiveness.quorum());
   }
@@ -82,7 +82,7 @@ export class RoundRequests {
     this.#want = { gather: gather ?? this.#want?.gather, any: !gather || this.#want?.any === true };
   }
 
-  /** A round ended, or a block came: who still waits is added again. */
+  /** Clears the requests when a round ends or a block arrives. Those that still wait are added again. */
   ended({ kind }: RoundEnd, now: Time): void {
     if (!this.#want) return;
     if (kind !== 'no-quorum' && kind !== 'silent') this.#endedAt = now;
@@ -90,7 +90,7 @@ export class RoundRequests {
     this.#want = undefined;
   }
 
-  /** A quorum has promised, and the attempt goes on with whom it has. */
+  /** A quorum has promised, and the attempt goes on with the promises that it has. */
   gathered(attempt: Attempt<unknown>, now: Time): void {
     this.#since = now;
     if (!attempt.gather) return;
@@ -99,15 +99,15 @@ export class RoundRequests {
     else this.#namedSince = now;
   }
 
-  /** Whose promises the block of an attempt should wait for. `responsive`: those who are likely to answer soon. */
+  /** The servers whose promises an attempt should wait for. `responsive` lists those that are likely to answer soon. */
   awaited(attempt: Attempt<unknown>, responsive: readonly NodeId[]): NodeId[] {
     const named = attempt.missing(attempt.gather ?? []);
     return this.isPatient(attempt) ? named : [...named, ...attempt.missing(responsive)];
   }
 
   /**
-   * Whether an attempt waits for named servers, however long that takes: for nobody's sake but those who named them, or for servers
-   * that do answer, but too late for the last round.
+   * Whether an attempt waits for named servers without a deadline. It does if all requests name servers, or if a named
+   * server is alive but was too late for the last round.
    */
   isPatient(attempt: Attempt<unknown>): boolean {
     if (!attempt.gather) return false;
@@ -123,12 +123,12 @@ export class RoundRequests {
     const noQuorum: Failure = { at: this.since + timeoutMs, end: () => ({ kind: 'no-quorum' }) };
     if (!gather) return noQuorum;
     const silent = this.#silent(attempt?.missing(gather) ?? gather);
-    // Where a quorum has promised there is one, however long the rest is waited for.
+    // Once a quorum has promised, waiting for the rest must not end in `no-quorum`.
     const isQuorumIn = attempt?.phase === 'prepare' && attempt.heard.reached;
     return this.#want?.any && !isQuorumIn && noQuorum.at < silent.at ? noQuorum : silent;
   }
 
-  /** Who names the servers to gather from waits for each of them: a slow machine must not change what is decided. */
+  /** A request that names servers waits for each of them, so that a slow machine cannot change what is decided. */
   #silent(awaited: readonly NodeId[]): Failure {
     return {
       at: Math.min(...awaited.map((node) => this.#silentAt(node))),

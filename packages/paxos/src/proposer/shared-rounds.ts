@@ -19,17 +19,17 @@ interface SharingContext {
 }
 
 /**
- * One round serves all who asked before it began, wherever they did: whoever leads goes on for them. If each server led
- * rounds for its own, they would beat one another's ballots, or wait for their turns.
+ * Lets one round serve all requests that were made before it began, on any server. If each server led rounds for its
+ * own requests, they would beat one another's ballots, or wait for their turns.
  */
 export class SharedRounds {
   readonly #context: SharingContext;
   readonly #watermarks: RequestWatermarks;
-  /** Rounds of others do not gather what somebody here needs. */
+  /** Whether this server must lead a round itself, because those of others do not gather the logs that it needs. */
   #mustLead = false;
-  /** Other servers that say the same. */
+  /** The other servers that must lead a round themselves. */
   readonly #mustLeadToo = new Set<NodeId>();
-  /** When an own round has last asked all, those too that are known to answer late. */
+  /** When this server last led a round, which asks all peers, including those known to be slow. */
   #ledAt: Time = Number.NEGATIVE_INFINITY;
 
   constructor(context: SharingContext) {
@@ -37,29 +37,29 @@ export class SharedRounds {
     this.#watermarks = new RequestWatermarks(context.self, context.random);
   }
 
-  /** Somebody begins to wait here. Returns the number by which the end of a round tells whether it began later. */
+  /** Numbers a new local request. Comparing it with a round's coverage shows whether that round began later. */
   ask(): number {
     return this.#watermarks.add();
   }
 
-  /** What a round that begins now comes after. */
+  /** The highest request number of each server that a round beginning now would cover. */
   get asked(): ReadonlyMap<NodeId, number> {
     return this.#watermarks.all;
   }
 
-  /** What this server tells with a promise. */
+  /** The fields that this server adds to a Promise. */
   promising(): Pick<PromiseMessage<never>, 'wants' | 'asked'> {
     const { demand, membership } = this.#context;
     demand.told();
     return { wants: demand.exists && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };
   }
 
-  /** What it tells when it accepts. */
+  /** The fields that it adds to an Accepted. */
   accepting(): Pick<Accepted, 'asked' | 'more'> {
     return { asked: this.#open, more: this.#context.demand.isNew };
   }
 
-  /** Another server has promised, or accepted: perhaps too late for the round, but not for this. */
+  /** Records the requests in a peer's reply, even if the reply is too late for its round. */
   heard(from: NodeId, message: PromiseMessage<unknown> | Accepted): void {
     this.#watermarks.heard(from, message.asked);
     if (message.type !== 'promise') return;
@@ -67,18 +67,18 @@ export class SharedRounds {
     else this.#mustLeadToo.delete(from);
   }
 
-  /** An own round goes on with what it has gathered. */
+  /** Called when a round of this server ends its phase 1. */
   led(attempt: Attempt<unknown>, now: Time): void {
     this.#ledAt = now;
     this.#mustLead = attempt.missing(this.#context.demand.gather ?? []).length > 0;
   }
 
-  /** What an own round has found. */
+  /** What a round of this server has covered. */
   found({ gathered, more, asked }: Attempt<unknown>): LocalCoverage {
     return this.#served({ asked: asked.get(this.#context.self) ?? 0, gathered, more });
   }
 
-  /** What a round of another server has found for those who asked here before it began; undefined: nothing. */
+  /** What another server's round has covered of the local requests; undefined if nothing. */
   foundBy(survey: RoundCoverage | undefined, now: Time): LocalCoverage | undefined {
     const { self, demand, gathering, timing } = this.#context;
     if (!survey) return undefined;
@@ -87,7 +87,8 @@ export class SharedRounds {
     const asked = this.#watermarks.in(survey);
     if (asked === undefined || !demand.exists) return undefined;
     const lacks = (servers: readonly NodeId[]): boolean => servers.some((server) => !gathered.includes(server));
-    // That somebody answers late is known for as long as a round takes: only own rounds can show that it does no more.
+    // A peer counts as slow for only one round timeout, because only this server's own rounds can show that it has
+    // recovered.
     const isKnown = now - this.#ledAt < timing.roundTimeoutMs;
     const isWhole = !lacks(isKnown ? gathering.responsive(now) : gathering.connected);
     this.#mustLead = !isWhole || lacks(demand.gather ?? []);
@@ -95,22 +96,22 @@ export class SharedRounds {
   }
 
   /**
-   * Who begins the round after one that ends: of those who must lead one themselves the first after this server, around the
-   * circle of all; or this one, if anybody waits.
+   * The server that should lead the next round: the first one after this server, in ring order, that must lead one
+   * itself. Otherwise this server, if any request still waits.
    */
   next(attempt: Attempt<unknown>): NodeId | undefined {
     const { members, self } = this.#context;
     const at = members.indexOf(self);
     const circle = [...members.slice(at + 1), ...members.slice(0, at)];
     const leads = circle.find((member) => this.#mustLeadToo.has(member));
-    // It says so again with its next promise: who is out of reach by then is not given one turn after another.
+    // Its next promise renews the claim, so a server that has become unreachable does not get one turn after another.
     if (leads !== undefined) this.#mustLeadToo.delete(leads);
-    // Who is replaced by this very block leads nothing after it.
+    // A block with a change may replace the leader, so this server does not continue by itself after one.
     if (leads !== undefined || attempt.proposal?.block.change) return leads;
     return this.#isWantedAfter(attempt) ? self : undefined;
   }
 
-  /** Whether somebody waits whom an attempt does not serve. */
+  /** Whether any request waits that the attempt does not serve. */
   #isWantedAfter({ asked, proposal, more, grown }: Attempt<unknown>): boolean {
     const isFresh = proposal === undefined || proposal.fresh;
     return grown || this.#watermarks.isAhead(isFresh && !more ? asked : new Map());

@@ -13,7 +13,7 @@ import type { Reach } from './reach.js';
 import type { ReplicaSet } from '../replica-set.js';
 import { Round, type Operation, type Phase } from './round.js';
 
-/** What a coordinator stands on. */
+/** The dependencies of a coordinator. */
 export interface CoordinatorParts {
   readonly self: NodeId;
   readonly timing: Timing;
@@ -21,9 +21,9 @@ export interface CoordinatorParts {
   readonly membership: Membership;
   readonly reach: Reach;
   readonly nextNumber: () => number;
-  /** What is asked here goes out at the end of the turn. */
+  /** Collects requests to peers, which are sent at the end of the turn. */
   readonly questions: Questions;
-  /** A quorum holds this cell. */
+  /** Called when a quorum holds this cell. */
   readonly confirmed: (key: string, cell: Cell) => void;
 }
 
@@ -34,12 +34,12 @@ export interface CoordinatorParts {
 export abstract class Coordinator<O extends Operation> {
   protected readonly parts: CoordinatorParts;
   readonly #consulted: Consulted;
-  /** Of read phases and of write phases: what is asked in one is short, what is told in the other may be long, or the reverse. */
+  /** One timeout per kind of phase, because one may carry large values while the other does not. */
   readonly #retransmit: { readonly read: RetransmitTimeout; readonly write: RetransmitTimeout };
   readonly #lanes = new PassingMap<string, Lane<O>>();
-  /** Those whose next round begins at the end of the turn. */
+  /** The lanes whose next round begins at the end of the turn. */
   #ready: Lane<O>[] = [];
-  /** By the request of the phase that runs: replies to any other find nothing here. */
+  /** The rounds by the request number of their current phase, so that replies to earlier phases find nothing. */
   readonly #rounds = new NumberedMap<Round<O>>();
 
   constructor(parts: CoordinatorParts) {
@@ -57,12 +57,14 @@ export abstract class Coordinator<O extends Operation> {
     return this.#lanes.size === 0;
   }
 
-  /** Rounds begin at the end of this turn. */
+  /** Whether any round begins at the end of this turn. */
   get isReady(): boolean {
     return this.#ready.length > 0;
   }
 
-  /** Its round begins at the end of the turn: what this turn brings for the same register runs together. */
+  /**
+   * Queues an operation. Its round begins at the end of the turn, so that a turn's operations on one register share it.
+   */
   add(key: string, set: ReplicaSet, operation: O): void {
     let lane = this.#lanes.get(key);
     if (!lane) this.#lanes.set(key, (lane = new Lane<O>(key, set)));
@@ -70,7 +72,7 @@ export abstract class Coordinator<O extends Operation> {
     lane.add(operation);
   }
 
-  /** The turn ends. */
+  /** Starts the waiting rounds at the end of a turn. */
   startReady(effects: Effects<RegisterProtocol>, now: Time): void {
     if (this.#ready.length === 0) return;
     const ready = this.#ready;
@@ -78,7 +80,7 @@ export abstract class Coordinator<O extends Operation> {
     for (const lane of ready) if (lane.canStart) this.#startNext(lane, effects, now);
   }
 
-  /** Takes replies to requests of this very life. */
+  /** Handles read replies, which must answer requests of this incarnation. */
   values(from: NodeId, items: readonly ValueItem[], effects: Effects<RegisterProtocol>, now: Time): void {
     for (const { number, cell } of items) {
       const round = this.#rounds.get(number);
@@ -86,7 +88,7 @@ export abstract class Coordinator<O extends Operation> {
     }
   }
 
-  /** Takes replies to requests of this very life. */
+  /** Handles write acknowledgements, which must answer requests of this incarnation. */
   acks(from: NodeId, items: readonly Item[], effects: Effects<RegisterProtocol>, now: Time): void {
     for (const { number } of items) {
       const round = this.#rounds.get(number);
@@ -94,7 +96,7 @@ export abstract class Coordinator<O extends Operation> {
     }
   }
 
-  /** Answers who has waited too long, asks again who has not answered, starts what waited for this node to take part. */
+  /** Fails overdue operations, resends slow phases, and starts the rounds that waited for this node to be ready. */
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
     const { noQuorumMs } = this.parts.timing;
     for (const lane of this.#lanes.values()) {
@@ -106,7 +108,7 @@ export abstract class Coordinator<O extends Operation> {
     }
   }
 
-  /** A peer can be reached again. What it was asked before may be lost. */
+  /** Resends the open requests to a peer that has reconnected, because they may be lost. */
   askAgain(peer: NodeId): void {
     const group = this.parts.questions.group([peer]);
     for (const round of this.#rounds.values()) {
@@ -115,7 +117,9 @@ export abstract class Coordinator<O extends Operation> {
     }
   }
 
-  /** Quorums are of other disks now: every phase begins again, and what was counted before counts no more. */
+  /**
+   * Restarts every phase after a disk was replaced, because the replies counted so far may come from the former one.
+   */
   restart(effects: Effects<RegisterProtocol>, now: Time): void {
     for (const round of this.#rounds.values()) {
       const { imposed } = round.phase!;
@@ -124,15 +128,15 @@ export abstract class Coordinator<O extends Operation> {
     }
   }
 
-  /** Of what a quorum tells in a read phase. */
+  /** Whether the read phase needs only timestamps, and no values. */
   protected abstract readonly needsTimestampOnly: boolean;
   /** A round begins: consults, or imposes. */
   protected abstract start(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void;
-  /** A quorum has told what it holds. */
+  /** Called when a quorum has answered the read phase. */
   protected abstract consulted(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void;
-  /** A quorum holds what was imposed. */
+  /** Called when a quorum holds the imposed cell. */
   protected abstract imposed(round: Round<O>, effects: Effects<RegisterProtocol>): void;
-  /** What an operation is told that ran, or waited, for too long without a quorum. */
+  /** The error for an operation that ran, or waited, too long without a quorum. */
   protected abstract noQuorum(round: Round<O> | undefined, key: string): SynodError;
   protected abstract runsAlone(operation: O): boolean;
 
@@ -190,8 +194,8 @@ export abstract class Coordinator<O extends Operation> {
   }
 
   /**
-   * Counts what this node holds itself, at once: it is durable before anything that is said from here on, for what a step
-   * persists, and all before it, is.
+   * Counts this node's own reply at once. That is safe because a step's writes, and all earlier ones, are durable
+   * before its outputs are released.
    */
   #hearSelf(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void {
     const { self, registers, membership } = this.parts;
@@ -200,7 +204,7 @@ export abstract class Coordinator<O extends Operation> {
     this.#hear(round, self, imposed ? undefined : registers.cell(round.key), effects, now);
   }
 
-  /** Somebody's reply to the phase that runs; `cell`: what it holds, in a read phase. */
+  /** Handles a reply to the current phase. In a read phase, `cell` is what the replica holds. */
   #hear(round: Round<O>, from: NodeId, cell: Cell | undefined, effects: Effects<RegisterProtocol>, now: Time): void {
     const phase = round.phase!;
     const { heard, imposed, sentAt, isRepeated } = phase;
@@ -212,7 +216,7 @@ export abstract class Coordinator<O extends Operation> {
     else this.consulted(round, effects, now);
   }
 
-  /** A quorum that was asked alone must answer soon, or the others are asked too. */
+  /** A phase that was sent to only a quorum gets one tick, after which the other replicas are asked too. */
   #isSlow(phase: Phase, { replicas }: ReplicaSet, now: Time): boolean {
     const { asked, sentAt } = phase;
     return now - sentAt >= (asked === replicas ? this.#patienceIn(phase).ms : this.parts.timing.tickMs);

@@ -6,19 +6,19 @@ import type { Item, WriteItem } from '../messages.js';
 import type { Limits } from '../options.js';
 import type { RegisterProtocol } from '../protocol.js';
 
-/** Those who are asked: the same array for the same nodes, as far as it can be had. */
+/** The recipients of a request. Where possible, the same nodes are the same array. */
 type Asked = readonly NodeId[];
 
 /**
- * What one turn asks of others, gathered: a message is a step at each end, whatever it says. So the keys of a turn
- * share one for each kind of phase and each array of nodes.
+ * Batches one turn's requests to peers, because each message costs a step at both ends whatever its size. There is one
+ * message for each kind of phase and each array of recipients.
  */
 export class Questions {
   readonly #self: NodeId;
   readonly #incarnation: Incarnation;
   readonly #limits: Limits;
   readonly #reads = new PassingMap<Asked, Lists<Item>>();
-  /** Those that need no value. */
+  /** The reads that need only timestamps. */
   readonly #timestamps = new PassingMap<Asked, Lists<Item>>();
   readonly #writes = new PassingMap<Asked, Lists<WriteItem>>();
   readonly #groups = new Map<string, Asked>();
@@ -42,8 +42,8 @@ export class Questions {
   }
 
   /**
-   * In the configuration of this moment: phases that began in another one have begun again. This node itself, which may
-   * stand among the asked, is sent nothing: whoever leads a round counts what it holds.
+   * Sends the batches under the current configuration; phases of an earlier one have been restarted. Nothing is sent to
+   * this node, because a coordinator counts its own cell directly.
    */
   ask(mark: ConfigId, effects: Effects<RegisterProtocol>): void {
     const incarnation = this.#incarnation;

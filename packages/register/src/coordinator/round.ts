@@ -3,7 +3,7 @@ import type { Cell } from '../replica/cell.js';
 import type { ReplicaSet } from '../replica-set.js';
 import { compareTimestamps, isNewer } from '../timestamp.js';
 
-/** Who waits for an answer. */
+/** A client operation that waits for its answer. */
 export interface Operation {
   readonly id: OperationId;
   readonly arrived: Time;
@@ -15,18 +15,18 @@ export interface WriteOperation extends Operation {
   readonly alone: boolean;
 }
 
-/** One phase: a question to replicas, and who has answered it. */
+/** One phase: a request to replicas, and the replies so far. */
 export interface Phase {
-  /** Of its request. */
+  /** The number of its request. */
   readonly number: number;
   /** Undefined: a read phase. */
   readonly imposed: Cell | undefined;
-  /** Each replica once, of the *whole* set. */
+  /** The replicas that have replied, counted against the *whole* set. */
   readonly heard: Quorum;
-  /** Who was asked. */
+  /** The replicas that the request was sent to. */
   asked: readonly NodeId[];
   sentAt: Time;
-  /** Some of them were asked later than others, or twice. */
+  /** Whether the request was resent, or sent to more replicas later. */
   isRepeated: boolean;
 }
 
@@ -51,7 +51,7 @@ export class Round<O extends Operation> {
     this.operations = operations;
   }
 
-  /** A phase counts its own replies only, from none on. */
+  /** Starts a phase, with no replies counted yet. */
   enter(number: number, imposed: Cell | undefined, asked: readonly NodeId[], now: Time): void {
     if (imposed === undefined) {
       this.#replies = this.#agreeing = 0;
@@ -71,7 +71,7 @@ export class Round<O extends Operation> {
     }
   }
 
-  /** Of the replies; undefined if none carried a cell. */
+  /** The newest cell among the replies; undefined if none carried a cell. */
   get highest(): Cell | undefined {
     return this.#highest;
   }

@@ -6,9 +6,9 @@ import type { PeerStatus, RegisterProtocol } from '../protocol.js';
 import { nameInKey, registerKeys } from '../replica/records.js';
 
 /**
- * Who knows this disk, and whose disks this node knows. Before its first acknowledgement a node is durably known to
- * *all* other replicas, so that one that starts with an empty disk learns from any of them that it had a former incarnation,
- * whose acknowledgements may still be counted.
+ * Tracks which peers know this disk, and which disks this node knows. Before a node acknowledges anything, *all* other
+ * replicas store its disk's identity. A node that starts with an empty disk therefore learns from any of them that it
+ * had a former disk, whose acknowledgements may still be counted.
  */
 export class DiskRegistration {
   readonly #others: ReadonlySet<NodeId>;
@@ -19,13 +19,15 @@ export class DiskRegistration {
   readonly #superseded = new Set<Incarnation>();
   /** Peers that know this disk. */
   readonly #knownTo = new Set<NodeId>();
-  /** Those of whom it was last found that all know this disk: nearly every operation asks about the same ones. */
+  /** Caches the last list for which `isKnownTo` was true, because nearly every operation asks about the same one. */
   #allKnow: readonly NodeId[] | undefined;
   /** The lost disk by which a peer knows this node. */
   readonly #former = new Map<NodeId, Incarnation>();
   /** Whether peers are asked to admit this disk in place of the lost one. */
   #takesOver = false;
-  /** Peers that knew this disk and have another one since: they are told again, and nothing waits for it. */
+  /**
+   * Peers that knew this disk, but have a new disk themselves. They get a new introduction, which nothing waits for.
+   */
   readonly #renewed = new Set<NodeId>();
   readonly #linked = new Set<NodeId>();
   /** Peers that have welcomed this disk since the node started. */
@@ -36,7 +38,7 @@ export class DiskRegistration {
     this.#identity = identity;
   }
 
-  /** `key`: of the record. */
+  /** `key` is the key of the stored record. */
   recoverPeer(key: string, identity: Incarnation): void {
     if (key === registerKeys.superseded(identity)) this.#superseded.add(identity);
     else this.#peers.set(nameInKey(key), identity);
@@ -82,20 +84,21 @@ export class DiskRegistration {
     return others.filter((node) => this.#met.has(node)).length + 1 >= quorumSize(others.length + 1);
   }
 
-  /** Of the peer's disk, as far as this node knows. */
+  /** The identity of a peer's disk, as far as this node knows. */
   identityOf(peer: NodeId): Incarnation | undefined {
     return this.#peers.get(peer);
   }
 
-  /** Somebody in reach is still to be told. */
+  /** Whether a linked peer still needs an introduction. */
   get isIncomplete(): boolean {
     for (const peer of this.#linked) if (!this.#knownTo.has(peer) || this.#renewed.has(peer)) return true;
     return false;
   }
 
   /**
-   * These have another disk. Who knew this one told the new disk of it, with a page (`learnFrom`), so nothing waits until it hears
-   * it from this node; unless nobody had to tell yet, for this node has acknowledged nothing before.
+   * Records that these peers have new disks. A new disk learns this one's identity from the pages that it copies
+   * (`learnFrom`), so nothing waits for a new introduction. The exception is a node that has not acknowledged anything
+   * yet, whose identity the others may not have.
    */
   renew(
     replacements: readonly Replacement[],

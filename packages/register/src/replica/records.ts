@@ -13,16 +13,16 @@ export type RegisterRecord =
   | { readonly kind: 'known' }
   /** This disk began empty, though peers knew the node, and was filled from them. */
   | { readonly kind: 'healed' }
-  /** Who held and wrote the registers whose cells name this set. */
+  /** The writer and replicas of the registers whose cells name this set. */
   | { readonly kind: 'set'; readonly writer: NodeId; readonly replicas: readonly NodeId[] }
   | CellRecord
   /** The latest replacement of the node that the key names. */
   | ({ readonly kind: 'replacement' } & Omit<Replacement, 'node'>);
 
 /**
- * How a node stands, durably. `member`: it takes part once its peers know it. `lost`: a former disk is lost, and not all
- * of its registers are copied yet. `waiting`: a new disk that no configuration names yet. `copying`: one that a
- * configuration names, and that does not hold yet what it must.
+ * The durable admission state of a node. `member`: ready once its peers know it. `lost`: a former disk is lost, and not
+ * all registers are copied yet. `waiting`: a new disk that no configuration names yet. `copying`: a disk that a
+ * configuration names, and that is still copying its data.
  */
 export type MemberState = (typeof memberStates)[number];
 
@@ -30,9 +30,9 @@ const memberStates = ['member', 'lost', 'waiting', 'copying'] as const;
 
 export interface NodeRecord {
   readonly kind: 'node';
-  /** Of this disk, from its first use. */
+  /** The identity that this disk got at its first use. */
   readonly identity: Incarnation;
-  /** Of this incarnation: written again at every start, before anything is sent. */
+  /** Written again at every start, before anything is sent. */
   readonly incarnation: Incarnation;
   readonly standing: MemberState;
 }
@@ -53,14 +53,14 @@ export const registerKeys = {
   known: (peer: NodeId) => `state/register/known/${keyPart(peer)}`,
   set: (number: number) => `state/register/set/${number}`,
   replacement: (node: NodeId) => `state/register/replacement/${keyPart(node)}`,
-  // In one piece: what `+` makes is slower to read.
+  // `join` makes a flat string. The result of `+` is slower to read.
   cell: (key: string) => ['state/register/cell', keyPart(key)].join('/'),
 };
 
-/** Cells of the same registers are written again and again: their keys, and beside each its key of storage. */
+/** Caches pairs of a register's key and its storage key, because the same registers are written repeatedly. */
 const remembered = new Array<string | undefined>(2 * 16_384).fill(undefined);
 
-/** `registerKeys.cell`, without a look into a hash table. `place`: of the register among those of its node. */
+/** A cached `registerKeys.cell` that needs no hash lookup. `place` is the register's index on its node. */
 export function rememberedCellKey(key: string, place: number): string {
   const slot = (2 * place) % remembered.length;
   if (remembered[slot] !== key) {

@@ -4,7 +4,7 @@ import type { RegisterProtocol } from '../protocol.js';
 import { registerKeys, registerRecordCodec } from '../replica/records.js';
 import { sparePlace, type Place } from './place.js';
 
-/** How often the operator asks again, virtual ms, and how often one node before the next. */
+/** The operator's retry interval in virtual ms, and the number of tries on one node before the next. */
 const askMs = 500;
 const patience = 8;
 
@@ -14,14 +14,14 @@ interface Wish {
   readonly done: () => void;
 }
 
-/** Who was replaced, and where everybody is: the operator of a simulated cluster. */
+/** The operator of a simulated cluster: replaces nodes, and tracks where each one runs. */
 export class Moves {
   readonly #simulation: Simulation<RegisterProtocol>;
   /** Nodes that are not where they began, or have another disk there. */
   readonly #places = new Map<NodeId, Place>();
   /** Where former disks may still run. */
   readonly #former = new Set<Place>();
-  /** What the operator wants now. Late answers to what he wanted before are not answers to this. */
+  /** The replacement in progress. Late answers to an earlier one must not complete it. */
   #underWay: Wish | undefined;
   #clients = 0;
 
@@ -37,7 +37,7 @@ export class Moves {
     return this.#places.has(node);
   }
 
-  /** Whether an empty disk there is to replace one. */
+  /** Whether an empty disk at this place starts as a replacement. */
   isNew(place: Place): boolean {
     return [...this.#places.values()].includes(place);
   }
@@ -50,7 +50,7 @@ export class Moves {
     return this.#places.get(node) ?? node;
   }
 
-  /** Where a client of this node asks: every other time the former disk, as long as that is up. */
+  /** Where a client of this node sends its request. Every second one goes to the former disk while that is up. */
   placeFor(node: NodeId): Place {
     const asksFormer = this.#former.has(node) && this.#simulation.isUp(node) && ++this.#clients % 2 === 0;
     return asksFormer ? node : this.placeOf(node);
@@ -72,7 +72,7 @@ export class Moves {
     return true;
   }
 
-  /** Who still runs on a former disk hears of it when he asks for anything, and ends. */
+  /** Sends a request to each former disk that still runs, so that it learns of its replacement and stops. */
   endFormer(): void {
     for (const place of this.#former) {
       if (!this.#simulation.isUp(place)) continue;
@@ -84,7 +84,7 @@ export class Moves {
     }
   }
 
-  /** Asks one of these who are up, in turn, until one says that it is done. */
+  /** Asks the running nodes of `by` in turn, until one confirms the replacement. */
   #ask(wish: Wish, asked: number): void {
     const { node, by, done } = wish;
     if (this.#underWay !== wish) return;

@@ -24,7 +24,7 @@ export interface RegisterClusterOptions extends Pick<
   readonly onConfirmed?: (node: NodeId) => RegisterOptions['onConfirmed'];
 }
 
-/** Who holds and writes the registers of a simulated cluster. */
+/** The replicas and writers of the registers of a simulated cluster. */
 export function replicationOf(nodes: readonly NodeId[]): ReadonlyMap<string, Replication> {
   return new Map([
     ['one', { writer: nodes[0]!, replicas: nodes }],
@@ -90,7 +90,7 @@ export class RegisterCluster {
     });
     this.#moves = new Moves(this.simulation);
     this.simulation.start(nodes);
-    this.simulation.run({ for: 300 }); // everybody gets to know everybody
+    this.simulation.run({ for: 300 }); // lets the nodes introduce themselves
   }
 
   get keys(): readonly string[] {
@@ -132,7 +132,7 @@ export class RegisterCluster {
     return this.#change(node, { type: 'write', key, value: new TextEncoder().encode(value) }, value, done);
   }
 
-  /** Deletes, once per node and key: the tags of its readers tell which deletion they saw. */
+  /** Deletes a key. Use it once per node and key, so that a reader's tag identifies the deletion that it saw. */
   delete(node: NodeId, key: string): boolean {
     return this.#change(node, { type: 'delete', key }, `deleted by ${node}`, () => {});
   }
@@ -183,7 +183,7 @@ export class RegisterCluster {
     });
   }
 
-  /** Its disk has lost writes, or has taken part before a peer accepted another one in its place. */
+  /** Whether its disk has lost writes, or was a member before a peer accepted another disk in its place. */
   isToBeGivenUp(place: Place): boolean {
     const { cut, former } = this.simulation.disk(place);
     if (cut || former.length === 0) return cut;
@@ -209,9 +209,9 @@ export class RegisterCluster {
   }
 
   /**
-   * Gives a node another disk: elsewhere, if its former one may come back (it must be among the `spares` then, and is
-   * so once only), otherwise in its place. `by`, all by default, are asked in turn until it is done. Returns whether it
-   * could be begun.
+   * Gives a node a new disk. With `back` it runs at a spare place and the former disk may return, which works once for
+   * each node in `spares`. With `gone` it runs in the same place. The nodes in `by`, all by default, are asked in turn
+   * until it is done. Returns whether it could start.
    */
   replace(node: NodeId, former: 'gone' | 'back', by = this.nodes): boolean {
     if (this.#moves.underWay || this.nodes.some((other) => this.isRecovering(other))) return false;
@@ -220,19 +220,19 @@ export class RegisterCluster {
     return true;
   }
 
-  /** Where its disk is that counts. */
+  /** The place of the node's current disk. */
   placeOf(node: NodeId): Place {
     return this.#moves.placeOf(node);
   }
 
-  /** Somebody has, or is about to get, another disk. */
+  /** Whether the node has, or is about to get, a replacement disk. */
   wasReplaced(node: NodeId): boolean {
     return this.#moves.wasReplaced(node);
   }
 
   /**
-   * The other one of two was replaced: an empty disk of this one could ask that one's former disk, and there is nobody who
-   * would tell it better.
+   * Whether this node must keep its disk because the only other node was replaced. An empty disk could copy from that
+   * node's former disk, and no third node could correct it.
    */
   mustLast(node: NodeId): boolean {
     return this.nodes.length === 2 && this.nodes.some((other) => other !== node && this.wasReplaced(other));
@@ -280,7 +280,7 @@ export class RegisterCluster {
     this.answers[answer] = (this.answers[answer] ?? 0) + 1;
   }
 
-  /** What a node is told. Lets time pass. */
+  /** Runs an operation on a node, and advances the simulation until it is answered. */
   ask(node: NodeId, key: string, kind: 'read' | 'write', within = 3000): RegisterResult {
     let answer: RegisterResult | undefined;
     this[kind](node, key, (result) => (answer = result));
@@ -311,7 +311,9 @@ export class RegisterCluster {
     }
   }
 
-  /** After healing every node takes part, and every write and read succeeds. Without enough disks, each majority does. */
+  /**
+   * Checks that after healing every node is ready, and all reads and writes succeed where a majority of disks is left.
+   */
   settle(): void {
     // A disk that was superseded while it was linked is not refused: its peers only ignore it.
     for (const ms of [0, 2000]) this.simulation.after(ms, () => this.nodes.forEach((node) => this.#giveUp(node)));

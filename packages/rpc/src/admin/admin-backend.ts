@@ -1,13 +1,13 @@
 import type { NodeId } from '@synod/kernel';
 
 /**
- * What the admin service can do to a server. Every method may throw, or reject with, a `SynodError`:
- * `unknown_server` for a peer that is not of this cluster, `invalid_argument` for a failpoint that does not exist. Of a
- * silence, `unknown_key` and `unknown_token` for what is not configured, and `invalid_argument` where there are no
- * registers, tokens or phases.
+ * The operations behind the admin service. Every method may throw, or reject with, a `SynodError`: `unknown_server` for
+ * a peer that is not in this cluster, `invalid_argument` for a failpoint that does not exist. Silences fail with
+ * `unknown_key` or `unknown_token` for a subject that is not configured, and with `invalid_argument` on a server that
+ * has no registers, tokens or phases.
  */
 export interface AdminBackend {
-  /** Keeps links to exactly these peers; `undefined`: to all. The server itself may stand among them. */
+  /** Keeps links to exactly these peers, or to all if `undefined`. The list may include the server itself. */
   setLinks(peers: readonly NodeId[] | undefined): void | Promise<void>;
   /** Allows links to these peers again; the other links stay as they are. */
   connect(peers: readonly NodeId[]): void | Promise<void>;
@@ -16,13 +16,15 @@ export interface AdminBackend {
   setFaults(faults: LinkFaults): void | Promise<void>;
   setFailpoint(failpoint: Failpoint): void | Promise<void>;
   failpoints(): readonly FailpointState[];
-  /** Falls silent. Replaces a silence about the same. */
+  /** Starts a silence. Replaces an earlier one with the same subject. */
   silence(silence: SilenceOrder): void | Promise<void>;
-  /** Lifts the silence about a register or a token; about neither: all silences. What vanished is not said later. */
+  /**
+   * Lifts the silence of a register or a token, or all silences if neither is given. Dropped messages are not resent.
+   */
   unsilence(subject: SilenceSubject): void | Promise<void>;
-  /** Gives another server another disk and address, for good. */
+  /** Permanently assigns a new disk and address to another server. */
   replace(replacement: Replacement): Promise<Replaced>;
-  /** Describes the store, then reads its records from a key on, as of one moment. */
+  /** Yields a description of the store, then a consistent snapshot of its records from `fromKey` on. */
   backup?(fromKey: string): AsyncIterable<BackupPage>;
   /** Begins a graceful stop. Called after the request has been answered. */
   shutdown(): void;
@@ -34,7 +36,7 @@ export interface BackupPage {
   readonly records: { readonly key: string; readonly value: Uint8Array }[];
 }
 
-/** Whose store a backup reads. */
+/** Identifies the store that a backup reads. */
 export interface StoreDescription {
   readonly cluster: string;
   readonly server: NodeId;
@@ -47,7 +49,7 @@ export interface StoreDescription {
   readonly founding?: string | undefined;
 }
 
-/** Who takes a server's place. */
+/** The server to replace, and the disk and address of its replacement. */
 export interface Replacement {
   readonly server: NodeId;
   /** The identity of the new disk: 16 hexadecimal digits. */
@@ -56,13 +58,13 @@ export interface Replacement {
   readonly address: string;
 }
 
-/** What says so: of a ledger a block, of registers the configuration that all agree on. */
+/** Where a replacement is recorded: in a block for the ledger, in the agreed configuration for registers. */
 export type Replaced = ReplacedByBlock | ReplacedByConfiguration;
 
 export interface ReplacedByBlock {
   readonly type: 'block';
   readonly height: number;
-  /** The last of the former disk's entries that a block holds; 0 if none. What it held beyond is lost. */
+  /** Sequence number of the former disk's last entry that is in a block; 0 if none. Its later entries are lost. */
   readonly sequence: number;
 }
 
@@ -72,7 +74,7 @@ export interface ReplacedByConfiguration {
   readonly version: number;
 }
 
-/** Messages that vanish silently although the link stands. Replaces what was set before; empty lists heal. */
+/** Messages to drop silently while the link stays up. Replaces the previous faults; empty lists clear them. */
 export interface LinkFaults {
   /** Messages sent to these peers. */
   readonly dropTo: readonly NodeId[];
@@ -83,7 +85,7 @@ export interface LinkFaults {
 /** Arms a named point in the code, or disarms it. */
 export interface Failpoint {
   readonly name: string;
-  /** `kill`: the process kills itself with SIGKILL, nothing is flushed. `off`: nothing happens any more. */
+  /** `kill`: the process kills itself with SIGKILL, without flushing. `off`: disarms the failpoint. */
   readonly action: 'kill' | 'off';
   /** Acts when the point is reached for the n-th time from now, from 1. */
   readonly hits: number;
@@ -93,11 +95,11 @@ export interface FailpointState {
   readonly name: string;
   /** How often it was reached in this incarnation of the server. */
   readonly reached: number;
-  /** Reached so many more times, it acts; 0: not armed. */
+  /** Hits left until it acts; 0 if it is not armed. */
   readonly armed: number;
 }
 
-/** At most one of these; neither: everything. */
+/** At most one field is set. With neither, the subject is the whole server. */
 export interface SilenceSubject {
   /** The register of this key. */
   readonly key?: string;
@@ -107,8 +109,8 @@ export interface SilenceSubject {
 
 /** What to be silent about. */
 export interface SilenceOrder extends SilenceSubject {
-  /** Undefined: in both phases, and in what belongs to neither. */
+  /** Undefined covers both phases, and messages that belong to neither. */
   readonly phase: 'read' | 'write' | undefined;
-  /** From so many milliseconds from now on, a whole number below 2^32. */
+  /** Delay before the silence starts, in milliseconds: a whole number below 2^32. */
   readonly afterMs: number;
 }

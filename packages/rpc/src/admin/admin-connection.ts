@@ -17,7 +17,7 @@ import { writeSilence, writeSubject } from './silence-wire.js';
 
 /** The admin calls of one server. Every method rejects with `SynodError`; `refused` where faults are not allowed. */
 export class AdminConnection extends ServiceConnection {
-  /** Keeps links to exactly these peers; `undefined`: to all. */
+  /** Keeps links to exactly these peers, or to all if `undefined`. */
   async setLinks(peers: readonly NodeId[] | undefined, options?: CallOptions): Promise<void> {
     const request = { all: peers === undefined, peers: [...(peers ?? [])] };
     await this.connection.unary(methods.setLinks, request, { ...options, readOnly: false });
@@ -48,23 +48,23 @@ export class AdminConnection extends ServiceConnection {
     return failpoints;
   }
 
-  /** Falls silent. Replaces a silence about the same. */
+  /** Starts a silence. Replaces an earlier one with the same subject. */
   async silence(silence: SilenceOrder, options?: CallOptions): Promise<void> {
     await this.connection.unary(methods.silence, writeSilence(silence), { ...options, readOnly: false });
   }
 
-  /** Lifts the silence about a register or a token; about neither: all silences. */
+  /** Lifts the silence of a register or a token, or all silences if neither is given. */
   async unsilence(subject: SilenceSubject, options?: CallOptions): Promise<void> {
     const request = { subject: writeSubject(subject) };
     await this.connection.unary(methods.unsilence, request, { ...options, readOnly: false });
   }
 
-  /** Gives another server of the cluster another disk and address, for good. Done already, it is answered as before. */
+  /** Permanently assigns a new disk and address to another server. Repeating the call returns the same answer. */
   async replace(replacement: Replacement, options?: CallOptions): Promise<Replaced> {
     return this.connection.change(methods.replace, { ...replacement }, readReplaced, options);
   }
 
-  /** A description of the server's store, then its records from a key on, as of one moment. */
+  /** Yields a description of the server's store, then a consistent snapshot of its records from `fromKey` on. */
   backup(fromKey = '', options: CallOptions = {}): AsyncGenerator<BackupPage> {
     return this.connection.pages(methods.backup, { fromKey }, options);
   }

@@ -83,7 +83,7 @@ export function adminService(backend: AdminBackend, { allowFaults }: AdminServic
     ),
     shutdown: (_call, callback) => {
       callback(null, {});
-      // The answer leaves before the end begins.
+      // Lets the response go out before the shutdown starts.
       setImmediate(() => backend.shutdown());
     },
   };

@@ -3,7 +3,7 @@ import { SilentPhase, type SilenceRequest } from '../gen/synod/admin/v1/admin_se
 import { checkKey } from '../encoding/name-checks.js';
 import type { SilenceOrder, SilenceSubject } from './admin-backend.js';
 
-/* Silences as synod/admin/v1/admin_service.proto has them. All throw `SynodError` `invalid_argument`, naming the field. */
+/* Converts silences to and from admin_service.proto. All functions throw `SynodError` `invalid_argument`. */
 
 export function writeSilence({ phase, afterMs, ...subject }: SilenceOrder): SilenceRequest {
   if (!Number.isInteger(afterMs) || afterMs < 0 || afterMs >= 2 ** 32) {
@@ -19,7 +19,7 @@ export function writeSubject({ key, token }: SilenceSubject): SilenceRequest['su
   return token === undefined ? undefined : { $case: 'token', value: token };
 }
 
-/** Whether there is such a token is for the server to say; here it is text that could be its id. */
+/** Checks only that a token's id is well formed. The server checks whether the token exists. */
 export function readSubject(subject: SilenceRequest['subject']): SilenceSubject {
   switch (subject?.$case) {
     case 'key':

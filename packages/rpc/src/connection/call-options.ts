@@ -1,6 +1,6 @@
 import type { TlsOptions, TlsSource } from '../tls/tls-source.js';
 
-/** Every call: how long to wait, and how to give up. */
+/** The timeout and cancellation of a call. */
 export interface CallOptions {
   /** Milliseconds; default 10,000 for calls, none for streams. */
   readonly timeoutMs?: number;
@@ -10,7 +10,7 @@ export interface CallOptions {
 export interface ConnectionOptions {
   /** Cluster id; a server of another cluster refuses. */
   readonly cluster?: string;
-  /** A connection with a call that gives no sign of life for so long is given up, milliseconds. Default 15,000. */
+  /** A connection with an open call is dropped after this many milliseconds without a sign of life. Default 15,000. */
   readonly lifeSignMs?: number;
   /**
    * Connects through the HTTP proxy that `grpc_proxy`, `https_proxy` or `http_proxy` names, except to hosts in
@@ -25,7 +25,7 @@ export interface ConnectionOptions {
   readonly connectTimeoutMs?: number;
   /** A larger response fails its call with `resource_exhausted`. Default 64 MiB. */
   readonly maxResponseBytes?: number;
-  /** Told whenever the server can not be connected to for a call, or ends it as `UNAVAILABLE`. */
+  /** Called whenever a call cannot connect to the server, or ends with `UNAVAILABLE`. */
   readonly unreachable?: () => void;
 }
 

@@ -20,9 +20,9 @@ import { resolveAgain, resolveEveryMs } from './resolve-again.js';
 import { clusterKey, serverKey, writeMeant } from './meant.js';
 import { defaultTimeoutMs, tlsOf, usesProxy, type CallOptions, type ConnectionOptions } from './call-options.js';
 
-/** What a client asks of its channel. grpc-js would wait up to two minutes before it tries a dead server again. */
+/** The options of a client's channel. By default grpc-js waits up to two minutes before it redials a dead server. */
 const channelOptions = {
-  // With HTTP/2's own 64 KiB a far server sends no more than that in a round trip, and a near one waits at each.
+  // HTTP/2's default window limits a server to 64 KiB per round trip.
   'grpc-node.flow_control_window': 4 * 1024 * 1024,
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 200,
@@ -32,10 +32,10 @@ const channelOptions = {
   'grpc.service_config_disable_resolution': 1,
   // A connection of its own, so that closing it closes nobody else's.
   'grpc.use_local_subchannel_pool': 1,
-  'grpc.enable_channelz': 0, // nobody can ask for what it counts
+  'grpc.enable_channelz': 0, // no service exposes its counters
 };
 
-/** It is asked for a sign of life after two thirds of the time, and has the rest to give one. */
+/** Pings after two thirds of `lifeSignMs`, and waits the last third for the reply. */
 const keepalive = (lifeSignMs: number) => ({
   'grpc.keepalive_time_ms': (lifeSignMs * 2) / 3,
   'grpc.keepalive_timeout_ms': lifeSignMs / 3,
@@ -48,7 +48,7 @@ export type Method<Request, Response> = Pick<
 >;
 
 export interface UnaryOptions extends CallOptions {
-  /** The call changes nothing: whatever goes wrong, nothing happened. */
+  /** The call changes nothing, so every error is definite. */
   readonly readOnly: boolean;
   /** Sent in place of the connection's own metadata. */
   readonly metadata?: Metadata | undefined;
@@ -93,7 +93,9 @@ export class Connection {
     if (cluster !== undefined) writeMeant(this.#metadata, clusterKey, cluster);
   }
 
-  /** From now on calls name this server: another one that is at its address refuses them with `unavailable`. */
+  /**
+   * Names the intended server in all later calls. A different server at this address refuses them with `unavailable`.
+   */
   means(server: string): void {
     this.#server = server;
     writeMeant(this.#metadata, serverKey, server);
@@ -128,7 +130,7 @@ export class Connection {
     });
   }
 
-  /** What a call answers that changes something. Where its answer makes no sense nobody knows what has happened. */
+  /** Makes a call that changes state. If `read` rejects the response, the outcome is unknown. */
   async change<Request, Response, T>(
     method: Method<Request, Response>,
     request: Request,
@@ -143,7 +145,7 @@ export class Connection {
     }
   }
 
-  /** The pages of a call that changes nothing. Without a timeout it waits for ever. */
+  /** Streams the pages of a read-only call. There is no default timeout. */
   async *pages<Request, Page>(
     method: Method<Request, Page>,
     request: Request,
@@ -162,7 +164,7 @@ export class Connection {
       { deadline },
     );
     const forget = giveUp.on(() => call.cancel());
-    // Once the loop below is left nobody listens any more, and the cancellation itself arrives as an error.
+    // Cancelling the call emits an error, which would be unhandled once the loop below has ended.
     call.on('error', () => undefined);
     try {
       for await (const page of call) yield page as Page;
@@ -198,32 +200,32 @@ export class Connection {
     return call;
   }
 
-  /** By `close`, not by `leave`. */
+  /** True after `close`, but not after `leave`. */
   get closed(): boolean {
     const { signal } = this.#closed;
     return signal.aborted && !(signal.reason instanceof SynodError);
   }
 
-  /** Ends every call under way with `cancelled`. */
+  /** Ends every call in flight with `cancelled`. */
   close(): void {
     this.#closed.abort();
     this.#client.close();
   }
 
-  /** The server is somewhere else: ends every call under way with `unavailable`. */
+  /** Closes the connection because the server has moved. Calls in flight end with `unavailable`. */
   leave(): void {
     this.#closed.abort(new SynodError('unavailable', `the server at ${this.address} has moved to another address`));
     this.#client.close();
   }
 
-  /** A server that is not there for a call, or says that it is another one, may be somewhere else. */
+  /** Reports `UNAVAILABLE`: a server that is down, or that has another id, may have moved. */
   #ended(end: Pick<StatusObject, 'code'> | null): void {
     if (end?.code === status.UNAVAILABLE) this.#unreachable();
   }
 
   /**
-   * Rejects with `unavailable` when the server refuses the connection, or does not take it before the deadline. Until
-   * the caller goes on it may be given up, or closed, once more.
+   * Waits for the connection. Rejects with `unavailable` if the server refuses it, or does not accept it before the
+   * deadline. The call may still be cancelled, or the connection closed, before the caller resumes.
    */
   async #connected(callDeadline: number, giveUp: GiveUp): Promise<void> {
     const deadline = Math.min(callDeadline, deadlineIn(this.#connectTimeoutMs));
@@ -234,7 +236,7 @@ export class Connection {
       if (state === connectivityState.TRANSIENT_FAILURE) {
         resolveAgain(this.#client);
         this.#unreachable();
-        await nextTurn(); // or who asks again at once, for ever, leaves no time in which the server could be reached
+        await nextTurn(); // otherwise a caller that retries in a loop starves the reconnect
         throw this.#whyUnreachable();
       }
       await this.#stateChange(state, deadline, giveUp);
@@ -268,7 +270,7 @@ export class Connection {
   }
 }
 
-/** What is longer than a timer of Node can wait, 24 days, is for ever. */
+/** A timeout beyond the range of Node's timers, 24 days, means no deadline. */
 function deadlineIn(timeoutMs: number): number {
   return timeoutMs > 0x7fff_ffff ? Infinity : Date.now() + timeoutMs;
 }

@@ -1,6 +1,6 @@
 import { asSynodError } from '../errors/wire-errors.js';
 
-/** A watcher that goes away by its signal has seen what it wanted: only other errors are thrown on. */
+/** Rethrows an error, unless it is the cancellation that the watcher's own signal caused. */
 export function endQuietly(error: unknown, signal: AbortSignal | undefined): void {
   if (!(signal?.aborted && asSynodError(error).code === 'cancelled')) throw error;
 }

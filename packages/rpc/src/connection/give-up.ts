@@ -2,8 +2,8 @@ import { setMaxListeners } from 'node:events';
 import { SynodError } from '@synod/kernel';
 
 /**
- * The ways in which one call is given up: by its caller's signal, or because its connection closes. A `SynodError` as the
- * reason of the latter says that it was nobody's wish: what the call ends with instead of `cancelled`.
+ * Combines the two ways to abort a call: the caller's signal, and the closing of its connection. If the connection
+ * closes with a `SynodError` as the reason, the call fails with that error instead of `cancelled`.
  */
 export class GiveUp {
   readonly #closed: AbortSignal;
@@ -16,18 +16,18 @@ export class GiveUp {
     setMaxListeners(0, ...this.#signals);
   }
 
-  /** Somebody wished it. */
+  /** Whether the call was cancelled on purpose, by its signal or by `close`. */
   get wished(): boolean {
     return this.#caller?.aborted === true || (this.#closed.aborted && !(this.#closed.reason instanceof SynodError));
   }
 
-  /** Throws `cancelled`, or why the connection closed, if it happened while nothing was sent. */
+  /** Throws `cancelled`, or the reason why the connection closed, if the call is aborted. Use it before sending. */
   check(): void {
     if (this.wished) throw new SynodError('cancelled', 'cancelled by the caller before anything was sent');
     if (this.#closed.aborted) throw this.#closed.reason;
   }
 
-  /** Calls `listener` when it happens. Returns what forgets the listener. */
+  /** Calls `listener` when the call is aborted. Returns a function that removes the listener. */
   on(listener: () => void): () => void {
     for (const signal of this.#signals) signal.addEventListener('abort', listener);
     return () => {

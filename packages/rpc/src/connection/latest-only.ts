@@ -17,7 +17,7 @@ export async function* latestOnly<T>(source: AsyncIterable<T>, stop: () => void)
       wake();
     }
   })();
-  // Its failure is thrown where it is awaited below; until then it is no unhandled one.
+  // Avoids an unhandled rejection until it is awaited below.
   reading.catch(() => undefined);
   try {
     for (;;) {

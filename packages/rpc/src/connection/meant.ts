@@ -1,16 +1,16 @@
 import type { Metadata } from '@grpc/grpc-js';
 
-/** Metadata in which a client names the cluster that it means. */
+/** The metadata key under which a client names the intended cluster. */
 export const clusterKey = 'synod-cluster';
-/** The same for the server: who else is at its address by now refuses the call. */
+/** The same for the intended server. A different server at that address refuses the call. */
 export const serverKey = 'synod-server';
 
-/** Metadata hold printable ASCII alone: other names are percent-encoded, as in an address. */
+/** Percent-encodes the name, because metadata can hold only printable ASCII. */
 export function writeMeant(metadata: Metadata, key: string, name: string): void {
   metadata.set(key, encodeURIComponent(name));
 }
 
-/** Undefined unless the client means another one than `name`. */
+/** Returns the name that the client intended if it differs from `name`, otherwise undefined. */
 export function readOther(metadata: Metadata, key: string, name: string): string | undefined {
   const [value] = metadata.get(key);
   const meant = value?.toString();

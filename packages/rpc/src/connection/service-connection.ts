@@ -14,7 +14,7 @@ export abstract class ServiceConnection {
     return this.connection.address;
   }
 
-  /** Ends every call under way with `cancelled`, also those of others that share the connection. */
+  /** Ends every call in flight with `cancelled`, including those of other services that share the connection. */
   close(): void {
     this.connection.close();
   }

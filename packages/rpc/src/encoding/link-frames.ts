@@ -2,9 +2,9 @@ import { PeerServiceService, type LinkRequest } from '../gen/synod/peer/v1/peer.
 import { field, FieldReader, FieldWriter } from './protobuf-fields.js';
 
 /*
- * What travels on links between nodes, as synod/peer/v1/peer.proto has it. Nearly all of it are frames: written and read by
- * hand, without a copy of each message, they cost a fraction of what generated code takes. The bytes are the same, and what
- * is unusual is read by generated code. A field that is added to `Frame` must be written here, too.
+ * The link method of synod/peer/v1/peer.proto. Nearly all its traffic is frames, which are encoded and decoded by hand:
+ * that avoids a copy of each message, and costs a fraction of the generated code. The bytes are the same, and anything
+ * unusual falls back to generated code. A field that is added to `Frame` must be written here, too.
  */
 
 const { requestSerialize, requestDeserialize } = PeerServiceService.link;
@@ -28,7 +28,7 @@ function encodeRequest(request: LinkRequest): Buffer {
   return writer.finish();
 }
 
-/** Messages lie in the memory of the request. Throws only on bytes that are no Protobuf. */
+/** The messages are views of `bytes`. Throws only if the bytes are not valid Protobuf. */
 function decodeRequest(bytes: Buffer): LinkRequest {
   try {
     return decodeFrame(new FieldReader(bytes), bytes.length);

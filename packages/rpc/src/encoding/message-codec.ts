@@ -4,6 +4,6 @@
  */
 export interface MessageCodec<M> {
   encode(message: M): Uint8Array;
-  /** Throws `SynodError` `invalid_argument` on bytes that are no message. */
+  /** Throws `SynodError` `invalid_argument` if the bytes are not a valid message. */
   decode(bytes: Uint8Array): M;
 }

@@ -1,10 +1,10 @@
 import { isText } from '@synod/kernel';
 import { reject } from './wire-checks.js';
 
-/** As ledger_service.proto says of every name; in UTF-16 code units. */
+/** The limit that ledger_service.proto sets for names, in UTF-16 code units. */
 const maxNameLength = 128;
 
-/** As register_service.proto says of every key; in UTF-16 code units. */
+/** The limit that register_service.proto sets for keys, in UTF-16 code units. */
 export const maxKeyLength = 512;
 
 /*

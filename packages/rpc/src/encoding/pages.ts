@@ -1,7 +1,7 @@
 /** Characters; as UTF-8 at most three times as many bytes. */
 const pageSize = 64 * 1024;
 
-/** Cuts a list into pages of about 64 KiB, each with one item at least. `size`: of one item, in characters. */
+/** Splits a list into pages of about 64 KiB, each with at least one item. `size` measures an item in characters. */
 export function inPages<T>(items: readonly T[], size: (item: T) => number): T[][] {
   const pages: T[][] = [];
   let first = 0;

@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/kernel';
 
-/** What bytes say as a generated message. Throws `SynodError` `invalid_argument`. */
+/** Decodes bytes as a generated message type. Throws `SynodError` `invalid_argument`. */
 export function parseMessage<Wire>(type: { decode(bytes: Uint8Array): Wire }, bytes: Uint8Array): Wire {
   try {
     return type.decode(bytes);

@@ -1,16 +1,16 @@
 import { PackedReader, PackedWriter } from './packed-bytes.js';
 import { reject } from './wire-checks.js';
 
-/** The byte before a field: its number in the message, and what follows. */
+/** Protobuf tags: the byte before a field, which holds its number and its wire type. */
 export const field = {
-  /** A number. */
+  /** Varint fields. */
   number1: 0x08,
   number2: 0x10,
   number3: 0x18,
   number4: 0x20,
   number5: 0x28,
   number6: 0x30,
-  /** A length, and so many bytes: text, bytes or a message. */
+  /** Length-delimited fields: text, bytes or a message. */
   sized1: 0x0a,
   sized2: 0x12,
   sized3: 0x1a,
@@ -20,34 +20,34 @@ export const field = {
 
 /** Writes Protobuf by hand, the same bytes as generated code. */
 export class FieldWriter extends PackedWriter {
-  /** 0 is not written. */
+  /** Omits the field if the value is 0. */
   numberField(tag: number, value: number): void {
     if (value === 0) return;
     this.byte(tag);
     this.number(value);
   }
 
-  /** No text is not written. */
+  /** Omits the field if the text is empty. */
   textField(tag: number, value: string): void {
     if (value === '') return;
     this.byte(tag);
     this.text(value);
   }
 
-  /** One of a list: written even if it is empty. */
+  /** Writes an element of a repeated field, even if it is empty. */
   listedText(tag: number, value: string): void {
     this.byte(tag);
     this.text(value);
   }
 
-  /** Written even if there are none. */
+  /** Writes the field even if it is empty. */
   bytesField(tag: number, value: Uint8Array): void {
     this.byte(tag);
     this.number(value.length);
     this.raw(value);
   }
 
-  /** Begins a message within. Returns what `close` needs to know. */
+  /** Begins a nested message. Pass the result to `close`. */
   openField(tag: number): number {
     this.byte(tag);
     return this.open();
@@ -55,8 +55,8 @@ export class FieldWriter extends PackedWriter {
 }
 
 /**
- * Reads Protobuf by hand where it is as nearly all writers write it: known fields, in order, each at most once. Throws
- * `SynodError` at all else, which may be right all the same: generated code knows.
+ * Reads Protobuf by hand in its usual form: known fields, in order, each at most once. Throws `SynodError` on any other
+ * form. That may still be valid, so the caller should fall back to generated code.
  */
 export class FieldReader extends PackedReader {
   constructor(bytes: Buffer) {
@@ -82,7 +82,7 @@ export class FieldReader extends PackedReader {
     return this.has(tag, end) ? this.text() : '';
   }
 
-  /** The length of a part that is the last of one that ends there. */
+  /** Reads the length of a nested part, and checks that the part ends at `end`. */
   last(end: number): void {
     if (this.end() !== end) reject('message', 'has unexpected trailing fields');
   }
@@ -91,7 +91,7 @@ export class FieldReader extends PackedReader {
     return this.raw(this.number());
   }
 
-  /** Bytes where they lie. */
+  /** Like `bytes`, but without a copy. */
   view(): Buffer {
     return this.part(this.number());
   }

@@ -2,13 +2,13 @@ import type { SessionRequest, SessionResponse } from '../session/session-wire.js
 import { field, FieldReader, type FieldWriter } from './protobuf-fields.js';
 
 /*
- * What the frames of all sessions have in common: a list (field 1) of items, each a number (1) and what is asked or
- * answered under it (2). Readers throw `SynodError` at what is unusual, as `FieldReader` does.
+ * The layout that all session frames share: a list (field 1) of items, each with a number (1) and a request or an
+ * answer (2). Like `FieldReader`, the decoders throw `SynodError` on any unusual form.
  */
 
 type Items<Request> = SessionRequest<Request>['items'];
 type Results<Answer> = SessionResponse<Answer>['results'];
-/** Reads what is asked or answered, all of it up to `end`. */
+/** Reads a request or an answer that extends to `end`. */
 type Decode<T> = (reader: FieldReader, end: number) => T;
 
 export function encodeItems<R>(writer: FieldWriter, items: Items<R>, encode: (request: R) => void): Buffer {

@@ -2,8 +2,8 @@ import { invariant, SynodError } from '@synod/kernel';
 import { asBuffer } from './as-buffer.js';
 
 /*
- * Protobuf decoding is lenient: a field that is missing reads as zero, an empty text or undefined. What came over
- * the wire passes through these checks before anybody believes it. `field` names the place for people.
+ * Protobuf decoding is lenient: a missing field reads as zero, an empty text or undefined. These checks validate
+ * received values before they are used. `field` names the value in the error message.
  */
 
 /** Throws `SynodError` `invalid_argument`. */
@@ -30,7 +30,7 @@ export function hex(bytes: Uint8Array, length: number, field: string): string {
   return asBuffer(bytes).toString('hex');
 }
 
-/** The other way: `text` is hexadecimal, `length` bytes. */
+/** The inverse of `hex`. `text` must encode exactly `length` bytes. */
 export function unhex(text: string, length: number): Buffer {
   const bytes = Buffer.from(text, 'hex');
   invariant(bytes.length === length && text.length === 2 * length, `'${text}' is hexadecimal for ${length} bytes`);

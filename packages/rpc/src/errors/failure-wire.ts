@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import type { Failure } from '../gen/synod/common/v1/failure.js';
 import { readCode } from './wire-errors.js';
 
-/** The error of one of several operations that travel together. */
+/** Encodes the error of one operation in a batch or session. */
 export function writeFailure({ code, message, definite }: SynodError): Failure {
   return { code, message, definite };
 }

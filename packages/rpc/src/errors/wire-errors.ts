@@ -39,7 +39,7 @@ const statusOf: Readonly<Record<ErrorCode, status>> = {
   internal: status.INTERNAL,
 };
 
-/** What a status means that gRPC itself made. `UNIMPLEMENTED`: whoever answers is no Synod server. */
+/** Error codes for statuses that gRPC itself produced. `UNIMPLEMENTED` means that the other end is no Synod server. */
 const codeOf: Readonly<Partial<Record<status, ErrorCode>>> = {
   [status.INVALID_ARGUMENT]: 'invalid_argument',
   [status.UNIMPLEMENTED]: 'refused',
@@ -51,7 +51,7 @@ const codeOf: Readonly<Partial<Record<status, ErrorCode>>> = {
   [status.CANCELLED]: 'cancelled',
 };
 
-/** Codes of another version read as `internal`. */
+/** Unknown codes, such as those of a newer version, read as `internal`. */
 export function readCode(code: string): ErrorCode {
   return isCode(code) ? code : 'internal';
 }
@@ -59,7 +59,7 @@ export function readCode(code: string): ErrorCode {
 /** An error as gRPC servers send it. */
 export type StatusWithMetadata = Pick<ServiceError, 'code' | 'details' | 'metadata'>;
 
-/** Throws on: a broken invariant stops the process, it is no answer. */
+/** Converts any error. Rethrows an `InvariantError`, which must stop the process instead of becoming a response. */
 export function asSynodError(error: unknown): SynodError {
   if (error instanceof InvariantError) throw error;
   if (error instanceof SynodError) return error;
@@ -67,7 +67,7 @@ export function asSynodError(error: unknown): SynodError {
   return new SynodError('internal', message, { definite: false, cause: error });
 }
 
-/** Of an answer that makes no sense: nobody knows what has happened. */
+/** The error for a malformed response. The outcome of the call is unknown. */
 export function senseless(error: unknown): SynodError {
   return new SynodError('internal', asSynodError(error).message, { definite: false, cause: error });
 }
@@ -77,7 +77,7 @@ export function toStatus(error: unknown): StatusWithMetadata {
   const metadata = new Metadata();
   metadata.set(codeKey, code);
   metadata.set(definiteKey, String(definite));
-  // What is unavailable gRPC's libraries repeat by themselves: not what may have happened, or it would happen twice.
+  // gRPC libraries retry `UNAVAILABLE` automatically, which could apply an operation with an unknown outcome twice.
   const mayRepeat = definite || statusOf[code] !== status.UNAVAILABLE;
   return { code: mayRepeat ? statusOf[code] : status.DEADLINE_EXCEEDED, details: message, metadata };
 }
@@ -89,9 +89,9 @@ export function codeIn(metadata: Metadata): ErrorCode | undefined {
 }
 
 export interface Failed {
-  /** The call changes nothing: whatever went wrong, nothing happened. */
+  /** The call changes nothing, so every error is definite. */
   readonly readOnly: boolean;
-  /** This side gave up. */
+  /** This side cancelled the call. */
   readonly cancelled: boolean;
 }
 
@@ -102,17 +102,17 @@ export function fromServiceError(error: ServiceError, { readOnly, cancelled }: F
     const definite = error.metadata.get(definiteKey)[0] === 'true';
     return new SynodError(code, error.details, { definite: definite || readOnly, cause: error });
   }
-  // A stream that is reset reads as cancelled, whoever reset it; one that just ends, for its server did, as an internal error.
+  // gRPC reports a stream that either side reset as cancelled, and one whose server died as an internal error.
   const wasReset = error.code === status.CANCELLED && !cancelled;
   const justEnded = error.code === status.INTERNAL && error.details.endsWith('(Call ended without gRPC status)');
   const meaning = wasReset || justEnded ? 'unavailable' : (codeOf[error.code] ?? 'internal');
-  // Whoever does not know the method has done nothing.
+  // A server that does not know the method has done nothing.
   const definite = readOnly || error.code === status.UNIMPLEMENTED;
   const lost = meaning === 'unavailable' ? 'the connection closed before the response arrived: ' : '';
   return new SynodError(meaning, `${lost}${notServed(error) ?? error.details}`, { definite, cause: error });
 }
 
-/** Whoever asks the registers of a ledger, or the ledger of registers, should hear more than the name of a method. */
+/** Explains the error when a client calls a service that this kind of server lacks, such as registers on a ledger. */
 function notServed({ code, details }: ServiceError): string | undefined {
   const [, service] = /method \/synod\.(ledger|register|token)\./.exec(details) ?? [];
   if (code !== status.UNIMPLEMENTED || service === undefined) return undefined;

@@ -9,7 +9,7 @@ import { GuardedCall } from './guarded-call.js';
 import type { GrpcService } from './grpc-service.js';
 import type { GrpcLimits } from './limits.js';
 
-/** How often it looks who reads nothing and who sends nothing more. */
+/** The interval between checks for calls that have stopped reading or sending. */
 const lookMs = 1_000;
 /** A large response gets more time, because nothing shows how much of it has been read. */
 const pressedBytesPerLook = 8 << 20;
@@ -19,18 +19,18 @@ const burstBytes = 128 << 10;
 type GuardLimits = Pick<GrpcLimits, 'maxCalls' | 'maxUnfinishedBytes' | 'messageMs' | 'pressedMessageMs'>;
 
 /**
- * Bounds what all calls of a server take below its services, which grpc-js does for one message alone: messages that
- * never become complete, and answers that are never taken.
+ * Bounds the memory that all calls of a server use below the services: incomplete messages and unread responses.
+ * grpc-js limits only the size of a single message.
  */
 export class CallGuard {
   readonly #limits: GuardLimits;
   readonly #backlog: Backlog | undefined;
   readonly #essential: readonly string[];
   readonly #calls = new PassingMap<ServerHttp2Stream, GuardedCall>();
-  /** Those with an unfinished message, in the order in which these began. */
+  /** The calls with an incomplete message, oldest message first. */
   readonly #unfinished = new Set<GuardedCall>();
   #unfinishedBytes = 0;
-  /** Of clients: without those of peers and operators. */
+  /** The number of open client calls. Those of peers and operators do not count. */
   #counted = 0;
   readonly #look: NodeJS.Timeout;
 
@@ -80,7 +80,10 @@ export class CallGuard {
     return new Set([...this.#calls.keys()].map((stream) => stream.session));
   }
 
-  /** Ends the connections of all open calls, and tells their clients so. grpc-js, told to shut down by force, does so only where Channelz counts them. */
+  /**
+   * Ends the connections of all open calls, and notifies their clients. The forced shutdown of grpc-js does so only if
+   * Channelz is enabled.
+   */
   disconnect(): void {
     for (const stream of this.#calls.keys())
       stream.session?.destroy(new Error('the server is stopping'), constants.NGHTTP2_CANCEL);
@@ -128,7 +131,9 @@ function tooMany(calls: number): SynodError {
   return new SynodError('resource_exhausted', `too many open calls (limit ${calls}); nothing was done`);
 }
 
-/** grpc-js offers no way to see what has arrived of a message, or to end a call whose answers nobody takes. */
+/**
+ * The HTTP/2 stream of a call. grpc-js has no API to see a partial message, or to end a call that is not being read.
+ */
 export function streamOf(call: ServerInterceptingCallInterface): ServerHttp2Stream {
   return http2StreamOf(call) as ServerHttp2Stream;
 }

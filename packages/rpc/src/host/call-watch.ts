@@ -9,25 +9,24 @@ import type { SynodError } from '@synod/kernel';
 import { toStatus } from '../errors/wire-errors.js';
 import { Unreadable } from './unreadable.js';
 
-/** Sees one call come and go. */
+/** Observes one call from its start to its end. */
 export interface CallWatch {
-  /** The caller's metadata are here. Returns why the call is refused. */
+  /** The caller's metadata has arrived. Return an error to refuse the call. */
   arrived?(metadata: Metadata): SynodError | undefined;
   /** A message is about to be sent. */
   sends?(): void;
-  /** The call ends with this status; undefined: it is cancelled, as grpc-js says after every end. */
+  /** The call ends with this status. Undefined means cancelled, which grpc-js also reports after every other end. */
   ends?(code: status | undefined): void;
 }
 
 type Method = Parameters<ServerInterceptor>[0];
 type Listener = Parameters<ServerInterceptingCallInterface['start']>[0];
 
-/** Looks at a call that begins; undefined: it needs to see no more of it. */
+/** Called when a call begins. Returns undefined if it does not need to observe the call. */
 export type CallWatcher = (method: Method, call: ServerInterceptingCallInterface) => CallWatch | undefined;
 
 /**
- * All that looks at a server's calls, in one interceptor: each of grpc-js's own is one more layer that every message of
- * every stream goes through.
+ * Combines all watchers into one interceptor, because each interceptor adds a layer that every message passes through.
  */
 export function watchCalls(watchers: readonly CallWatcher[]): ServerInterceptor {
   return (method, call) => {
@@ -36,7 +35,10 @@ export function watchCalls(watchers: readonly CallWatcher[]): ServerInterceptor 
   };
 }
 
-/** Passes everything on at once. Its parent would let whoever looks change it, or wait: with a closure for each. */
+/**
+ * Forwards everything directly. The base class allocates a closure per event, so that interceptors can alter or delay
+ * it.
+ */
 class WatchedCall extends ServerInterceptingCall {
   readonly #call: ServerInterceptingCallInterface;
   readonly #watches: readonly CallWatch[];

@@ -6,7 +6,7 @@ import type { CallWatch, CallWatcher } from './call-watch.js';
 import { streamOf } from './call-guard.js';
 import type { GrpcService } from './grpc-service.js';
 
-/** Tells `calls` of every call that ends, except those of `uncounted` methods. */
+/** Reports every call that ends to `calls`, except those of `uncounted` methods. */
 export function countCalls(calls: CallObserver, uncounted: ReadonlySet<string>): CallWatcher {
   return ({ path, responseStream }) => {
     const name = path.slice(1);
@@ -15,7 +15,7 @@ export function countCalls(calls: CallObserver, uncounted: ReadonlySet<string>):
     let open = true;
     return {
       ends(code) {
-        // To be cancelled is how a stream of pages without an end ends.
+        // Cancellation is the normal end of an endless response stream.
         const ok = code === undefined ? responseStream : code === status.OK;
         if (open) calls.called(name, thisMoment() - start, ok);
         open = false;
@@ -24,14 +24,14 @@ export function countCalls(calls: CallObserver, uncounted: ReadonlySet<string>):
   };
 }
 
-/** Widens what may be under way on the connections of those who call these services. */
+/** Enlarges the flow-control window of connections that call these services. */
 export function widenWindows(services: readonly GrpcService[]): CallWatcher {
   const windows = new Map(services.map(({ name, windowBytes }) => [name, windowBytes]));
   return ({ path }, call) => {
     const bytes = windows.get(path.slice(1, path.lastIndexOf('/')));
     const { session } = streamOf(call);
     if (bytes !== undefined && session) {
-      session.settings({ initialWindowSize: bytes }); // of each call, those that are open included
+      session.settings({ initialWindowSize: bytes }); // applies to each call, including open ones
       session.setLocalWindowSize(bytes);
     }
     return undefined;
@@ -44,7 +44,7 @@ export const refusePlainText: CallWatcher = (_, call) =>
     ? undefined
     : { arrived: () => new SynodError('unavailable', 'the server is starting, and requires TLS') };
 
-/** Refuses calls whose clients mean another one than `name`. Who names none is trusted. */
+/** Refuses calls whose metadata names something other than `name`. Calls that name nothing are accepted. */
 function refuseOthers(key: string, name: string, refusal: (other: string) => SynodError): CallWatch {
   return {
     arrived(metadata) {
@@ -54,7 +54,7 @@ function refuseOthers(key: string, name: string, refusal: (other: string) => Syn
   };
 }
 
-/** Refuses calls of clients that mean another cluster. */
+/** Refuses calls that are meant for another cluster. */
 export function refuseOtherClusters(cluster: string): CallWatcher {
   const watch = refuseOthers(clusterKey, cluster, (other) => {
     return new SynodError('refused', `this server belongs to cluster '${cluster}', not to '${other}'`);
@@ -63,8 +63,8 @@ export function refuseOtherClusters(cluster: string): CallWatcher {
 }
 
 /**
- * Refuses calls that are meant for another server: it was at this address before. Who comes to the wrong one must be able to ask
- * whose it is.
+ * Refuses calls that are meant for another server, which used to be at this address. `Describe` is exempt, so that a
+ * client can find out which server it has reached.
  */
 export function refuseForOthers(server: NodeId): CallWatcher {
   const watch = refuseOthers(serverKey, server, (other) => {

@@ -15,8 +15,8 @@ const unknown: Caller = { name: undefined, address: 'an unknown address' };
 const callers = new WeakMap<Http2Session, Caller>();
 
 /**
- * Who makes a call, given as a handler or an interceptor sees it. All calls of a connection get the same object. Ask
- * when the call begins: one that has ended has lost its connection, and with it its name.
+ * Returns the caller of a call, which may come from a handler or an interceptor. All calls of a connection get the same
+ * object. Use it when the call begins: a call that has ended has lost its connection, and with it the caller's name.
  */
 export function callerOf(call: object): Caller {
   const session = http2StreamOf(call)?.session;

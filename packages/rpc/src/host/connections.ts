@@ -4,21 +4,22 @@ import type { Server } from '@grpc/grpc-js';
 import { listenersOf } from './grpc-internals.js';
 
 /**
- * The connections of a listening server. grpc-js offers no way to bound them, nor to end one whose other side does not
- * answer any more, nor to reach what listens.
+ * Tracks the connections of a listening server. grpc-js has no API to limit them, to close an unresponsive one, or to
+ * reach its listeners.
  */
 export class Connections {
   readonly #open = new Set<Socket>();
-  /** In the order in which they came. */
+  /** Oldest first. */
   readonly #sessions = new Set<Http2Session>();
 
   /**
-   * `most`: above it one without a call is closed, so that nobody who keeps idle ones keeps peers out, whose links are calls:
-   * the oldest that never had one, or else the oldest; the new one if all have calls. `busy`: those with calls.
+   * Above `most` connections an idle one is closed, so that idle clients cannot keep peers out (a peer's link is a
+   * call). It picks the oldest that never had a call, or else the oldest idle one; that is the new one if all others
+   * are busy. `busy` returns the connections that have calls.
    */
   constructor(server: Server, most: number, busy: () => ReadonlySet<Http2Session | undefined>) {
     for (const listening of listenersOf(server)) {
-      listening.maxConnections = Math.ceil(1.5 * most); // of many at once some are closed a moment later
+      listening.maxConnections = Math.ceil(1.5 * most); // headroom for bursts, because closing takes a moment
       listening.on('session', (session: Http2Session) => {
         this.#sessions.add(session);
         session.once('close', () => this.#sessions.delete(session));
@@ -42,10 +43,10 @@ export class Connections {
     }
     if (!oldest) return;
     this.#sessions.delete(oldest);
-    oldest.close(); // whoever begins a call at this very moment is told that it was not taken
+    oldest.close(); // a graceful close: a call that starts right now is refused, not lost
   }
 
-  /** Whoever is there has gone. */
+  /** Closes all sockets without waiting for the other end. */
   destroy(): void {
     for (const socket of this.#open) socket.destroy();
   }

@@ -32,19 +32,19 @@ export interface GrpcHostOptions {
   readonly server?: NodeId;
   readonly calls?: CallObserver;
   readonly limits?: Partial<GrpcLimits>;
-  /** What the services' operations hold: while it is full, clients that read nothing are cut sooner. */
+  /** The memory that the services' operations hold. While it is full, clients that do not read are cut off sooner. */
   readonly backlog?: Backlog;
   /** Without it, connections are in plain text. */
   readonly tls?: ServerTls;
   /** Receives the connections that fail because of TLS, or the lack of it. */
   readonly refusals?: RefusalLog;
-  /** Who may call what, and where denials and admin calls are logged. Default: everybody may, and nothing is logged. */
+  /** The access rules, and the log for denials and admin calls. By default every call is allowed and none is logged. */
   readonly access?: AccessControl;
   /** Also serves clients that send a URL as `:authority`, as those of etcd 3.4 do. */
   readonly acceptsUrlAuthority?: boolean;
 }
 
-/** So long clients have to hear that their connections end. */
+/** How long clients get to acknowledge that their connections are closing. */
 const goodbyeMs = 200;
 /** nghttp2's error for a connection that does not begin as HTTP/2. */
 const badClientMagic = -903;
@@ -87,8 +87,8 @@ export class GrpcHost {
   }
 
   /**
-   * Rejects with `SynodError` `config`, naming the address, when it cannot be had; also if grpc-js is incompatible, or
-   * if a handshake with the certificates fails.
+   * Rejects with `SynodError` `config` if the address cannot be bound, if grpc-js is incompatible, or if a handshake
+   * with the certificates fails.
    */
   static async listen(options: GrpcHostOptions): Promise<GrpcHost> {
     await checkGrpcInternals();
@@ -154,9 +154,9 @@ export class GrpcHost {
       const timers = [
         setTimeout(() => this.#guard.disconnect(), graceMs),
         setTimeout(() => {
-          // Who is frozen, or has vanished, never agrees that a connection ends.
+          // A client that is frozen or has vanished never acknowledges the close.
           this.#connections?.destroy();
-          // grpc-js waits for ever for one that was given up before, and was not closed yet.
+          // grpc-js would wait for ever for a connection that was abandoned earlier but has not closed yet.
           setImmediate(resolve);
         }, graceMs + goodbyeMs),
       ];
@@ -171,7 +171,7 @@ export class GrpcHost {
 
 type Handler = (call: ServerDuplexStream<unknown, unknown>, callback?: unknown) => void;
 
-/** Its implementation, with the authoriser's preludes, and the fast path for calls that stream both ways. */
+/** A service's handlers, wrapped with the authoriser's preludes and, for bidirectional streams, the fast path. */
 function handlersOf(
   { definition, implementation, countsPausedCalls }: GrpcService,
   limits: GrpcLimits,
@@ -216,8 +216,8 @@ function bind(server: Server, address: string): Promise<number> {
 }
 
 /**
- * How many connections a server may have: half of the files that its process may open, for its store opens files too, and a store
- * that can not ends its server. Only Linux tells; elsewhere there is no bound.
+ * The default connection limit: half of the process's limit of open files. The store needs files too, and the server
+ * stops if it cannot open one. The limit can be read only on Linux; elsewhere connections are unlimited.
  */
 function connectionsAtMost(): number {
   try {

@@ -8,12 +8,9 @@ export interface GrpcService {
   readonly implementation: UntypedServiceImplementation;
   /** Methods whose requests the service counts itself, because one long stream carries many. */
   readonly countsItself?: readonly string[];
-  /** Peers and operators: a flood of clients' calls does not keep its calls out. */
+  /** Set for services of peers and operators, whose calls are accepted even during a flood of client calls. */
   readonly essential?: boolean;
-  /**
-   * How much a client of it may send that has not arrived, bytes: with HTTP/2's own 64 KiB a far one sends no more than that in a
-   * round trip.
-   */
+  /** The flow-control window for its clients, in bytes. HTTP/2's default allows only 64 KiB per round trip. */
   readonly windowBytes?: number;
   /** What arrives on a stream that the service has paused counts as partly received messages. */
   readonly countsPausedCalls?: boolean;

@@ -8,10 +8,10 @@ const tinyBytes = 2 << 10;
 /** A paused call holds up to HTTP/2's window, the messages of its last piece, and those in Node's queue. */
 const paused = { windowBytes: 64 << 10, messageBytes: 512, queuedMessages: 16 };
 
-/** One open call, as far as it takes memory below the service. */
+/** Tracks the memory that one open call uses below its service. */
 export class GuardedCall implements CallWatch {
   readonly stream: ServerHttp2Stream;
-  /** Answers that were given to the stream; each only when the one before was taken. */
+  /** Responses written to the stream. Each is written only after the previous one was flushed. */
   #sent = 0;
   readonly #message = new UnfinishedMessage();
   readonly #arrived: (call: GuardedCall, before: number) => void;
@@ -24,10 +24,10 @@ export class GuardedCall implements CallWatch {
   #isCut = false;
   #seen = { sent: 0, unread: 0, began: 0 };
   #since = performance.now();
-  /** Messages that began, roughly: whether one that is unfinished is still the same. */
+  /** Roughly counts the messages that have begun, to detect whether the incomplete message is still the same one. */
   #began = 0;
 
-  /** `arrived`: something has, and what it is unfinished may differ from what it was before, bytes. */
+  /** `arrived` is called when `unfinished` may have changed, with its previous value. */
   constructor(stream: ServerHttp2Stream, arrived: (call: GuardedCall, before: number) => void, isUnary = false) {
     this.stream = stream;
     this.#arrived = arrived;
@@ -57,22 +57,22 @@ export class GuardedCall implements CallWatch {
     if (this.unfinished !== before) this.#arrived(this, before);
   }
 
-  /** What has arrived of a message that is not complete, and of messages that the service has not taken, bytes. */
+  /** Bytes of the incomplete message, and of messages that the service has not read. */
   get unfinished(): number {
     const recent = this.#recent.current + this.#recent.previous;
     if (this.#waitsFor === 'service') return this.#message.bytes + recent + this.decodedBytes + paused.windowBytes;
     return Math.max(this.#message.bytes, this.#waitsFor === 'end' && recent > tinyBytes ? recent : 0);
   }
 
-  /** What of its answers waits to be taken, bytes. */
+  /** Bytes of responses that the client has not read. */
   get unread(): number {
     return this.stream.writableLength;
   }
 
-  /** For how long now the same message has been on its way, in either direction. To be asked regularly. */
+  /** How long the call has been stuck on one message, in either direction. Must be called regularly. */
   standsStillMs(now: number): number {
     const seen = { sent: this.#sent, unread: this.unread, began: this.#began };
-    // What is paused waits for this server, not for its client.
+    // A paused stream is waiting for this server, not for its client.
     const waits = seen.unread > 0 || (this.unfinished > 0 && !this.stream.isPaused());
     const moved = seen.sent !== this.#seen.sent || seen.unread < this.#seen.unread || seen.began !== this.#seen.began;
     if (!waits || moved) this.#since = now;
@@ -81,17 +81,18 @@ export class GuardedCall implements CallWatch {
   }
 
   /**
-   * The call is over. Node holds the streams of a connection in a `Map`, whose former tables lead to each of them until the
-   * whole heap is marked (as `PassingMap` tells): without its listeners a stream leads to nothing else of its call.
+   * Removes the stream's listeners when the call is over. Node keeps a connection's streams in a `Map`, whose old
+   * tables keep them alive until a full garbage collection (see `ChurnMap`). Without listeners, a stream does not keep
+   * the rest of its call alive.
    */
   release(): void {
-    // Not the stream's own method, and first whoever is told of each that goes: both would cost another look at it.
+    // Skips the stream's own override, and removes `removeListener` handlers first: both would add work per stream.
     EventEmitter.prototype.removeAllListeners.call(this.stream, 'removeListener');
     EventEmitter.prototype.removeAllListeners.call(this.stream);
     this.stream.on('error', ignore);
   }
 
-  /** Resets the stream: what was under way on it is freed at once. */
+  /** Resets the stream, which frees its buffered data at once. */
   cut(): void {
     this.#isCut = true;
     this.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
@@ -108,5 +109,5 @@ export class GuardedCall implements CallWatch {
   }
 }
 
-/** An error that comes late finds nobody else, and would end the process. */
+/** Without a listener, a late error would crash the process. */
 function ignore(): void {}

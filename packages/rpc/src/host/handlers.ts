@@ -6,8 +6,8 @@ import type { Backlog } from '../session/backlog.js';
 import type { OpenCall } from '../session/open-call.js';
 
 /**
- * A method with one request and one answer. What it throws becomes the call's status. `mutes`: whether the answer to
- * this request, whatever it is, is never given; looked at when it is there.
+ * Builds the handler of a unary method. What `handle` throws becomes the call's status. `mutes` is checked when the
+ * response or error is ready: if it returns true, nothing is sent.
  */
 export function unary<Request, Response>(
   handle: (request: Request, call: OpenCall) => Promise<Response>,
@@ -25,14 +25,17 @@ export function unary<Request, Response>(
 }
 
 export interface PagedOptions<Page> {
-  /** Whether this page, or if undefined the end, is not given, nor anything after it: what is left would be taken for the whole. */
+  /**
+   * Whether to withhold this page, or the end of the stream if `page` is undefined. Everything after it is withheld
+   * too, because the client would mistake a partial result for a complete one.
+   */
   readonly mutes: (page: Page | undefined) => boolean;
   readonly backlog: Backlog;
-  /** What one page holds of it until it is taken, bytes, at most. */
+  /** The most bytes of the backlog that one page holds until it is read. */
   readonly pageBytes: number;
 }
 
-/** A method that answers one request with pages, each produced when the one before it was taken. */
+/** Builds the handler of a method that streams pages. Each page is produced after the previous one was flushed. */
 export function paged<Request, Page>(
   handle: (request: Request, call: OpenCall) => AsyncIterable<Page>,
   { mutes, backlog, pageBytes }: PagedOptions<Page>,
@@ -52,7 +55,7 @@ export function fail(call: EventEmitter, error: unknown): void {
   call.emit('error', toStatus(error));
 }
 
-/** What whoever watches hears last: a stream that just ends would look complete. */
+/** The error that ends a watch at shutdown. A stream that ended normally would look complete. */
 export function stopping(): SynodError {
   return new SynodError('unavailable', 'the server is stopping');
 }
@@ -68,7 +71,7 @@ async function sendAll<Request, Page>(
   if (!mutes(undefined)) call.end();
 }
 
-/** Whether the page was taken; `false`: the client is gone. grpc-js never calls back for a cancelled call. */
+/** Writes a page. Resolves with false if the client is gone, because grpc-js never calls back for a cancelled call. */
 function taken<Request, Page>(call: ServerWritableStream<Request, Page>, page: Page): Promise<boolean> {
   return new Promise((resolve) => {
     if (call.cancelled) return resolve(false);

@@ -17,7 +17,7 @@ type Watch = Parameters<handleServerStreamingCall<HealthCheckRequest, HealthChec
  */
 export class Health {
   readonly #serving = new Map<string, boolean>();
-  /** Those who watch a service, by its name. */
+  /** The open watches, by service name. */
   readonly #watchers = new Map<string, Set<Watch>>();
 
   /** The empty name is the server as a whole. */
@@ -39,7 +39,7 @@ export class Health {
     else callback({ code: status.NOT_FOUND, details: `there is no service ${JSON.stringify(request.service)}` });
   };
 
-  /** Also of a service that there is not: it may come. */
+  /** An unknown service can be watched too, because it may be added later. */
   readonly #watch: handleServerStreamingCall<HealthCheckRequest, HealthCheckResponse> = (call) => {
     const { service } = call.request;
     const watchers = this.#watchers.get(service) ?? new Set();

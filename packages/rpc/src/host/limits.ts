@@ -6,8 +6,8 @@ import type { ServerOptions } from '@grpc/grpc-js';
  */
 export interface GrpcLimits {
   /**
-   * Those above it are closed at once; Infinity: no bound. By default half of the files that the process may open, where
-   * the system tells.
+   * Connections above this number are closed at once; Infinity means no limit. The default is half of the process's
+   * limit of open files, if the system reports it.
    */
   readonly maxConnections?: number;
   /** Longest message a server takes, bytes. By default the longest value of a register, with its key, fits well. */
@@ -18,15 +18,15 @@ export interface GrpcLimits {
   readonly maxSessionMemoryMiB: number;
   /** A connection without a call is closed after this time. */
   readonly maxIdleMs: number;
-  /** A connection that says nothing is asked for a sign of life after this time. */
+  /** An inactive connection is pinged after this time. */
   readonly keepaliveMs: number;
-  /** It has this long to give one. */
+  /** How long to wait for the reply to a ping. */
   readonly keepaliveTimeoutMs: number;
-  /** Calls open at once on the whole server, but for those of peers and operators. */
+  /** Calls open at once on the whole server, not counting those of peers and operators. */
   readonly maxCalls: number;
-  /** What has arrived of messages that are not complete, bytes, about: above it the oldest of them is cut. */
+  /** Approximate bytes of incomplete messages on all calls. Above this, the call with the oldest one is reset. */
   readonly maxUnfinishedBytes: number;
-  /** A message that takes longer to arrive, or an answer that takes longer to be taken, is cut. */
+  /** A call is reset if a message takes longer than this to arrive, or a response to be read. */
   readonly messageMs: number;
   /** The same while the memory for answers is used up. */
   readonly pressedMessageMs: number;
@@ -53,6 +53,6 @@ export function channelOptions(limits: GrpcLimits): ServerOptions {
     'grpc.max_connection_idle_ms': limits.maxIdleMs,
     'grpc.keepalive_time_ms': limits.keepaliveMs,
     'grpc.keepalive_timeout_ms': limits.keepaliveTimeoutMs,
-    'grpc.enable_channelz': 0, // nobody can ask for what it counts, and each call pays for it
+    'grpc.enable_channelz': 0, // no service exposes its counters, and they slow down every call
   };
 }

@@ -12,8 +12,8 @@ import { fail } from './handlers.js';
 type Answered = ServerDuplexStream<Buffer, Buffer>;
 
 /**
- * Lets tools such as grpcurl and buf ask the server which services it has. Who is never asked does not load what answers:
- * it would take longer than all the rest of a server's start.
+ * Lets tools such as grpcurl and buf list the server's services. The library is loaded on first use, because loading it
+ * takes longer than all the rest of a server's start.
  */
 export function addReflection(server: Server, services: readonly string[]): void {
   let loading: Promise<ReadonlyMap<string, Reflection>> | undefined;
@@ -31,13 +31,13 @@ function asItIs(bytes: Buffer): Buffer {
   return bytes;
 }
 
-/** How the library would serve one method. */
+/** One method of the reflection library, with its handler. */
 interface Reflection {
   readonly method: MethodDefinition<object, object>;
   readonly handle: (call: EventEmitter) => void;
 }
 
-/** By path. */
+/** Returns the library's methods by path. */
 async function loadReflection(services: readonly string[]): Promise<ReadonlyMap<string, Reflection>> {
   const { ReflectionService } = await import('@grpc/reflection');
   // Made by buf: descriptors made from proto files at run time name their types relatively, which strict clients

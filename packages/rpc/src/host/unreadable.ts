@@ -1,7 +1,7 @@
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 
-/** In place of a request that can not be read. */
+/** Stands in for a request that cannot be decoded. */
 export class Unreadable {
   readonly error: SynodError;
 
@@ -11,7 +11,10 @@ export class Unreadable {
   }
 }
 
-/** The same service, whose requests never throw: grpc-js would say that the server is broken (`INTERNAL`), and no more. */
+/**
+ * Wraps a service's decoders to return `Unreadable` instead of throwing, which grpc-js would report as a bare
+ * `INTERNAL`.
+ */
 export function readable<D extends ServiceDefinition>(definition: D): D {
   const methods = Object.entries(definition).map(([name, method]) => {
     const requestDeserialize = (bytes: Buffer): unknown => {

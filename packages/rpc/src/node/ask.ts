@@ -4,7 +4,7 @@ type Answer = { readonly type: string };
 type Failure = { readonly type: 'error'; readonly error: SynodError };
 type Found<Result extends Answer, Type extends Result['type']> = Extract<Result, { readonly type: Type }>;
 
-/** Whatever takes the commands of a machine. */
+/** Anything that accepts a machine's commands. */
 interface Asked<Command, Result> {
   invoke(command: Command, done: (result: Result) => void): void;
 }

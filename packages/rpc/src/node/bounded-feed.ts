@@ -1,18 +1,20 @@
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { fail, stopping } from '../host/handlers.js';
 
-/** Items that wait for one slow reader, at most. */
+/** The most items that are queued for one slow reader. */
 const maxWaiting = 1_000;
 
 type FeedCall<Response> = ServerWritableStream<unknown, Response>;
 
-/** Sends what happens to every reader, each at its own pace; one that is too slow loses the oldest. */
+/** Sends items to every reader at its own pace. A reader that is too slow loses the oldest items. */
 export class BoundedFeed<Item, Response> {
   readonly #watch: (listener: (item: Item) => void) => () => void;
   readonly #write: (items: readonly Item[], missed: number) => Response;
   readonly #open = new Set<FeedCall<Response>>();
 
-  /** `watch`: what happens, until the returned function is called. `write`: what a reader gets at once. */
+  /**
+   * `watch` subscribes to the items and returns a function that unsubscribes. `write` turns a batch into a response.
+   */
   constructor(
     watch: (listener: (item: Item) => void) => () => void,
     write: (items: readonly Item[], missed: number) => Response,
@@ -21,7 +23,7 @@ export class BoundedFeed<Item, Response> {
     this.#write = write;
   }
 
-  /** `first`: what happened before, for this reader. */
+  /** Adds a reader, which receives the items in `first` before any new ones. */
   add(call: FeedCall<Response>, first: readonly Item[] = []): void {
     const reader = new FeedReader(call, this.#write);
     for (const item of first) reader.offer(item);
@@ -38,7 +40,7 @@ export class BoundedFeed<Item, Response> {
   }
 }
 
-/** One reader. What one turn of the event loop brings goes out in one message, once the one before it was taken. */
+/** One reader. Items are batched per turn of the event loop, and a batch is sent after the previous one was flushed. */
 class FeedReader<Item, Response> {
   readonly #call: FeedCall<Response>;
   readonly #response: (items: readonly Item[], missed: number) => Response;

@@ -3,14 +3,14 @@ import type { PeerState } from '../peer/link-event.js';
 
 /** What the node service needs from a server, whatever it serves. */
 export interface NodeBackend {
-  /** Who this is, and who the others are. */
+  /** This server's identity and the members of its cluster. */
   readonly description: NodeDescription;
   /** Without it, `Status` is refused. */
   status?(): Promise<NodeStatus>;
   performance(options: PerformanceOptions): PerformanceReport;
-  /** Tells of every event until the returned function is called. Listeners do not throw. */
+  /** Calls `listener` with every event until the returned function is called. Listeners must not throw. */
   onEvent(listener: (event: ServerEvent) => void): () => void;
-  /** Tells of every message to and from peers until the returned function is called. Listeners do not throw. */
+  /** Calls `listener` with every peer message until the returned function is called. Listeners must not throw. */
   onMessage(listener: (message: TracedMessage) => void): () => void;
   /** The last events that are still kept, oldest first, at most `count`. */
   events(count: number): readonly ServerEvent[];
@@ -28,7 +28,7 @@ export interface NodeDescription {
   readonly disk: string;
   /** Started as a replacement, it waits to be accepted. */
   readonly waits: boolean;
-  /** Which replacement of the server gave it its place, as its peers count them; 0 for its first disk. */
+  /** Identifies the replacement that admitted this disk, and rises with each one; 0 for the server's first disk. */
   readonly since: number;
 }
 
@@ -36,7 +36,7 @@ export interface NodeDescription {
 export interface NodeStatus {
   /** Why it is not ready; undefined if it is. */
   readonly problem?: string | undefined;
-  /** It takes part, and a majority responds to it. */
+  /** It has joined the protocol, and a majority responds to it. */
   readonly hasMajority: boolean;
   /** The last block that is committed here. */
   readonly height?: number | undefined;

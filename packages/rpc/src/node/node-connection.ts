@@ -18,9 +18,9 @@ export interface WatchedMessage {
   readonly missed: number;
 }
 
-/** What one server tells, whatever it serves. Every method rejects with `SynodError`. */
+/** The calls that every kind of server offers. Every method rejects with `SynodError`. */
 export class NodeConnection extends ServiceConnection {
-  /** Who this is, and who the others are. */
+  /** Returns the server's identity and the members of its cluster. */
   describe(options?: CallOptions): Promise<NodeDescription> {
     return this.connection.unary(methods.describe, {}, { ...options, readOnly: true });
   }

@@ -3,7 +3,7 @@ import { required } from '../encoding/wire-checks.js';
 import * as wire from '../gen/synod/node/v1/node_service.js';
 
 /*
- * What every server measures and tells. Types that look the same on both sides only need a check that they are there.
+ * Converts the statistics and events of a server. Types that are the same on the wire only need a presence check.
  * Readers throw `SynodError` `invalid_argument`.
  */
 

@@ -4,12 +4,12 @@ import type { ReportChange, ReportSource } from './report-source.js';
 
 type StatusCall<Response> = ServerWritableStream<unknown, Response>;
 
-/** Changes of mere figures are gathered this long. */
+/** Changes of kind `figures` are batched for this long. */
 const quietMs = 100;
 
 /**
- * Keeps all watchers of the status current. One report is asked for at a time, for all of them; nobody watching, none
- * is asked for.
+ * Keeps all watchers of the status up to date. They share one request for a report at a time, and no report is
+ * requested while there are no watchers.
  */
 export class StatusFeed<Report, Response> {
   readonly #source: ReportSource<Report>;
@@ -77,7 +77,7 @@ export class StatusFeed<Report, Response> {
   }
 }
 
-/** One reader. While a report is on its way to it, only the latest waits. */
+/** One reader. While a report is in flight to it, only the latest newer one is kept. */
 class StatusWatcher<Response> {
   readonly #call: StatusCall<Response>;
   #writing = false;

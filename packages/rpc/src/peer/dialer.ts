@@ -18,11 +18,11 @@ import type { LinkLimits } from './link-limits.js';
 
 const healthCheck = '/grpc.health.v1.Health/Check';
 
-/** What a dialer tells its owner. */
+/** The callbacks from a dialer to its owner. */
 export interface DialerEvents {
-  /** The stream was welcomed by this incarnation of the peer, or has ended. */
+  /** The peer has welcomed the stream, or a welcomed stream has ended. */
   changed(): void;
-  /** The peer will not have this node, and says why; by its code too, if programs are to know. */
+  /** The peer has refused this node. `code` is set if the program must react to the refusal. */
   refused(reason: string, code: ErrorCode | undefined): void;
   /** An attempt ended without a welcome or a refusal. `isTls`: the other end did not prove that it is the peer. */
   unreachable(reason: string, isTls?: boolean): void;
@@ -39,19 +39,19 @@ interface Attempt {
   /** Looks up the peer's name again, until the welcome. */
   readonly resolving: NodeJS.Timeout;
   readonly since: number;
-  /** Of the peer, once it said welcome, and since when. */
+  /** The peer's welcome and the time when it arrived; undefined until then. */
   welcome: (Welcome & { readonly at: number }) | undefined;
-  /** This node's history has changed since the hello, and the peer has yet to hear of it. */
+  /** This node's history has changed since the hello, and has not been sent again yet. */
   isOutdated?: boolean;
   /** Bytes handed to the stream and not yet to the network. */
   queued: number;
-  /** The highest number that the peer was told on this stream. */
+  /** The highest write number that was sent on this stream. */
   told: number;
 }
 
 /**
- * Keeps a stream to one peer for sending on it. Every attempt has a connection of its own: gRPC's channels wait by
- * their own clock before they connect again, and can not be told that the peer is back.
+ * Maintains the outgoing stream to one peer. Every attempt uses a new connection, because a gRPC channel reconnects on
+ * its own backoff timer, which cannot be cut short when the peer is known to be back.
  */
 export class Dialer {
   #address: string;
@@ -70,7 +70,7 @@ export class Dialer {
   readonly tried: Promise<void>;
   #tried!: () => void;
 
-  /** `hello`: asked for each stream, once links are wanted. */
+  /** `hello` is called for each new stream. */
   constructor(address: string, hello: () => Hello, limits: LinkLimits, events: DialerEvents) {
     this.#address = address;
     this.#hello = hello;
@@ -94,27 +94,28 @@ export class Dialer {
     return this.#failure;
   }
 
-  /** From now on, keeps a stream. */
+  /** Starts dialling, and redials whenever the stream ends. */
   open(): void {
     this.#wanted = true;
     this.#failures = this.#timeouts = 0;
     this.dialNow();
   }
 
-  /** From now on, keeps none. */
+  /** Ends the stream and stops dialling. */
   close(): void {
     this.#wanted = false;
     clearTimeout(this.#redial);
     if (this.#attempt !== undefined) this.#abandon(this.#attempt);
   }
 
-  /** The peer is there: no need to wait. */
+  /** Dials without the backoff, because the peer is known to be up. */
   dialNow(): void {
     if (!this.#wanted) return;
     if (this.#attempt === undefined) return this.#dial();
     const attempt = this.#attempt;
     if (attempt.welcome !== undefined) return;
-    // An attempt that hangs belongs to the time before; a fresh one may still fail for what was true then.
+    // The pending attempt began before the peer was up, so it may hang or fail. Replace it if it is old, or else retry
+    // after it.
     const leftMs = attempt.since + this.#limits.handshakeMs - performance.now();
     if (leftMs < 0) return this.dialAnew();
     this.#again = true;
@@ -122,7 +123,7 @@ export class Dialer {
     attempt.patience = this.#cancelAfter(leftMs, attempt.stream);
   }
 
-  /** The peer is somewhere else from now on. */
+  /** Dials the peer at a new address. */
   moveTo(address: string): void {
     if (address === this.#address) return;
     this.#address = address;
@@ -135,7 +136,7 @@ export class Dialer {
     this.#address = address;
   }
 
-  /** The stream leads to a process that is no more. */
+  /** Drops the stream, because the process at its other end is gone, and dials again. */
   dialAnew(): void {
     if (this.#attempt !== undefined) this.#abandon(this.#attempt);
     if (this.#wanted && this.#attempt === undefined) this.#dial();
@@ -160,7 +161,7 @@ export class Dialer {
     });
   }
 
-  /** Sends the messages, in order, with the number, and returns true; or drops them, while too much waits already. */
+  /** Sends the messages in order, with the write number. Returns false, and drops them, if the queue is full. */
   send(messages: readonly Uint8Array[], number: number): boolean {
     const attempt = this.#attempt;
     if (attempt?.welcome === undefined) return true;
@@ -170,7 +171,7 @@ export class Dialer {
     return true;
   }
 
-  /** Sends the number, unless the peer was told one as high on this stream. */
+  /** Sends the write number, unless one as high was already sent on this stream. */
   announce(number: number): void {
     const attempt = this.#attempt;
     if (attempt?.welcome === undefined || attempt.told >= number) return;
@@ -178,7 +179,7 @@ export class Dialer {
     attempt.told = number;
   }
 
-  /** Sends a heartbeat, unless too much waits already. */
+  /** Sends a heartbeat, unless the queue is full. */
   beat(value: Heartbeat): void {
     const attempt = this.#attempt;
     if (attempt?.welcome === undefined || attempt.queued > this.#limits.queueBytes) return;
@@ -220,7 +221,7 @@ export class Dialer {
     this.#attempt = attempt;
     stream.on('data', (response: LinkResponse) => this.#welcomed(attempt, response));
     stream.on('status', (outcome: StatusObject) => this.#ended(attempt, outcome));
-    stream.on('error', () => {}); // the status says it all
+    stream.on('error', () => {}); // the status event reports every failure
     stream.write({ content: { $case: 'hello', value: hello } });
   }
 
@@ -266,7 +267,7 @@ export class Dialer {
     this.#tried();
     if (!this.#wanted || this.#attempt !== undefined) return;
     if (this.#again) return this.#dial();
-    // A link that breaks as soon as it stands is no success.
+    // The backoff is reset only if the link stayed up for a while.
     if (welcome !== undefined && performance.now() - welcome.at > this.#limits.redialMaxMs) this.#failures = 0;
     const { redialMinMs, redialMaxMs } = this.#limits;
     const longest = Math.min(redialMaxMs, redialMinMs * 2 ** this.#failures++);
@@ -298,10 +299,10 @@ function channelOptions({ keepaliveMs, keepaliveTimeoutMs }: LinkLimits): Channe
     'grpc.keepalive_time_ms': keepaliveMs,
     'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
     'grpc.use_local_subchannel_pool': 1, // a connection shared with the last attempt would share its backoff
-    'grpc.enable_retries': 0, // a message that was lost is the protocol's to repeat
-    'grpc.per_rpc_retry_buffer_size': 0, // or a write counts as done when it is only buffered
+    'grpc.enable_retries': 0, // the protocol resends lost messages itself
+    'grpc.per_rpc_retry_buffer_size': 0, // otherwise a write counts as done when it is only buffered
     'grpc.enable_http_proxy': 0,
-    'grpc.enable_channelz': 0, // nobody can ask for what it counts
+    'grpc.enable_channelz': 0, // no service exposes its counters
     'grpc.service_config_disable_resolution': 1,
     'grpc.dns_min_time_between_resolutions_ms': resolveEveryMs,
   };

@@ -11,13 +11,13 @@ const emptyFrame = 10;
 /** A request for the stream. */
 export interface Packed {
   readonly request: LinkRequest;
-  /** About what it takes on the wire. */
+  /** Its approximate size on the wire. */
   readonly bytes: number;
 }
 
 /**
- * Packs the messages of one turn, in order: as many as fit into each frame, and a message that alone is too long
- * in fragments. `number`: what the sender's disk holds. gRPC bounds the length of what a server receives, not what a protocol wants to say.
+ * Packs the messages of one turn into frames, in order. A message that is too long for a frame is split into fragments,
+ * because gRPC limits the size of what a server receives. `number` is the sender's last durable write number.
  */
 export function pack(messages: readonly Uint8Array[], frameBytes: number, number: number): Packed[] {
   const packed: Packed[] = [];
@@ -41,7 +41,7 @@ export function pack(messages: readonly Uint8Array[], frameBytes: number, number
   return packed;
 }
 
-/** A number by itself. */
+/** A frame that carries only a write number. */
 export function packNumber(number: number): Packed {
   return { request: frameOf([], number), bytes: emptyFrame };
 }
@@ -62,7 +62,7 @@ function fragments(message: Buffer, frameBytes: number, number: number): Packed[
   return pieces;
 }
 
-/** Puts fragments together again. The order of the stream makes numbers unnecessary. */
+/** Joins fragments into a message. They need no sequence numbers, because the stream is ordered. */
 export class Reassembly {
   readonly #limit: number;
   #pieces: Buffer[] = [];
@@ -78,7 +78,7 @@ export class Reassembly {
     return this.#pieces.length > 0;
   }
 
-  /** Returns the message with its last piece. Throws `SynodError` `resource_exhausted` above the limit. */
+  /** Adds a fragment, and returns the message after its last one. Throws `resource_exhausted` above the limit. */
   take({ data, last }: Fragment): Uint8Array | undefined {
     if (data.length === 0) throw new SynodError('invalid_argument', 'a fragment is empty');
     this.#length += data.length;

@@ -3,7 +3,7 @@ import { Generation, splitGeneration } from './generation.js';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import { agreedVersion, linkVersions, showVersions, versionsIn, type VersionRange } from './link-versions.js';
 
-/** Who a node is, to its peers. */
+/** The identity that a node presents to its peers. */
 export interface LinkIdentity {
   readonly self: NodeId;
   /** The cluster; nodes of different clusters refuse one another. */
@@ -18,7 +18,7 @@ export interface LinkIdentity {
   readonly versions?: VersionRange;
 }
 
-/** The disk that a node runs on, to its protocol: of several with one name, the one that was named last is the node. */
+/** The disk that a node runs on. If several disks claim one name, the one admitted last is the node. */
 export interface DiskIdentity {
   /** 16 hexadecimal digits; empty where disks have none. */
   readonly identity: string;
@@ -52,7 +52,7 @@ export function helloTo(
   };
 }
 
-/** What the peer says of its disk. */
+/** The disk state in a peer's hello. */
 export function diskStateIn({ disk, incarnation, recovered, earlier, identity, admittedBy }: Hello): DiskState {
   const standing = { disk, incarnation, recovered, earlier };
   return admittedBy.length > 0 ? { ...standing, admission: { identity, by: admittedBy } } : standing;

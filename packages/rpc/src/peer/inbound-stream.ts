@@ -6,22 +6,22 @@ import type { Heartbeat, Hello, History, LinkRequest, LinkResponse } from '../ge
 import { Reassembly } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
 
-/** Who takes what a peer sends. */
+/** Receives what a peer sends on its stream. */
 export interface Receiver {
-  /** How many writes the peer's disk holds; comes before the messages that it goes with. */
+  /** The peer's last durable write number. It is reported before the messages that came with it. */
   heard(number: number): void;
   /** One message, in order. A `SynodError` thrown here ends the stream. */
   message(bytes: Uint8Array): void;
   heartbeat?(heartbeat: Heartbeat): void;
   history?(history: History): void;
-  /** Called once, at the end. `error`: the peer sent what can not be read. */
+  /** Called once, at the end. `error` is set if the peer sent something that cannot be decoded. */
   ended(error: SynodError | undefined): void;
 }
 
-/** Judges a Hello: welcomes the stream and says who receives, or ends it, or calls `greetAgain` later. */
+/** Handles a Hello: welcomes the stream and returns its receiver, or ends it, or calls `greetAgain` later. */
 export type Greet = (stream: InboundStream, hello: Hello) => Receiver | undefined;
 
-/** A stream that a peer opened: it greets, then sends. */
+/** A stream that a peer opened. It begins with a Hello, followed by messages. */
 export class InboundStream {
   readonly #call: ServerDuplexStream<LinkRequest, LinkResponse>;
   readonly #greet: Greet;
@@ -49,18 +49,18 @@ export class InboundStream {
     this.#call.write({ content: { $case: 'welcome', value: { incarnation, followsHistory } } });
   }
 
-  /** What the peer sends waits, and what it has no room for is not sent. */
+  /** Pauses or resumes reading. While it is paused, flow control holds the peer back. */
   hold(held: boolean): void {
     if (held) this.#call.pause();
     else this.#call.resume();
   }
 
-  /** Ends the stream; the peer is told why. Nothing is delivered any more. */
+  /** Ends the stream and sends the reason to the peer. No more messages are delivered. */
   end(code: status, details: string, error?: SynodError): void {
     this.#end({ code, details, metadata: new Metadata() }, error);
   }
 
-  /** Ends the stream; the peer is told why, and programs by the code of the error. */
+  /** Ends the stream and sends the error, with its code, to the peer. */
   refuse(reason: SynodError): void {
     this.#end(toStatus(reason));
   }
@@ -121,7 +121,7 @@ export function decodeFrom<M>(from: NodeId, bytes: Uint8Array, codec: MessageCod
   }
 }
 
-/** gRPC throws on half a surrogate pair, and headers have a limit; a codec's words may hold anything. */
+/** Makes any text safe for a header: gRPC throws on half a surrogate pair, and headers have a size limit. */
 function asHeader(details: string): string {
   return Buffer.from(details.slice(0, 200)).toString();
 }

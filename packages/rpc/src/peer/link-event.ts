@@ -8,15 +8,17 @@ export interface LinkEvent {
     | 'link-down'
     /** The peer cannot be reached. Reported once per outage. */
     | 'link-unreachable'
-    /** The two nodes do not belong together. Told once per reason. */
+    /** The two nodes do not belong together. Reported once per reason. */
     | 'link-refused'
     /** The peer belongs to another founding of the cluster. Reported once while that lasts. */
     | 'link-other-history'
     /** A second process under the name of a running peer was refused. */
     | 'link-duplicate'
-    /** The peer sent what can not be read; its stream is closed. */
+    /** The peer sent something that cannot be decoded, and its stream is closed. */
     | 'link-failed'
-    /** The first message that a peer's full queue, or its own length, keeps from being sent. */
+    /**
+     * A message was dropped because it is too long or the peer's queue is full. Only the first in a row is reported.
+     */
     | 'message-dropped';
   readonly peer: NodeId;
   /** One line, for people. */

@@ -58,7 +58,7 @@ export class LinkHealth {
     return { founding: gate?.claim.founding.join(' ') || undefined, others };
   }
 
-  /** Lets the peers know whether this node takes part in its protocol. Until then they do not count it. */
+  /** Lets the peers know whether this node is ready. Until it is, they do not count it towards a majority. */
   setServing(serving: boolean): void {
     this.#serving = serving;
     for (const link of this.#of.links.values()) this.beat(link);

@@ -2,9 +2,9 @@
 export interface LinkLimits {
   /** Longest frame, bytes. With a few bytes around it, it must stay below what the peers' servers receive. */
   readonly frameBytes: number;
-  /** Longest message, bytes; longer ones are neither sent nor put together. */
+  /** Longest message, in bytes. Longer ones are neither sent nor reassembled. */
   readonly messageBytes: number;
-  /** So much of a peer's messages may be on its way, bytes: the bandwidth of the way to it, times its round trip. */
+  /** Bytes that a peer may have in flight. It should be the bandwidth times the round-trip time. */
   readonly windowBytes: number;
   /** While more than this waits for one peer, bytes, further messages to it are dropped. */
   readonly queueBytes: number;
@@ -13,7 +13,7 @@ export interface LinkLimits {
   /** Wait before the first redial; doubles with every failure up to `redialMaxMs`. */
   readonly redialMinMs: number;
   readonly redialMaxMs: number;
-  /** A silent peer is asked for a sign of life after `keepaliveMs` and given up `keepaliveTimeoutMs` later. */
+  /** A silent peer is pinged after `keepaliveMs`, and disconnected `keepaliveTimeoutMs` later. */
   readonly keepaliveMs: number;
   readonly keepaliveTimeoutMs: number;
   /** How many unlisted peers may be linked at once. Default 32. */

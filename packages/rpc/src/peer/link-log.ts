@@ -2,7 +2,7 @@ import type { NodeId } from '@synod/kernel';
 import type { LinkEvent } from './link-event.js';
 import { closedForNow } from './peer-link.js';
 
-/** Tells what happens to the links of a node. What goes on and on is told once. */
+/** Reports the events of a node's links. A condition that persists is reported once. */
 export class LinkLog {
   readonly #report: (event: LinkEvent) => void;
   readonly #refusals = new Map<NodeId, string>();
@@ -69,7 +69,7 @@ export class LinkLog {
     this.#report({ level: 'error', kind: 'link-failed', peer, message: error.message });
   }
 
-  /** Messages to a peer were sent: when some are dropped again it is told again. */
+  /** Notes a successful send, so that the next dropped message is reported again. */
   sent(peer: NodeId): void {
     this.#dropping.delete(peer);
   }

@@ -1,17 +1,19 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 
-/** Who a node is since it was replaced. */
+/** The address and disk of a node that was replaced. */
 export interface LinkMember {
   /** `host:port` */
   readonly address: string;
   /** The identity of its disk. */
   readonly disk: string;
-  /** Rises with every replacement of the node, as `DiskIdentity.since`: of two members the later one counts. */
+  /** Rises with every replacement of the node, like `DiskIdentity.since`. The member with the higher value wins. */
   readonly since: number;
 }
 
-/** Which nodes were replaced, and by whom: several disks may greet under one name, and one of them is the node. */
+/**
+ * The nodes that were replaced, with their current disks. Several disks may claim one name, but only one is the node.
+ */
 export class LinkMembers {
   readonly #members = new Map<NodeId, LinkMember>();
 
@@ -23,17 +25,17 @@ export class LinkMembers {
     this.#members.delete(node);
   }
 
-  /** Where a node is since it was replaced; undefined if it was not. */
+  /** The address of a node's replacement; undefined if the node was not replaced. */
   addressOf(node: NodeId): string | undefined {
     return this.#members.get(node)?.address;
   }
 
-  /** Whether a greeting tells of a replacement that is not known here yet. */
+  /** Whether a hello comes from a replacement that this node does not know of yet. */
   isBehind({ from, since }: Hello): boolean {
     return since > (this.#members.get(from)?.since ?? 0);
   }
 
-  /** Why the disk that greets is not the node: not yet (`unavailable`), or not any more (`replaced`). Undefined if it is. */
+  /** Returns an error if the hello's disk is not a member yet (`unavailable`) or no longer is one (`replaced`). */
   validate({ from, identity, waits, since }: Hello): SynodError | undefined {
     const member = this.#members.get(from);
     if (member?.disk === identity) return undefined;
@@ -42,7 +44,7 @@ export class LinkMembers {
   }
 }
 
-/** What a disk is told whose name another one has. */
+/** The error for a disk that was replaced by another. */
 export function supersededBy(node: NodeId, { disk, address }: LinkMember): SynodError {
   const message = `${node} was replaced by disk ${disk} at ${address}: its former disk is no longer a member`;
   return new SynodError('replaced', message);

@@ -39,7 +39,7 @@ export class Outbox<M> {
       if (!link?.sends || this.dropTo.has(to)) continue;
       const message = this.#audible(whole);
       if (message === undefined) continue;
-      // A message to several peers stands there once for each, one after the other.
+      // A broadcast appears once per peer, consecutively, so it is encoded only once.
       if (message !== encoded) bytes = this.#encode(to, message);
       encoded = message;
       if (!bytes) continue;
@@ -61,7 +61,7 @@ export class Outbox<M> {
     for (const [peer, link] of this.#links) if (!this.dropTo.has(peer)) link.announce(number);
   }
 
-  /** Undefined if the codec throws: a message may be lost, but no other with it. */
+  /** Returns undefined if the codec throws, so that only this message is lost. */
   #encode(to: NodeId, message: M): Uint8Array | undefined {
     try {
       return this.#codec.encode(message);

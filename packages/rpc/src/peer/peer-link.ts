@@ -7,7 +7,7 @@ import type { LinkMember } from './link-members.js';
 import { heartbeatVersion } from './link-versions.js';
 import { Liveness } from './liveness.js';
 
-/** What a peer hears while its link is closed on purpose. */
+/** The reason that a peer receives while its link is closed on purpose. */
 export const closedForNow = 'the link is closed for now';
 
 /** The stream that a peer opened, with what its hello said. */
@@ -47,7 +47,7 @@ export class PeerLink {
     return this.#dialer.address;
   }
 
-  /** Both directions stand. */
+  /** Both streams are open. */
   get up(): boolean {
     return this.#up;
   }
@@ -72,7 +72,7 @@ export class PeerLink {
     return this.#kept;
   }
 
-  /** Messages to the peer have somewhere to go. */
+  /** The peer has welcomed this node's stream, so messages can be sent. */
   get sends(): boolean {
     return this.#dialer.incarnation !== undefined;
   }
@@ -104,7 +104,7 @@ export class PeerLink {
     this.judge();
   }
 
-  /** The peer's new stream takes the place of an older one: who dials again has lost it. */
+  /** Accepts the peer's new stream in place of any older one, which the peer must have lost if it dials again. */
   accept(stream: InboundStream, { incarnation, identity: disk, since }: Hello, version: number): void {
     const older = this.#inbound;
     this.#inbound = { stream, incarnation, disk, since, version };
@@ -125,7 +125,7 @@ export class PeerLink {
     return linked === undefined || linked === incarnation ? undefined : this.#dialer.isAlive();
   }
 
-  /** The peer runs on another disk, at another address: whoever is linked on another disk is told so. */
+  /** Follows the peer to a new disk and address. A stream from any other disk is refused with `reason`. */
   moveTo(address: string, disk: string, reason: SynodError): void {
     const inbound = this.#inbound;
     if (inbound && inbound.disk !== disk) {
@@ -136,7 +136,7 @@ export class PeerLink {
     this.judge();
   }
 
-  /** The peer says that this is where it is. */
+  /** Dials the peer at the address from its hello. */
   dialAt(address: string): void {
     this.#dialer.moveTo(address);
   }
@@ -224,7 +224,7 @@ export class PeerLink {
     this.#dialer.announce(number);
   }
 
-  /** Both streams stand, and lead to the same incarnation of the peer. Called when either has changed. */
+  /** Updates `up` after either stream has changed. Both must be open and lead to the same incarnation of the peer. */
   judge(): void {
     const up = this.#inbound !== undefined && this.#inbound.incarnation === this.#dialer.incarnation;
     if (up === this.#up) return;

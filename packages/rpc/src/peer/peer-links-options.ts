@@ -6,7 +6,7 @@ import type { LinkLimits } from './link-limits.js';
 import type { PeerTlsOptions } from './peer-tls.js';
 
 export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
-  /** Where the other nodes listen, `host:port`. This node itself may stand among them. */
+  /** Where the other nodes listen, `host:port`. It may include this node. */
   readonly peers: ReadonlyMap<NodeId, string>;
   /**
    * Lets the peers change: see `setPeers`. A node that is not listed may then link as a guest, and a peer that cannot be reached is
@@ -17,14 +17,17 @@ export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
   readonly codec: MessageCodec<M>;
   readonly limits?: Partial<LinkLimits>;
   /**
-   * Asked for every message that is to be sent: what is sent of it. The rest vanishes without a word; undefined: all of
-   * it. Default: all is sent.
+   * Filters each outgoing message: returns the part to send, or undefined to drop it silently. By default everything is
+   * sent.
    */
   readonly audible?: (message: M) => M | undefined;
   /** While this returns true, no heartbeats are sent. */
   readonly isSilent?: () => boolean;
-  /** Told what happens to the links. */
+  /** Receives the events of the links. */
   readonly report?: (event: LinkEvent) => void;
-  /** Told, perhaps more than once, when another disk has taken this node's place for good, or another process holds it. */
+  /**
+   * Called, possibly more than once, when this node was replaced by another disk, or another process runs under its
+   * name.
+   */
   readonly replaced?: (reason: string) => void;
 }

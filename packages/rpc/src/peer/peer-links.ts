@@ -43,10 +43,11 @@ export type { PeerLinksOptions };
 
 /**
  * Carries messages between the nodes of a cluster: one long-lived gRPC stream per direction and pair, one frame per
- * peer and turn. Order is kept per pair while a link stands; when it breaks, what was under way is lost.
+ * peer and turn. Messages between two nodes stay in order while their link is up; when it breaks, those in flight are
+ * lost.
  *
- * Its `service` belongs on the node's gRPC server. That server must receive messages of `frameBytes` and a bit
- * (1 MiB is plenty), allow one stream per connection, and set no `max_connection_age`: it would cut the links.
+ * Add its `service` to the node's gRPC server. That server must receive messages slightly above `frameBytes` (1 MiB is
+ * plenty), allow one stream per connection, and set no `max_connection_age`, which would cut the links.
  */
 export class PeerLinks<M> implements Transport<M> {
   /** What the node's server must serve, so that its peers can dial it. */
@@ -135,8 +136,8 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   /**
-   * Keeps links to exactly these peers; this node itself may stand among them. The others' streams are closed, and
-   * refused until they are allowed again. Throws `SynodError` `unknown_server`, having changed nothing.
+   * Keeps links to exactly these peers; the list may include this node. The others' streams are closed, and refused
+   * until they are allowed again. Throws `SynodError` `unknown_server`, having changed nothing.
    */
   setLinks(allowed: readonly NodeId[] | 'all'): void {
     const names = allowed === 'all' ? [] : allowed;
@@ -170,12 +171,12 @@ export class PeerLinks<M> implements Transport<M> {
     this.#keepLinks();
   }
 
-  /** What this node says of its disk from now on. */
+  /** Sets the disk identity for later hellos. */
   setDisk(disk: DiskIdentity): void {
     this.#disk = disk;
   }
 
-  /** A peer was replaced: it is dialled at its new address, and its name is closed to every disk before. */
+  /** Records that a peer was replaced. It is dialled at its new address, and its former disks are refused. */
   setMember(peer: NodeId, member: LinkMember): void {
     this.#members.set(peer, member);
     if (this.#dynamic) this.#links.get(peer)?.follow(member);
@@ -193,8 +194,8 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   /**
-   * Lets messages vanish silently, one way or both, while the links stand. Replaces the faults set before.
-   * Throws `SynodError` `unknown_server`, having changed nothing.
+   * Drops messages silently, in one direction or both, while the links stay up. Replaces the faults set before. Throws
+   * `SynodError` `unknown_server`, having changed nothing.
    */
   setFaults({ dropTo, dropFrom }: LinkFaults): void {
     this.#checkNames([...dropTo, ...dropFrom]);
@@ -327,7 +328,7 @@ export class PeerLinks<M> implements Transport<M> {
     if (lacks !== undefined) return void stream.refuse(new SynodError('disk_cut', lacks));
     this.#histories.accept(hello);
     stream.welcome(events.standing.incarnation, events.history && true);
-    // Only over a link does a node that is new here hear where its peers are: it must be able to answer one that moved.
+    // A new node learns its peers' addresses only over a link, so it must be able to dial back a peer that has moved.
     if (isSuccessor && (hasAddress || !this.#dynamic)) link.dialAt(hello.address);
     if (hasAddress) link.claim(hello.address);
     link.accept(stream, hello, agreedVersion(hello, this.#own.versions)!);

@@ -8,22 +8,21 @@ import type { OpenCall } from './open-call.js';
 import type { SessionAdmission } from './session-wire.js';
 
 export interface AdmissionOptions {
-  /** Operations under way above which new ones are refused with `resource_exhausted`. */
+  /** The most operations in flight. Further ones are refused with `resource_exhausted`. */
   readonly limit: number;
-  /** What the server keeps to itself. Default: nothing. */
+  /** Decides which answers the server withholds. Default: none. */
   readonly silence?: Muting;
-  /** What all operations of the server hold together. Default: one of this door's own. */
+  /** The memory budget that all operations of the server share. Default: a new one for this controller. */
   readonly backlog?: Backlog;
 }
 
 /**
- * Through here every operation of every client enters, by whichever method: it is authorised, checked, and admitted as long as less
- * than a bounded number are under way, and they hold a bounded number of bytes, so that a flood of clients costs bounded
- * memory.
+ * The entry point for every client operation, whichever method carries it. It authorises and validates the operation,
+ * and limits the number and the bytes of those in flight, so that a flood of clients uses bounded memory.
  */
 export abstract class AdmissionController<Request, Result, Answer> implements SessionAdmission<Request, Answer> {
   readonly backlog: Backlog;
-  /** What callers are told is missing if they ask nothing. */
+  /** The field that the error names when a request is missing. */
   protected readonly asked: string = 'request';
   readonly #limit: number;
   readonly #silence: Muting;
@@ -36,8 +35,8 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
   }
 
   /**
-   * `done` is called once, at once if the operation does not even enter; with undefined if the server is silent about
-   * it. Returns how to stop it, if it can be stopped.
+   * Runs an operation. `done` is called once: synchronously if the operation is refused, and with undefined if a
+   * silence withholds the result. Returns a function that stops the operation, if it can be stopped.
    */
   decide(
     request: Request | undefined,
@@ -59,8 +58,8 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
   }
 
   /**
-   * One operation as a unary call, when there is room for it. Rejects with `SynodError`; never settles if the server
-   * is silent about it.
+   * Runs an operation for a unary call, once there is room for it. Rejects with `SynodError`. Never settles if a
+   * silence withholds the result.
    */
   answer(request: Request, call: OpenCall): Promise<Result> {
     const weight = this.weigh(request);
@@ -99,12 +98,12 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
     done(this.#isMuted(request) ? undefined : this.write(tooMuchUnread()), false);
   }
 
-  /** What an operation holds from its beginning to its answer, bytes: what it asks, and about what it will answer. */
+  /** Bytes that an operation holds while it is in flight: its request, plus an estimate of its answer. */
   weigh(request: Request | undefined): number {
     return this.askedBytes(request);
   }
 
-  /** `ended` is called once, and must have it leave. */
+  /** `ended` is called once, and must call `#leave`. */
   #admit(
     request: Request | undefined,
     rights: Rights,
@@ -122,25 +121,25 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
     }
   }
 
-  /** Returns what may be told of it. */
+  /** Ends an operation. Returns its result, or undefined if a silence withholds it. */
   #leave(request: Request | undefined, result: Result | SynodError): Result | SynodError | undefined {
     this.#inFlight--;
     return this.#isMuted(request) ? undefined : result;
   }
 
-  /** Refusals too: whatever a server says about a register, it is not silent about it. */
+  /** Applies to refusals too, because a server that is silent about a register must send nothing about it. */
   #isMuted(request: Request | undefined): boolean {
     return !this.#silence.isEmpty && this.#silence.mutes(request ? this.topicOf(request) : wholeServer);
   }
 
   abstract sizeOf(answer: Answer): number;
 
-  /** What an operation holds while it waits for its beginning, bytes. 0 where their number is bound enough. */
+  /** Bytes that an operation holds while it waits to start. May be 0 if the limit on their number is enough. */
   abstract askedBytes(request: Request | undefined): number;
 
   /**
-   * `done` is called once, never synchronously. Returns how to stop it, if it can be stopped. Throws `SynodError`, having
-   * done nothing, for what makes no sense.
+   * Starts an operation. `done` is called once, never synchronously. Returns a function that stops it, if it can be
+   * stopped. Throws `SynodError`, without any effect, if the request is invalid.
    */
   protected abstract begin(request: Request, done: (result: Result | SynodError) => void): (() => void) | undefined;
   /** Demands every right that the operation needs. */

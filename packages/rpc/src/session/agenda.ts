@@ -2,14 +2,14 @@ import type { SessionAdmission, SessionRequest } from './session-wire.js';
 
 export type Item<Request> = SessionRequest<Request>['items'][number];
 
-/** About what an operation takes that has arrived, beside its bytes. */
+/** The approximate memory of a queued operation, in addition to its payload. */
 const itemBytes = 256;
 
-/** What of one session has arrived and is not begun, in order. */
+/** The queue of a session's operations that have arrived but not started. */
 export class Agenda<Request> {
   readonly #admission: Pick<SessionAdmission<Request, unknown>, 'askedBytes' | 'backlog'>;
   #items: Item<Request>[] = [];
-  /** How many of them are removed. */
+  /** The index of the first item that is still queued. */
   #removed = 0;
 
   constructor(admission: Pick<SessionAdmission<Request, unknown>, 'askedBytes' | 'backlog'>) {
@@ -41,7 +41,7 @@ export class Agenda<Request> {
     this.#removed = 0;
   }
 
-  /** Nobody waits for these any more. Takes out of `numbers` those that were here. */
+  /** Removes withdrawn operations, and deletes from `numbers` those that were queued here. */
   remove(numbers: Set<number>): void {
     if (this.isEmpty) return;
     this.#items = this.#items.slice(this.#removed).filter((item) => {

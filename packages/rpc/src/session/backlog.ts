@@ -1,36 +1,38 @@
 import { SynodError } from '@synod/kernel';
 
-/** What a stream may hold though the backlog is full: who asks for little is served while others are made to wait. */
+/**
+ * A stream that holds at most this many bytes may exceed the limits, so that small requests are served while large ones
+ * wait.
+ */
 const light = 64 * 1024;
-/** But not for ever: so long after one of them found no room all are let in alike, until it has begun or is gone. */
+/** Once a large request has waited this long, small ones lose their advantage until it has started or is gone. */
 const timeoutMs = 100;
-/** Who waits looks again whenever there may be room. One that has not for so long is gone. */
+/** A waiting request retries whenever there may be room. One that has not retried for this long is considered gone. */
 const goneMs = 1_000;
 
 export interface BacklogLimits {
   /**
-   * Of operations under way: what they ask, and about what they will answer. Large ones then run a few at a time, or
-   * their values would keep everybody else's messages waiting between the servers.
+   * Bytes of operations in flight: their requests, plus estimates of their answers. This lets only a few large ones run
+   * at a time, because their values would delay all other messages between the servers.
    */
   readonly underWayBytes: number;
-  /** Of answers that are not read yet. */
+  /** Bytes of answers that clients have not read yet. */
   readonly unreadBytes: number;
-  /** Of operations that have arrived and wait for their beginning. */
+  /** Bytes of operations that have arrived and wait to start. */
   readonly waitingBytes: number;
 }
 
 const MiB = 1024 * 1024;
 const defaultLimits: BacklogLimits = { underWayBytes: 2 * MiB, unreadBytes: 32 * MiB, waitingBytes: 32 * MiB };
 
-/** Takes up what it left waiting. */
+/** Something that waits for room in the backlog. */
 export interface Waiting {
   proceed(): void;
 }
 
 /**
- * What the operations of all of a server's clients take of its memory, bytes, about. While it is full sessions begin
- * nothing more and are not read, and unary calls wait or are refused; but who holds little is let in up to twice
- * the limits.
+ * Tracks the approximate memory of all client operations on a server. While it is full, sessions start no operations
+ * and are not read, and unary calls wait or are refused. Streams that hold little are admitted up to twice the limits.
  */
 export class Backlog {
   readonly limits: BacklogLimits;
@@ -39,7 +41,7 @@ export class Backlog {
   #deferred = 0;
   readonly #waiting = new Set<Waiting>();
   #waking = false;
-  /** Somebody who asks for much found no room: first, and last. */
+  /** When a large request was first and last refused for lack of room. */
   #refused: { readonly since: number; readonly last: number } | undefined;
 
   constructor(limits: Partial<BacklogLimits> = {}) {
@@ -54,12 +56,12 @@ export class Backlog {
     return this.#unread;
   }
 
-  /** Nothing that is large is let in before answers are read. */
+  /** Whether unread answers have reached their limit. Nothing large is admitted until some are read. */
   get isUnread(): boolean {
     return this.#unread >= this.limits.unreadBytes;
   }
 
-  /** Whether a stream that would then hold so much may begin an operation. */
+  /** Whether a stream may start an operation that would make it hold `bytes` in total. */
   admits(bytes: number): boolean {
     const { underWayBytes } = this.limits;
     const times = this.#isTurnOfOthers ? 1 : timesFor(bytes);
@@ -68,7 +70,7 @@ export class Backlog {
     return isAdmitted;
   }
 
-  /** Whether a stream that would then hold so much may be told what is there already, whatever is under way. */
+  /** Whether a stream may be sent existing data that would make it hold `bytes`. Operations in flight do not count. */
   takes(bytes: number): boolean {
     return this.#unread < timesFor(bytes) * this.limits.unreadBytes;
   }
@@ -77,22 +79,22 @@ export class Backlog {
     this.#underWay += bytes;
   }
 
-  /** An operation of so many bytes has ended with so many to be read. */
+  /** Records that an operation which held `bytes` has ended, with an answer of `unread` bytes. */
   answered(bytes: number, unread: number): void {
     this.#underWay -= bytes;
     this.#unread += unread;
     this.#wakeSoon();
   }
 
-  /** Answers were read, or never will be. */
+  /** Releases the bytes of answers that were read or discarded. */
   read(bytes: number): void {
     this.#unread -= bytes;
     this.#wakeSoon();
   }
 
   /**
-   * Takes bytes for an answer whose size is known before it is made. Returns how to give them back, once. Throws
-   * `SynodError` `resource_exhausted` if there is no room.
+   * Reserves bytes for an answer whose size is known in advance. Returns a function that releases them, to be called
+   * once. Throws `SynodError` `resource_exhausted` if there is no room.
    */
   lend(bytes: number): () => void {
     if (!this.admits(bytes)) throw tooMuchUnread();
@@ -100,12 +102,12 @@ export class Backlog {
     return () => this.read(bytes);
   }
 
-  /** Whether there is room for so many more bytes that wait for their beginning. */
+  /** Whether an operation of this size can be queued. */
   hasRoomFor(bytes: number): boolean {
     return this.#deferred + bytes <= this.limits.waitingBytes;
   }
 
-  /** Takes bytes of operations that wait; negative: gives them back. */
+  /** Reserves bytes for queued operations. A negative number releases them. */
   defer(bytes: number): void {
     this.#deferred += bytes;
   }
@@ -138,7 +140,7 @@ export class Backlog {
     setImmediate(() => this.#wake());
   }
 
-  /** In turn: who can not do all it has waits again, behind the others. */
+  /** Wakes the waiters in order. One that cannot finish waits again, behind the others. */
   #wake(): void {
     this.#waking = false;
     for (const waiting of [...this.#waiting]) {
@@ -152,7 +154,7 @@ function timesFor(bytes: number): number {
   return bytes <= light ? 2 : 1;
 }
 
-/** What callers are told for whom there is no room. */
+/** The error for a caller that is refused for lack of room. */
 export function tooMuchUnread(): SynodError {
   return new SynodError('resource_exhausted', 'too many unread responses: read them first; nothing was done');
 }

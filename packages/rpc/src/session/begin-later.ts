@@ -3,18 +3,17 @@ import { tooMuchUnread, type Backlog, type Waiting } from './backlog.js';
 import type { OpenCall } from './open-call.js';
 
 export interface LaterOperation {
-  /** What it holds from its beginning to its answer, bytes. */
+  /** Bytes that it holds while it is in flight. */
   readonly weight: number;
-  /** What it holds until then, bytes. */
+  /** Bytes that it holds while it waits to start. */
   readonly asked: number;
-  /** Ends when nobody waits for it any more. */
+  /** Cancelling this call abandons the operation. */
   readonly call: OpenCall;
 }
 
 /**
- * Waits until an operation has begun for which there was no room: those under way end soon. Resolves with a `SynodError`
- * if it never begins: `resource_exhausted` if what is in the way are answers that others do not read, or if there is no
- * room even to wait.
+ * Waits until the backlog has room for an operation, and reserves it. Resolves with a `SynodError` if the operation
+ * cannot start: `resource_exhausted` if unread answers fill the backlog, or if there is no room even to wait.
  */
 export function beginLater(backlog: Backlog, { weight, asked, call }: LaterOperation): Promise<SynodError | undefined> {
   return new Promise((resolve) => {

@@ -2,15 +2,15 @@ import { SynodError } from '@synod/kernel';
 import { tooMuchUnread, type Backlog } from './backlog.js';
 import type { OpenCall } from './open-call.js';
 
-/** An answer, and how to say that it is taken, once. */
+/** An answer, and a function to call once when it has been read. */
 export interface HeldAnswer<T> {
   readonly answer: T;
   readonly release: () => void;
 }
 
 /**
- * Makes answers that are as large as what the server holds, one after the other: how large is known only once one is there, and
- * many at the same time would fill the memory before any of them counted.
+ * Builds answers that may be as large as the server's whole state, one at a time. Their size is known only afterwards,
+ * so concurrent ones could exhaust the memory before any of them was counted.
  */
 export class LargeAnswers {
   readonly #backlog: Backlog;
@@ -21,8 +21,8 @@ export class LargeAnswers {
   }
 
   /**
-   * `bytesOf`: what the answer takes until it is read, about; however much, it counts as half of what may be unread, or nobody
-   * else would be served meanwhile. Rejects with `SynodError` `resource_exhausted` while too much is not read.
+   * `bytesOf` estimates the memory of the answer. It counts as at most half of the limit for unread answers, so that
+   * other clients are still served. Rejects with `SynodError` `resource_exhausted` while that limit is reached.
    */
   make<T>(
     call: Pick<OpenCall, 'cancelled'>,
@@ -41,5 +41,5 @@ export class LargeAnswers {
   }
 }
 
-/** The next one waits for the end of this one, and must not keep it. */
+/** Discards the result, so that the promise that the next answer waits for does not keep it in memory. */
 function ignore(): void {}

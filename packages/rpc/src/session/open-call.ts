@@ -1,6 +1,6 @@
 /**
- * A call as far as it can end: with its answer read, or with its caller gone. However it ends, grpc-js says that it was
- * cancelled. (Not an `AbortSignal`: making one for every call, and an error to abort it with, took a fifth of its time.)
+ * The part of a call that signals its end. grpc-js emits `cancelled` both when the answer was read and when the caller
+ * is gone. (An `AbortSignal` per call, with the error to abort it, took a fifth of the call's time.)
  */
 export interface OpenCall {
   readonly cancelled: boolean;

@@ -6,20 +6,20 @@ import { fail } from '../host/handlers.js';
 import { Agenda, type Item } from './agenda.js';
 import type { SessionAdmission, SessionRequest, SessionResponse } from './session-wire.js';
 
-/** `withdrawn` is missing where the service does not listen to it. */
+/** `withdrawn` is absent for services that do not support it. */
 type Asked<Request> = Pick<SessionRequest<Request>, 'items'> & Partial<SessionRequest<Request>>;
 
 export type SessionCall<Request, Answer> = ServerDuplexStream<Asked<Request>, SessionResponse<Answer>>;
 
-/** Operations of one frame, at most: each takes many times its bytes once it is decoded. */
+/** The most operations in one frame. Once decoded, each takes many times its size on the wire. */
 const maxItems = 10_000;
 
-/** What one session holds, bytes, before it starts no more. One operation may take it beyond. */
+/** A session that holds this many bytes starts no more operations. The last one may take it above the limit. */
 const maxHeld = 4 * 1024 * 1024;
 
 /**
- * One client's stream of operations. What ends in one turn of the event loop goes back in one frame. What arrives in one
- * frame begins at once, as far as there is room for it and its answers; the rest waits, and no further frame is read.
+ * Serves one client's stream of operations. The answers of one turn of the event loop go back in one frame. The
+ * operations of a frame start at once if the backlog has room; otherwise they wait, and no further frame is read.
  */
 export class SessionServer<Request, Answer> {
   readonly #call: SessionCall<Request, Answer>;
@@ -29,13 +29,13 @@ export class SessionServer<Request, Answer> {
   readonly #method: string;
   readonly #agenda: Agenda<Request>;
   #unanswered = 0;
-  /** What it has of the backlog: operations under way, and answers that are not read. */
+  /** This session's bytes in the backlog: operations in flight and unread answers. */
   #held = 0;
-  /** Answers that are written and not taken. */
+  /** Bytes of answers that are written but not flushed. */
   #unread = 0;
   #results: { number: number; result: Answer }[] = [];
   #resultBytes = 0;
-  /** How to stop what can be stopped. */
+  /** The functions that stop operations in flight, by number. */
   readonly #stops = new PassingMap<number, () => void>();
   /** Nothing more is read; the stream ends with the last answer. */
   #closing = false;
@@ -53,7 +53,7 @@ export class SessionServer<Request, Answer> {
     this.#method = call.getPath().slice(1);
     this.#agenda = new Agenda(admission);
     readNothingAhead(call);
-    // At once: a client that saw it knows that its frames reach a server.
+    // Sent at once, so that the client knows that its frames will reach a server.
     call.sendMetadata(new Metadata());
     call.on('data', (asked: Asked<Request>) => this.#read(asked));
     call.on('end', () => this.close());
@@ -68,7 +68,7 @@ export class SessionServer<Request, Answer> {
     this.#endWhenDone();
   }
 
-  /** There may be room again. */
+  /** Starts queued operations. The backlog calls it when there may be room again. */
   proceed(): void {
     for (let item = this.#agenda.first; item; item = this.#agenda.first) {
       const weight = this.#admission.weigh(item.request);
@@ -140,7 +140,7 @@ export class SessionServer<Request, Answer> {
     if (!isTold) return this.#endWhenDone();
     this.#resultBytes += bytes;
     this.#results.push({ number, result });
-    // Behind the last answer that is due there is none to wait for.
+    // After the last outstanding answer there is nothing to batch, so flush without waiting for the next turn.
     if (this.#unanswered === 0) process.nextTick(() => this.#flush());
     else if (this.#results.length === 1) setImmediate(() => this.#flush());
   }
@@ -169,7 +169,9 @@ export class SessionServer<Request, Answer> {
     this.#admission.backlog.read(bytes);
   }
 
-  /** The client is gone: nobody waits for what can be stopped, or is not begun. What is under way ends by itself. */
+  /**
+   * Cleans up after the client is gone: drops queued operations and stops those that can be stopped. The rest run on.
+   */
   #abandon(): void {
     this.#gone = true;
     this.#admission.backlog.leave(this);

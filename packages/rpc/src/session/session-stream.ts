@@ -9,8 +9,9 @@ import type { SessionRequest, SessionResponse, SessionWire } from './session-wir
 /** One stream of operations to one server. What one turn of the event loop submits travels in one frame. */
 export interface Session<Command, Result> {
   /**
-   * `done` is called once: with the result, or with a `SynodError`; when the session ends before the answer, with the
-   * error that ended it, definite only if the command was never sent. At once if it makes no sense.
+   * `done` is called once, with the result or a `SynodError`, and synchronously if the command is invalid. If the
+   * session ends before the answer, `done` gets the error that ended it, which is definite only if the command was
+   * never sent.
    */
   submit(command: Command, done: (result: Result | SynodError) => void): Submission;
   /** Sends what was submitted, waits for the answers that are due, then ends. */
@@ -18,20 +19,22 @@ export interface Session<Command, Result> {
 }
 
 export interface Submission {
-  /** Gives up: `done` is not called any more. Answers whether it was never sent, and so never will be. */
+  /** Abandons the command, so that `done` is not called. Returns true if it was not sent, and so never will be. */
   withdraw(): boolean;
 }
 
 export interface SessionOptions {
   /** How long to wait before connecting, milliseconds. What is submitted meanwhile waits too. Default 0. */
   readonly delayMs?: number;
-  /** The server took the stream. */
+  /** The server has accepted the stream. */
   readonly onOpen?: () => void;
-  /** The session is over; called once, before the operations that it leaves unanswered are told. */
+  /** The session is over. Called once, before its unanswered operations fail. */
   readonly onEnd?: () => void;
 }
 
-/** A session over gRPC. Nothing is written before the server took the stream, so that what was not written is known. */
+/**
+ * A session over gRPC. It writes nothing until the server has accepted the stream, so earlier failures are definite.
+ */
 export class SessionStream<Command, Result, Request, Answer> implements Session<Command, Result> {
   readonly #connection: Connection;
   readonly #wire: SessionWire<Command, Result, Request, Answer>;
@@ -44,7 +47,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
   #lastNumber = 0;
   #open = false;
   #flushing = false;
-  /** Why nothing more is taken. */
+  /** The error for new commands, once the session is closed or has ended. */
   #refusal: SynodError | undefined;
   #ended = false;
 
@@ -107,7 +110,7 @@ export class SessionStream<Command, Result, Request, Answer> implements Session<
     }
   }
 
-  /** A silent server never answers it, so that it would be remembered for ever. */
+  /** Forgets a sent operation. A silent server never answers, so it would otherwise be kept for ever. */
   #withdraw(number: number): void {
     this.#sent.take(number);
     this.#withdrawn.push(BigInt(number));
@@ -160,7 +163,7 @@ class PendingItem<Result, Request> implements Submission {
   request: Request | undefined;
   #done: ((result: Result | SynodError) => void) | undefined;
   readonly #withdraw: (number: number) => void;
-  /** 0: not sent. */
+  /** 0 until it is sent. */
   #number = 0;
 
   constructor(done: (result: Result | SynodError) => void, withdraw: (number: number) => void) {
@@ -168,7 +171,7 @@ class PendingItem<Result, Request> implements Submission {
     this.#withdraw = withdraw;
   }
 
-  /** Whether it is to be sent: it was not withdrawn. */
+  /** Assigns its number. Returns false if it was withdrawn and must not be sent. */
   send(number: number): boolean {
     if (!this.#done) return false;
     this.#number = number;

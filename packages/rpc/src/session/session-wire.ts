@@ -3,13 +3,15 @@ import type { SynodError } from '@synod/kernel';
 import type { Rights } from '../access/rights.js';
 import type { Backlog } from './backlog.js';
 
-/** What one turn of a client's event loop asks for. `withdrawn`: nobody waits for these any more; not all services listen. */
+/**
+ * The requests of one turn of a client's event loop. `withdrawn` lists abandoned operations; some services ignore it.
+ */
 export interface SessionRequest<Request> {
   items: { number: number; request: Request | undefined }[];
   withdrawn: bigint[];
 }
 
-/** What one turn of a server's event loop answers, in the order in which it ended. */
+/** The answers of one turn of a server's event loop, in order of completion. */
 export interface SessionResponse<Answer> {
   results: { number: number; result: Answer | undefined }[];
 }
@@ -20,35 +22,35 @@ export interface SessionWire<Command, Result, Request, Answer> {
     MethodDefinition<SessionRequest<Request>, SessionResponse<Answer>>,
     'path' | 'requestSerialize' | 'responseDeserialize'
   >;
-  /** Whether the server listens to what is withdrawn. */
+  /** Whether the server stops operations that are withdrawn. */
   readonly stops: boolean;
-  /** Throws `SynodError` `invalid_argument`, so that nonsense fails alone and not with the stream it would travel on. */
+  /** Throws `SynodError` `invalid_argument`, so that an invalid command fails alone instead of ending the stream. */
   write(command: Command): Request;
-  /** About the bytes of a request, in characters. */
+  /** The approximate size of a request, in characters. */
   sizeOf(request: Request): number;
-  /** Never throws: what makes no sense is an `internal` error, and nobody knows what happened. */
+  /** Never throws. A malformed answer becomes an `internal` error with an unknown outcome. */
   read(answer: Answer | undefined): Result | SynodError;
 }
 
-/** Through here the operations of all clients' sessions enter a server, and those of its unary methods. */
+/** The entry point of a server for the operations of all sessions and unary methods. */
 export interface SessionAdmission<Request, Answer> {
   /**
-   * `done` is called once, possibly at once: with the answer, or with undefined when there shall be none. Returns how to
-   * stop the work when nobody waits for it any more, if it can be stopped; `done` is called all the same.
+   * Runs an operation. `done` is called once, possibly synchronously: with the answer, or with undefined if it is
+   * withheld. Returns a function that stops the operation, if it can be stopped; `done` is still called after that.
    */
   enter(
     request: Request | undefined,
     rights: Rights,
     done: (answer: Answer | undefined, ok: boolean) => void,
   ): (() => void) | undefined;
-  /** Refuses what arrived and can not even wait; `done` as of `enter`. */
+  /** Refuses an operation for which there is no room even to wait. `done` is called as in `enter`. */
   refuse(request: Request | undefined, done: (answer: Answer | undefined, ok: boolean) => void): void;
-  /** About the bytes of an answer, in characters. */
+  /** The approximate size of an answer, in characters. */
   sizeOf(answer: Answer): number;
-  /** What an operation holds from its beginning to its answer, bytes. */
+  /** Bytes that an operation holds while it is in flight. */
   weigh(request: Request | undefined): number;
-  /** What it holds while it waits for its beginning, bytes. */
+  /** Bytes that it holds while it waits to start. */
   askedBytes(request: Request | undefined): number;
-  /** What all operations of the server hold. */
+  /** The memory budget that all operations of the server share. */
   readonly backlog: Backlog;
 }

@@ -1,7 +1,7 @@
 import { compareNatural, type Clock, type Time } from '@synod/kernel';
 import type { Muting, SilenceReport, Topic } from './topic.js';
 
-/** A silence as it is set: from `afterMs` milliseconds from now on. */
+/** A silence that starts in `afterMs` milliseconds. */
 export interface NewSilence extends Omit<SilenceReport, 'active'> {
   readonly afterMs: number;
 }
@@ -12,10 +12,11 @@ interface Silence extends Omit<SilenceReport, 'active'> {
 }
 
 /**
- * What a server keeps to itself, to emulate one that fails silently: what is muted vanishes without a word, while the
- * server goes on receiving and remembering. Nothing that vanished is said when a silence is lifted.
+ * The silences of a server, which emulate a fail-silent fault. Muted messages and answers are dropped, while the server
+ * keeps receiving and storing. They are not resent when the silence is lifted.
  *
- * Silences add up: none is lifted by another. The clock alone says whether a silence has begun; alarms only tell that it has.
+ * Silences add up: setting one never lifts another. Only the clock decides whether one has begun; timers just call
+ * `onChange`.
  */
 export class Silences implements Muting {
   readonly #clock: Pick<Clock, 'now' | 'at'>;
@@ -23,7 +24,7 @@ export class Silences implements Muting {
   /** By register, those of the whole server under undefined. None covers another. */
   readonly #silences = new Map<string | undefined, readonly Silence[]>();
 
-  /** `onChange`: a silence was set, has begun or was lifted. */
+  /** `onChange` is called when a silence is set, begins or is lifted. */
   constructor(clock: Pick<Clock, 'now' | 'at'>, onChange: () => void = () => {}) {
     this.#clock = clock;
     this.#onChange = onChange;
@@ -33,7 +34,7 @@ export class Silences implements Muting {
     return this.#silences.size === 0;
   }
 
-  /** What is about several registers at once is muted if one of them is: without it, it would be no longer true. */
+  /** A topic with several registers is muted if any of them is, because a partial message would be wrong. */
   mutes({ keys, phase }: Topic): boolean {
     if (this.isEmpty) return false;
     const now = this.#clock.now();
@@ -41,7 +42,7 @@ export class Silences implements Muting {
     return isMute(undefined) || keys.some(isMute);
   }
 
-  /** Does nothing if a silence about the same covers this one, and takes the place of those that it covers. */
+  /** Adds a silence, unless one for the same key covers it. Replaces those that it covers. */
   set({ key, phase, afterMs }: NewSilence): void {
     const from = this.#clock.now() + afterMs;
     const before = this.#about(key);
@@ -53,7 +54,7 @@ export class Silences implements Muting {
     this.#onChange();
   }
 
-  /** Lifts the silences about a register; undefined: all silences. */
+  /** Lifts the silences of a register, or all silences if `key` is undefined. */
   lift(key: string | undefined): void {
     if (key === undefined) {
       this.close();
@@ -74,7 +75,7 @@ export class Silences implements Muting {
       .sort((a, b) => compareNatural(a.key ?? '', b.key ?? ''));
   }
 
-  /** No alarm rings any more, and none keeps the process alive. What is silent stays so. */
+  /** Cancels the timers, so that they do not keep the process alive. The silences stay in force. */
   close(): void {
     for (const { forgetAlarm } of [...this.#silences.values()].flat()) forgetAlarm();
   }
@@ -90,7 +91,7 @@ function mutesPhase(silence: Extent, phase: Topic['phase'], now: Time): boolean 
   return now >= silence.from && (silence.phase === undefined || silence.phase === phase);
 }
 
-/** Whether one is silent whenever the other is. */
+/** Whether `one` mutes everything that `other` does, at all times. */
 function covers(one: Extent, other: Extent): boolean {
   return one.from <= other.from && (one.phase === undefined || one.phase === other.phase);
 }

@@ -1,28 +1,28 @@
-/** What a message or an answer is about, as far as a server can be silent about it. */
+/** The subject of a message or an answer, which decides whether a silence mutes it. */
 export interface Topic {
-  /** The registers it mentions; none: it is about the server as such. */
+  /** The registers that it mentions; empty if it concerns the server itself. */
   readonly keys: readonly string[];
-  /** Of a register's operation; undefined: it belongs to neither. */
+  /** The phase of a register operation; undefined if it belongs to neither. */
   readonly phase: 'read' | 'write' | undefined;
 }
 
-/** Decides what a server keeps to itself. */
+/** Decides which messages and answers a server withholds. */
 export interface Muting {
-  /** It is silent about nothing: no need to ask. */
+  /** True if there are no silences, so that `mutes` need not be called. */
   readonly isEmpty: boolean;
   mutes(topic: Topic): boolean;
 }
 
-/** What concerns no register: only the silence of a whole server mutes it. */
+/** The topic of anything that concerns no register. Only a silence of the whole server mutes it. */
 export const wholeServer: Topic = { keys: [], phase: undefined };
 
 export const never: Muting = { isEmpty: true, mutes: () => false };
 
 export interface SilenceReport {
-  /** The register; undefined: everything. */
+  /** The register; undefined for the whole server. */
   readonly key: string | undefined;
-  /** Undefined: in both phases, and in what belongs to neither. */
+  /** Undefined covers both phases, and messages that belong to neither. */
   readonly phase: 'read' | 'write' | undefined;
-  /** It is silent now; otherwise it will be. */
+  /** Whether the silence has begun. */
   readonly active: boolean;
 }

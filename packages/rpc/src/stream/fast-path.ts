@@ -3,14 +3,14 @@ import { http2StreamOf, lowestLayerOf } from './layers.js';
 import { prefixLength, UnfinishedMessage } from './unfinished-message.js';
 
 /*
- * Between a call and its HTTP/2 stream grpc-js copies each message, makes promises for filters that do nothing, and pauses
- * and resumes the stream. The usual message of a call that lasts goes past that, as TCP's usual segment does by header
- * prediction; anything else, every error too, is left to grpc-js (docs/decisions/0038-a-fast-path-for-messages.md).
+ * Between a call and its HTTP/2 stream grpc-js copies each message, makes promises for filters that do nothing, and
+ * pauses and resumes the stream. Ordinary messages of a long-lived call bypass that work, much like header prediction
+ * in TCP. Anything else, including every error, is left to grpc-js (docs/decisions/0038-a-fast-path-for-messages.md).
  */
 
 /**
- * A piece of the stream that is one whole message, not compressed, is told at once as `data`: unless the call is paused, or an
- * earlier message is still on its way through grpc-js. Does nothing if something has been read already.
+ * Emits `data` directly for a chunk that is exactly one uncompressed message, unless the call is paused or an earlier
+ * message is still passing through grpc-js. Does nothing if the stream has already been read.
  */
 export function readFast(call: Readable, deserialize: (bytes: Buffer) => unknown, mostBytes = Infinity): void {
   const stream = http2StreamOf(call);
@@ -38,8 +38,9 @@ export function readFast(call: Readable, deserialize: (bytes: Buffer) => unknown
 }
 
 /**
- * What a client writes goes straight to the lowest layer, not compressed. Only once the server has answered, and has all that was written
- * so far: until then grpc-js may try another stream, or hold a message that would be overtaken.
+ * Sends a client's writes straight to the lowest layer, uncompressed. Call it only after the server has responded and
+ * has received all earlier writes. Until then grpc-js may retry on another stream, or hold a message that would be
+ * overtaken.
  */
 export function writeFast<Message>(call: Writable, serialize: (message: Message) => Buffer): void {
   const lowest = lowestLayerOf(call);
@@ -71,7 +72,7 @@ function withPrefix(content: Buffer): Buffer {
   return message;
 }
 
-/** Undefined if it throws: grpc-js meets the same, and ends the call as it always does. */
+/** Returns undefined if `convert` throws. grpc-js then hits the same error, and ends the call in its usual way. */
 function attempt<From, To>(convert: (from: From) => To, from: From): To | undefined {
   try {
     return convert(from);

@@ -1,4 +1,4 @@
-/** What one piece that has arrived takes, beside its bytes: a message can come byte by byte. */
+/** The memory overhead of one received chunk. It matters because a message can arrive byte by byte. */
 const pieceBytes = 256;
 
 /** gRPC puts before each message a byte for its compression and four for its length. */
@@ -14,12 +14,12 @@ export class UnfinishedMessage {
   #bytes = 0;
   #finished = 0;
 
-  /** How many messages were whole before it. */
+  /** The number of complete messages so far. */
   get finished(): number {
     return this.#finished;
   }
 
-  /** About the memory that it takes; 0: no message has begun. */
+  /** The approximate memory of the incomplete message; 0 if there is none. */
   get bytes(): number {
     return this.#bytes;
   }

@@ -9,12 +9,12 @@ export function grpcMessage(bytes: Uint8Array, announced = bytes.length): Buffer
   return Buffer.concat([prefix, bytes]);
 }
 
-/** A connection of a client that keeps to HTTP/2 and to nothing else. */
+/** A raw HTTP/2 client, for tests that break the rules of gRPC. */
 export class RawStreams {
   readonly #session: ClientHttp2Session;
   readonly #socket: Socket;
 
-  /** `takes`: bytes that it lets the server send on each stream before it has read any. */
+  /** `takes`: the flow-control window of each stream, in bytes. */
   constructor(address: string, { takes = 65_535 }: { readonly takes?: number } = {}) {
     const { hostname, port } = new URL(`http://${address}`);
     this.#socket = connectSocket(Number(port), hostname);
@@ -29,7 +29,7 @@ export class RawStreams {
     return this.#session.request(headers).on('error', () => undefined);
   }
 
-  /** Not the session: Node 20 does not come back from the end of one whose writes wait for the server. */
+  /** Destroys the socket, not the session: Node 20 hangs when it ends a session whose writes wait for the server. */
   close(): void {
     this.#socket.destroy();
   }

@@ -5,7 +5,7 @@ const serverAuth = '1.3.6.1.5.5.7.3.1';
 /** The organizational unit of a certificate that clients accept as a server's at any address. */
 export const serverUnit = 'Synod server';
 
-/** Who holds a certificate. */
+/** The names in a certificate. */
 export interface Holder {
   /** The only common name, or else the first DNS name of a certificate that lists the `serverAuth` usage. */
   readonly name: string | undefined;

@@ -95,7 +95,10 @@ export class AdminHandler<P extends ServedProtocol> implements AdminBackend {
     return this.#replace(replacement);
   }
 
-  /** It would end, and what it answers until then be lost. That a dead one is out of reach may take a moment to be noticed. */
+  /**
+   * Refuses to replace a running server, because it would stop and lose what it acknowledges until then. A server that
+   * has just died may count as running for a moment.
+   */
   #refuseRunning({ server, disk }: Replacement): void {
     const running = this.#links.diskOf(server);
     if (running === undefined || running === disk) return;

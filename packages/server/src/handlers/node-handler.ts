@@ -4,7 +4,7 @@ import type { Instruments } from '../observation/instruments.js';
 import type { Listeners } from '../observation/listeners.js';
 import type { Monitor } from '../observation/monitor.js';
 
-/** What a server tells, whatever it serves. */
+/** Answers the node service, which every kind of server offers. */
 export class NodeHandler implements NodeBackend {
   readonly #describe: () => NodeDescription;
   readonly #messages: Listeners<TracedMessage>;

@@ -5,24 +5,24 @@ import type { Instruments } from '../observation/instruments.js';
 import { Listeners } from '../observation/listeners.js';
 import type { Refusal, ServedProtocol } from '../served-protocol.js';
 
-/** Rates fall by themselves when nothing happens: who watches the report hears of it this often. */
+/** Rates decay even when nothing happens, so watchers of the report are notified this often. */
 const agingMs = 1_000;
 
-/** While the stop waits for what is under way, it looks this often. */
+/** How often `drained` checks for requests in flight. */
 const drainStepMs = 10;
 
 type Answer<P extends ServedProtocol> = P['result'] | Refusal;
 
 /**
- * Through here callers reach the machine: from when it is there until the stop begins, others are turned away. It is
- * the part of a service's backend that every application has; an application extends it by its own.
+ * The entry point for requests to the machine. It is open from the end of recovery until the stop begins, and refuses
+ * requests at other times. An application extends it to build the backend of its services.
  */
 export class RequestGate<P extends ServedProtocol> {
-  /** Who watches the report. */
+  /** The listeners for changes of the status report. */
   readonly changes = new Listeners<ReportChange>();
   protected readonly instruments: Instruments;
   #loop: NodeLoop<P> | undefined;
-  /** Why nobody may enter. */
+  /** The error for new requests while the gate is closed. */
   #closed: SynodError | undefined;
 
   constructor(instruments: Instruments) {
@@ -35,52 +35,54 @@ export class RequestGate<P extends ServedProtocol> {
     this.#closed = undefined;
   }
 
-  /** Turns away whoever comes from now on. `cause`: what ends the server. */
+  /** Refuses all further requests. `cause` is the failure that ends the server, if any. */
   close(cause?: Error): void {
     const why = cause ? `has ended (${cause.message})` : 'is stopping';
     this.#closed = new SynodError('unavailable', `${this.instruments.server} ${why}; nothing was done`, { cause });
   }
 
-  /** Why nobody may enter now; undefined: one may. */
+  /** The error that a request would get now; undefined while the gate is open. */
   get refusal(): SynodError | undefined {
     return this.#closed;
   }
 
-  /** How much that entered is not answered yet. An application that works beside the machine adds its own. */
+  /**
+   * The number of requests in flight. An application that does work outside the machine overrides it to add its own.
+   */
   get underWay(): number {
     return this.#loop?.inFlight ?? 0;
   }
 
-  /** Waits until all that entered is answered, but at most so long. */
+  /** Waits until no request is in flight, for at most `timeoutMs`. */
   async drained(timeoutMs: number): Promise<void> {
     const end = performance.now() + timeoutMs;
     while (this.underWay > 0 && performance.now() < end) await sleep(drainStepMs);
   }
 
-  /** The loop has ended: who still waits is told that nobody will answer, and why. What was asked may have happened. */
+  /** Fails all requests in flight after the loop has ended. Their outcome is unknown. */
   abandon(cause?: Error): void {
     const why = cause ? ` (${cause.message})` : '';
     const message = `${this.instruments.server} stopped before it answered${why}; the outcome is unknown`;
     const error = new SynodError('unavailable', message, { definite: false, cause });
     const refusal: Refusal = { type: 'error', error };
-    this.#loop?.abandon(refusal); // whoever entered here takes one
+    this.#loop?.abandon(refusal); // every callback passed to `invoke` accepts a refusal
   }
 
-  /** Asks the machine. `done` is called once, when what the answer rests on is durable; never synchronously. */
+  /** Sends a command to the machine. `done` is called once, never synchronously, when the answer is durable. */
   invoke(command: P['command'], done: (result: Answer<P>) => void): void {
     if (this.#closed) return void setImmediate(done, { type: 'error', error: this.#closed });
     this.invokeWithin(command, done);
   }
 
   /**
-   * Asks the machine for something larger that entered while the gate was open, also while the stop waits for that.
-   * Throws `SynodError` `unavailable` once the loop has ended.
+   * Sends a command as part of a larger request that the gate has already admitted, so it also works while the server
+   * drains. Throws `SynodError` `unavailable` once the loop has ended.
    */
   protected invokeWithin(command: P['command'], done: (result: Answer<P>) => void): void {
-    this.#loop!.invoke(command, done); // it was open: there is a loop
+    this.#loop!.invoke(command, done); // the gate has been open, so there is a loop
   }
 
-  /** Asks the machine what it answers with results of one type. Rejects with the error it answers instead. */
+  /** Sends a command and expects a result of one type. Rejects if the machine answers with an error. */
   ask<T extends P['result']['type']>(
     command: P['command'],
     type: T,

@@ -2,16 +2,16 @@ import type { EventLevel, NodeId, ServerEvent } from '@synod/kernel';
 import { forward, type Log, type Logger } from './log.js';
 import { Listeners } from './listeners.js';
 
-/** How many events are kept for those who begin to watch later. */
+/** How many events are kept for watchers that connect later. */
 const capacity = 10_000;
 
-/** What happens on a server: into its log, to whoever watches, and for a while into memory. */
+/** A server's events. Each is written to the log, passed to the listeners, and kept in memory for a while. */
 export class EventLog {
   readonly #server: NodeId;
   #log: Log | undefined;
   #logger: Logger | undefined;
   readonly #listeners = new Listeners<ServerEvent>();
-  /** A ring: event n stands at n modulo its capacity. */
+  /** A ring buffer: event n is at index n modulo `capacity`. */
   readonly #kept: ServerEvent[] = [];
   #count = 0;
 
@@ -19,20 +19,20 @@ export class EventLog {
     this.#server = server;
   }
 
-  /** From now on writes all events to a log, those before included: what comes first may be that there is no log. */
+  /** Starts writing events to a log, beginning with those that were added before it could be opened. */
   writeTo(log: Log, logger?: Logger): void {
     this.#log = log;
     this.#logger = logger;
     for (const event of this.last(capacity)) write(event, log, logger);
   }
 
-  /** What happens from now on does not concern the server any more. */
+  /** Closes the log. Later events are not written to it. */
   end(): void {
     this.#log?.close();
     this.#log = undefined;
   }
 
-  /** Whether somebody takes events of debug level: if not, do not even make them. Others are always taken. */
+  /** Whether anything consumes debug events. If not, callers should skip building them. */
   get wantsDebug(): boolean {
     return !this.#listeners.isEmpty || this.#log?.logger.isLevelEnabled('debug') === true;
   }

@@ -4,7 +4,7 @@ import { escapeLine, SynodError } from '@synod/kernel';
 import { PROMETHEUS_CONTENT_TYPE } from '@synod/metrics';
 import type { MissingPeer, NodeStatus } from '@synod/rpc/server';
 
-/** Who asks for a page asks soon, and is few: others must not take the files that the store needs. */
+/** Limits the number of connections and their time to send a request, to leave file descriptors for the store. */
 const most = { connections: 64, headersMs: 5_000 };
 
 /** What the page shows. */
@@ -12,13 +12,16 @@ interface Shown {
   /** Prometheus text. */
   readonly metrics: () => Promise<string>;
   readonly status: () => Promise<NodeStatus>;
-  /** Whether the server takes part. If it rejects, it does not. */
+  /** Whether the server is ready. A rejection counts as not ready. */
   readonly ready: () => Promise<boolean>;
   /** The peers whose links are down. */
   readonly missing?: () => readonly MissingPeer[];
 }
 
-/** `GET /metrics` for Prometheus, and `/livez`, `/readyz` and `/health` for whoever restarts or balances servers: 200, or 503. */
+/**
+ * Serves `GET /metrics` for Prometheus, and `/livez`, `/readyz` and `/health` (200 or 503) for supervisors and load
+ * balancers.
+ */
 export class HealthPage {
   readonly #server: Server;
 
@@ -26,7 +29,9 @@ export class HealthPage {
     this.#server = server;
   }
 
-  /** `address`: `host:port`, an IPv6 host in brackets. Rejects with `SynodError` `config`, naming the address, when it cannot be had. */
+  /**
+   * `address` is `host:port`, with an IPv6 host in brackets. Rejects with `SynodError` `config` if it cannot be bound.
+   */
   static async listen(address: string, { metrics, status, ready, missing = () => [] }: Shown): Promise<HealthPage> {
     const limits = { headersTimeout: most.headersMs, connectionsCheckingInterval: most.headersMs };
     const server = createServer(limits, (request, response) => {

@@ -9,10 +9,10 @@ export interface Instruments {
   readonly server: NodeId;
   readonly metrics: Metrics;
   readonly events: EventLog;
-  /** For applications whose servers can be replaced: they tell who was, and which disk is their own. */
+  /** An application whose servers can be replaced reports the replacements and its own disk here. */
   readonly members: Members;
-  /** What the server keeps to itself: for services to ask. */
+  /** The silences in force, which services check before they answer. */
   readonly silence: Silences;
-  /** What the operations of clients hold: for services to fill, each with its own. */
+  /** The memory budget that the client operations of all services share. */
   readonly backlog: Backlog;
 }

@@ -1,4 +1,4 @@
-/** Those who want to be told, until they say otherwise. */
+/** A set of callbacks that are notified together. */
 export class Listeners<T> {
   readonly #listeners = new Set<(told: T) => void>();
 
@@ -6,9 +6,9 @@ export class Listeners<T> {
     return this.#listeners.size === 0;
   }
 
-  /** Returns a function that takes the listener away again. */
+  /** Returns a function that removes the listener. */
   add(listener: (told: T) => void): () => void {
-    // One's own function, so that a listener that is added twice is two.
+    // The wrapper lets the same listener be added twice, and removed separately.
     const own = (told: T): void => listener(told);
     this.#listeners.add(own);
     return () => void this.#listeners.delete(own);

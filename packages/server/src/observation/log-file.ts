@@ -3,7 +3,7 @@ import { rename, stat } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { pino } from 'pino';
 
-/** So many bytes of lines wait for a disk, or a reader, that takes none; later ones are lost. */
+/** The most bytes that are buffered for a disk or a reader that is stuck. Further lines are dropped. */
 export const mostWaiting = 1 << 20;
 
 export interface LogFileOptions {

@@ -30,9 +30,9 @@ export interface Log {
 }
 
 /**
- * Lines of JSON, each written before the call that logs it returns: a SIGKILL loses none. On a full disk they wait for the
- * next one that finds room: that the store has none ends a server, not that its log has none. Throws `DataDirectoryError`
- * if the file can not be written.
+ * Opens a log of JSON lines. Each is written before the logging call returns, so a SIGKILL loses none. On a full disk,
+ * lines are buffered until a later write succeeds: a full log does not stop the server. Throws `DataDirectoryError` if
+ * the file cannot be opened.
  */
 export function openLog({ level = 'info', console = false, ...options }: LogOptions): Log {
   const destination = openFile(options);
@@ -80,7 +80,7 @@ function openFile(options: LogFileOptions): LogFile {
   }
 }
 
-/** For whoever looks. That nobody does, that its terminal is gone or its disk is full, concerns no server. */
+/** Writes to standard output on a best-effort basis. A stuck reader, a closed terminal or a full disk is ignored. */
 function standardOutput(): DestinationStream {
   const { stdout } = process;
   stdout.off('error', ignore).on('error', ignore);

@@ -3,14 +3,14 @@ import type { Metrics } from '@synod/metrics';
 import type { ServedProtocol } from '../served-protocol.js';
 
 /**
- * How long a peer's message takes from the step that takes it in to the release of what it caused, the durable write
- * included: the figures of the calls that the messages would be if each were an RPC of its own.
+ * Measures the time from the step that receives a peer's message to the release of its output, including the durable
+ * write. Each message type is reported as if it were an RPC method.
  */
 export class MessageTimes {
   readonly #metrics: Metrics;
   readonly #now: () => Time;
   readonly #methods = new Map<string, string>();
-  /** When the steps that are not released yet were taken: releases keep the order of steps. */
+  /** The times of the steps that are not released yet. Steps are released in order. */
   readonly #taken = new Fifo<Time>();
 
   constructor(metrics: Metrics, now: () => Time) {

@@ -2,7 +2,7 @@ import type { NodeId, Output, TracedMessage } from '@synod/kernel';
 import type { ServedProtocol } from '../served-protocol.js';
 import { Listeners } from './listeners.js';
 
-/** The messages to and from peers, for whoever watches them. Costs nothing while nobody does. */
+/** Reports the messages to and from peers to its listeners. Costs nothing while there are none. */
 export class MessageTrace<P extends ServedProtocol> {
   readonly listeners = new Listeners<TracedMessage>();
   readonly #self: NodeId;

@@ -1,12 +1,12 @@
 import { SynodError } from '@synod/kernel';
 import { DataDirectoryError } from '../data-directory.js';
 
-/** What the process says when it ends. */
+/** The exit codes of a server process. */
 export const exitCodes = {
   stopped: 0,
   /** Anything that has no code of its own, such as a broken invariant. */
   other: 1,
-  /** A flag, `cluster.yaml`, or an address that can not be had. */
+  /** A wrong flag or `cluster.yaml`, or an address that cannot be bound. */
   configuration: 2,
   /** The data directory is in use, someone else's, damaged, or its disk fails. */
   dataDirectory: 3,

@@ -5,7 +5,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { logLevels, type LogLevel } from '../observation/log.js';
 import type { RunOptions } from '../options.js';
 
-/** What every server's command line says. */
+/** The flags that every server has. */
 export interface ServerFlags {
   readonly config: string;
   readonly data: string;
@@ -25,7 +25,7 @@ export interface ServerFlags {
 export interface ServerCommand {
   readonly name: string;
   readonly description: string;
-  /** What its configuration file is. */
+  /** The help text of `--config`. */
   readonly configuration: string;
   /** Its package.json, for the version. */
   readonly manifest: URL;
@@ -99,7 +99,7 @@ function parserOf({ name, description, configuration, manifest, own, defaults }:
     .option('--quiet', 'log only to the file, not to standard output', false)
     .allowExcessArguments(false)
     .exitOverride()
-    .configureOutput({ writeErr: () => {} }); // runServer says it, in one line
+    .configureOutput({ writeErr: () => {} }); // runServer prints the error, in one line
 }
 
 /** Parses the value of a flag. */

@@ -6,13 +6,13 @@ import { exitCodeOf, exitCodes } from './exit-codes.js';
 
 type ServerProcess = Pick<RunningServer, 'ended' | 'stop' | 'fail'>;
 
-/** So long a server that has failed may take to put itself in order, milliseconds. */
+/** How long a failed server may take to finish its writes and close, in milliseconds. */
 const lastWordsMs = 1000;
 
 /**
- * Runs the process of one server until it ends, and takes its signals and uncaught errors. `start` returns undefined
- * if there is nothing to run, as for `--help`. Returns the exit code; what went wrong stands in one line on stderr,
- * after the name of the program.
+ * Runs the process of one server until it ends, and takes its signals and uncaught errors. `start` returns undefined if
+ * there is nothing to run, as for `--help`. Returns the exit code; a failure is printed in one line on stderr, after
+ * the name of the program.
  */
 export async function runServer(program: string, start: () => Promise<ServerProcess | undefined>): Promise<number> {
   silenceGrpcLog(); // it would print a failure to bind a second time
@@ -22,7 +22,7 @@ export async function runServer(program: string, start: () => Promise<ServerProc
     const server = await started;
     const failure = await server?.ended;
     if (failure) {
-      // What the disk shall remember of it, as that it was cut, may still be on its way there.
+      // A record of the failure, such as that the disk lost writes, may not be durable yet.
       await Promise.race([server?.stop(), sleep(lastWordsMs)]);
       throw failure;
     }
@@ -39,7 +39,7 @@ function endWithProcess(program: string, started: Promise<ServerProcess | undefi
   let isStopping = false;
   const whenStarted = started.then(
     (server) => (running = server),
-    () => undefined, // runServer tells why
+    () => undefined, // runServer reports the error
   );
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {

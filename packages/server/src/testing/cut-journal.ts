@@ -1,12 +1,12 @@
 import { readdir, readFile, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Both files of a journal have a header of so many bytes. */
+/** The size of the header of both journal files. */
 const header = 4096;
 
 /**
- * Cuts the journal in half: a store that nobody has open loses its last writes and looks whole, as after a disk that
- * confirmed what it had not kept. It is one that had no checkpoint yet.
+ * Cuts the journal of a closed store in half. The store loses its last writes but looks intact, as if its disk had
+ * acknowledged writes that it did not keep. It must not have had a checkpoint yet.
  */
 export async function cutJournalIn(directory: string): Promise<void> {
   for (const file of (await readdir(directory)).filter((name) => name.startsWith('journal-'))) {

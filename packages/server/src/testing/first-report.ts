@@ -7,7 +7,7 @@ const timeoutMs = 60_000;
 /** How long to wait before asking a server again that is not there yet. */
 const againMs = 50;
 
-/** The first report of a server that is as wanted, from when it can be reached. `watch` begins to watch it anew. */
+/** Waits for the first report that satisfies `wanted`. Calls `watch` again while the server is not reachable yet. */
 export async function firstReport<R>(
   watch: (options: { signal: AbortSignal }) => AsyncIterable<R>,
   wanted: (report: R) => boolean,

@@ -14,7 +14,7 @@ export interface Place {
 
 const configFileIn = (directory: string): string => join(directory, 'cluster.yaml');
 
-/** A cluster named `test` of S1 to S`servers` on free addresses of this machine. `more`: what it is to hold. */
+/** A cluster named `test` of S1 to S`servers` on free addresses of this machine. `more` adds registers or tokens. */
 export async function newPlace(
   servers: number,
   more: Partial<Pick<Cluster, 'registers' | 'tokens'>> = {},
@@ -57,7 +57,7 @@ export class ServerWorkspace {
     return this.run(...this.#flags(id), ...args);
   }
 
-  /** The same, by a shell that has done something first: `ulimit -f 300`, so that no file grows beyond 300 KiB. */
+  /** Like `spawn`, in a shell that first runs `command`, such as `ulimit -f 300` to limit files to 300 KiB. */
   spawnAfter(command: string, id: string, ...args: string[]): ServerProcess {
     const within = ['bash', '-c', `${command} && exec "$@"`, 'bash'];
     return this.keep(new ServerProcess(this.#bin, [...this.#flags(id), ...args], within));

@@ -17,14 +17,14 @@ export class Successor {
     this.#spawn = spawn;
   }
 
-  /** Starts it, on an empty disk the first time, with the same configuration as ever. */
+  /** Starts it with the cluster's unchanged configuration, on an empty disk the first time. */
   async start(): Promise<ServerProcess> {
     const process = this.#spawn();
     await process.logged('server-started');
     return process;
   }
 
-  /** `asked`: of another server. */
+  /** Requests the replacement. `asked` is a connection to another server. */
   async replace(asked: AdminConnection): Promise<Replaced> {
     const { disk } = await this.calls.node.describe();
     return asked.replace({ server: this.server, disk, address: this.address });

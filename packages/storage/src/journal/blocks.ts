@@ -26,12 +26,12 @@ const NUMBER_AT = SALT_AT + SALT_BYTES;
 const CHECKSUM_AT = NUMBER_AT + 8;
 const HEADER_CRC_AT = CHECKSUM_AT + 4;
 const HEADER_BYTES = HEADER_CRC_AT + 4;
-/** Before the content of a frame: its length, its checksum. */
+/** The bytes before the content of a frame: its length and its checksum. */
 const FRAME_HEAD = 8;
-/** What the number of an entry takes at most, with which its content begins. */
+/** The most bytes of the entry number with which the content begins. */
 const NUMBER_BYTES = 8;
 
-/** What a checksum begins with, side by side: each call of Node takes longer than these bytes. */
+/** Holds the salt and the length together, because a second call to `crc32` costs more than copying them. */
 const saltAndLength = Buffer.allocUnsafeSlow(SALT_BYTES + 4);
 
 /** One use of a journal file, from its beginning on. */
@@ -45,7 +45,7 @@ export function newUse(after: JournalPosition): Use {
   return { salt: randomBytes(SALT_BYTES), after };
 }
 
-/** A block. */
+/** Returns one whole block. */
 export function encodeHeader({ salt, after }: Use): Buffer {
   const header = Buffer.alloc(BLOCK);
   MAGIC.copy(header);
@@ -56,7 +56,7 @@ export function encodeHeader({ salt, after }: Use): Buffer {
   return header;
 }
 
-/** Throws `Damage` if there is none. */
+/** Throws `Damage` if the header is missing or damaged. */
 export function decodeHeader(file: Buffer): Use {
   if (file.length < BLOCK) throw new Damage(`has ${file.length} bytes, too few for a header`);
   if (
@@ -96,8 +96,9 @@ export interface ReadFrame {
 }
 
 /**
- * All frames of the present use. Throws `Damage` if there is a whole one behind one that is not: that one was whole once,
- * too, for one write is in flight at a time. What nothing follows may be torn, and was never acknowledged.
+ * Reads all frames of the current use. A broken last frame may be a torn write, which was never acknowledged. Throws
+ * `Damage` if a valid frame follows a broken one: only one write is in flight at a time, so the broken one was once
+ * complete.
  */
 export function readFrames(file: Buffer, use: Use): ReadFrame[] {
   const frames: ReadFrame[] = [];
@@ -106,8 +107,8 @@ export function readFrames(file: Buffer, use: Use): ReadFrame[] {
     frames.push(frame);
     at += wholeBlocks(FRAME_HEAD + frame.content.length);
   }
-  // Behind them lies what earlier uses have left, values of callers among it, of which any four bytes may pass for a length. The
-  // number tells at once; a checksum only after as many bytes, from each block anew.
+  // The rest of the file holds data of earlier uses, in which any four bytes may look like a length. The entry number
+  // rules most blocks out at once, while a checksum would read that many bytes for each block.
   const broken = use.after.number + frames.length + 1;
   for (let later = at + BLOCK; later < file.length; later += BLOCK) {
     const number = numberOf(file.subarray(later + FRAME_HEAD, later + FRAME_HEAD + NUMBER_BYTES)) ?? 0;
@@ -118,7 +119,7 @@ export function readFrames(file: Buffer, use: Use): ReadFrame[] {
   return frames;
 }
 
-/** Undefined if there is no whole one. */
+/** Returns undefined if no complete frame begins at `at`. */
 function frameAt(file: Buffer, at: number, { salt }: Use): ReadFrame | undefined {
   if (at + FRAME_HEAD > file.length) return undefined;
   const length = file.readUInt32BE(at);
@@ -130,7 +131,7 @@ function frameAt(file: Buffer, at: number, { salt }: Use): ReadFrame | undefined
   return crc32(content, before) === checksum ? { content, checksum } : undefined;
 }
 
-/** Of the salt and of the length, the first four bytes of `frame`. */
+/** The checksum of the salt and of the length, which is the first four bytes of `frame`. */
 function checksumBefore(salt: Uint8Array, frame: Buffer): number {
   for (let i = 0; i < SALT_BYTES; i++) saltAndLength[i] = salt[i]!;
   saltAndLength.writeUInt32BE(frame.readUInt32BE(0), SALT_BYTES);

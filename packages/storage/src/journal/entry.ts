@@ -12,16 +12,16 @@ export function isSame(one: JournalPosition, other: JournalPosition): boolean {
   return one.number === other.number && one.checksum === other.checksum;
 }
 
-/** What one group of writes is in the journal. */
+/** One group of writes in the journal. */
 export interface Entry {
   readonly number: number;
-  /** Of the entry before: one that is missing or altered breaks the chain and cannot pass for a shorter journal. */
+  /** The checksum of the previous entry. A missing or altered entry breaks the chain, so it cannot go unnoticed. */
   readonly previous: number;
   readonly puts: readonly StorageWrite[];
 }
 
 /**
- * All keys stand together as one text, which takes a third of the time of one text each.
+ * Encodes all keys as one text, which takes a third of the time of encoding them separately.
  *
  * @param size about how many bytes the puts take, to reserve memory once
  */
@@ -44,7 +44,7 @@ export function numberOf(content: Uint8Array): number | undefined {
   }
 }
 
-/** Throws `SynodError` `corrupt` if it is none. */
+/** Throws `SynodError` `corrupt` if the bytes are not an entry. */
 export function decodeEntry(content: Uint8Array): Entry {
   const reader = new ByteReader(content);
   const number = reader.number();

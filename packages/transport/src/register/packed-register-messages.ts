@@ -18,16 +18,17 @@ import { PackedReader, PackedWriter } from '@synod/rpc/internal/encoding/packed-
 import { nonEmpty, positive, reject } from '@synod/rpc/internal/encoding/wire-checks';
 import { Incarnations } from './incarnations.js';
 
-/** The messages of the algorithm itself: nearly all that nodes with registers tell one another. */
+/** The messages of the algorithm itself, which are nearly all the traffic between register nodes. */
 export type PackedMessage = ReadMessage | ValueMessage | WriteMessage | AckMessage;
 
 /*
- * One byte for the type, then its fields, as docs/concepts/registers.md has them. No Protobuf message begins with such a byte: the
- * lowest three bits of a Protobuf tag are never all set. As Protobuf these messages cost four times the processor time.
+ * One byte for the type, then its fields, as docs/concepts/registers.md has them. No Protobuf message begins with such
+ * a byte: the lowest three bits of a Protobuf tag are never all set. As Protobuf these messages cost four times the CPU
+ * time.
  */
 const types = { read: 0x0f, value: 0x17, write: 0x1f, ack: 0x27, timestamp: 0x2f } as const;
 
-/** Of a cell; none of them: there is none. */
+/** The flags before a cell. 0 means that there is no cell. */
 const flags = { cell: 1, value: 2, sameLife: 4 } as const;
 const allFlags = 7;
 
@@ -64,7 +65,7 @@ export function packMessage(message: PackedMessage): Buffer {
   return writer.finish();
 }
 
-/** A question for timestamps alone is as short as one for values. */
+/** A request for timestamps has its own type, so that it needs no extra byte. */
 function typeOf(message: PackedMessage): number {
   return message.type === 'read' && message.timestampOnly ? types.timestamp : types[message.type];
 }
@@ -106,7 +107,7 @@ function readRest(type: number, incarnation: Incarnation, reader: PackedReader, 
   }
 }
 
-/** At least one: how many is no reason to believe it, and so to make room for them. */
+/** Reads at least one item. The count is untrusted, so no memory is reserved for it in advance. */
 function readItems<I>(reader: PackedReader, read: (reader: PackedReader) => I): I[] {
   const items: I[] = [];
   for (let left = positive(reader.number(), 'items'); left > 0; left--) items.push(read(reader));
@@ -122,7 +123,7 @@ function readItem(reader: PackedReader): Item {
   return { number: positive(reader.number(), 'request.number'), key: checkKey(reader.text()) };
 }
 
-/** Who asked knows the register by the number: its key is read only for somebody who watches messages. */
+/** Decodes its key lazily. The requester needs only the number, and the key is used only to trace messages. */
 class Acknowledged implements Item {
   readonly number: number;
   readonly #bytes: Buffer;
@@ -140,7 +141,7 @@ class Acknowledged implements Item {
   }
 }
 
-/** Cells that stand beside each other are nearly always of one incarnation of one writer: it is written once. */
+/** Adjacent cells nearly always have the same writer and incarnation, so these are written only when they change. */
 function writeCells(items: readonly ValueItem[]): void {
   let before: Cell | undefined;
   for (const item of items) {
@@ -202,7 +203,7 @@ function readLife(reader: PackedReader, bytes: Buffer): Pick<Cell, 'writer' | 'i
   return { writer: nonEmpty(reader.text(), 'cell.writer'), incarnation: incarnations.read(bytes, reader.skip(8)) };
 }
 
-/** Hardly ever anything but none. */
+/** Nearly always the initial configuration, which takes one byte. */
 function writeConfigId(mark: ConfigId): void {
   writer.byte(mark === initialConfigId ? 0 : 1);
   if (mark !== initialConfigId) writer.raw(incarnations.bytesOf(mark));

@@ -9,17 +9,17 @@ import type { RegisterBackend } from './register-backend.js';
 import type { ValueWatcher } from './value-watcher.js';
 
 export interface ValueWatchOptions {
-  /** What the server keeps to itself. */
+  /** Decides which answers the server withholds. */
   readonly silence: Muting;
-  /** What all operations of the server hold: values that wait for their readers too. */
+  /** The server's memory budget, which also counts values that wait for their watchers. */
   readonly backlog: Backlog;
   /** A message to this node may be lost: without a hint, a watched register is read this often. Milliseconds. */
   readonly pollMs: number;
 }
 
 /**
- * Keeps the readers of one register current. What they see has been *read*, so that a majority holds it and no later
- * read goes back behind it; this node's own replica only gives the hint when to read. One read runs at a time.
+ * Keeps the watchers of one register up to date. Each value comes from a quorum *read*, so no later read returns an
+ * older one. This node's own replica only hints when to read. One read runs at a time.
  */
 export class ValueWatch implements Waiting {
   readonly #backend: RegisterBackend;
@@ -43,7 +43,7 @@ export class ValueWatch implements Waiting {
 
   add(watcher: ValueWatcher): void {
     this.#watchers.add(watcher);
-    // What was read for others may be older than what has been read elsewhere since.
+    // A new watcher needs a new read, because the last value may be older than one that was read elsewhere since.
     this.#read();
   }
 
@@ -53,7 +53,7 @@ export class ValueWatch implements Waiting {
     return this.#watchers.size === 0;
   }
 
-  /** There may be room to read. A read that has begun since it waited is the one that it waited for. */
+  /** Called when the backlog may have room. A read that has started meanwhile already serves the purpose. */
   proceed(): void {
     if (!this.#reading) this.#read();
   }
@@ -71,11 +71,11 @@ export class ValueWatch implements Waiting {
     this.#readAgain = this.#reading;
     if (this.#reading) return;
     const bytes = this.#backend.sizeOf(this.#key);
-    // In turn: if the next poll asked again, those that poll first would be read for ever, and the others never.
+    // Waits in the backlog's queue. Retrying at the next poll would starve the watches that poll later.
     if (!this.#backlog.admits(bytes)) return this.#backlog.wait(this);
     this.#reading = true;
     this.#backlog.begin(bytes);
-    // Who comes while the read runs waits for the next one.
+    // A watcher that is added during this read waits for the next one.
     const asking = [...this.#watchers];
     try {
       this.#backend.invoke({ type: 'read', key: this.#key }, (result) => {
@@ -96,7 +96,9 @@ export class ValueWatch implements Waiting {
     if (this.#readAgain) this.#read();
   }
 
-  /** Who watches already waits for better times, unless the server goes away; who has seen nothing yet is told. */
+  /**
+   * An error fails a watcher that has no value yet. The others wait for the next read, unless the server is going away.
+   */
   #tell(watcher: ValueWatcher, found: ReadResult | SynodError): void {
     if (!this.#watchers.has(watcher)) return;
     if (!(found instanceof SynodError)) watcher.offer(found);

@@ -35,13 +35,13 @@ export interface RegisterStandOptions {
   readonly registers?: readonly KeyPattern[];
   /** Its nodes are among `nodes`. */
   readonly tokens?: TokenScheme;
-  /** Of the services of every node. */
+  /** The options for the services of every node. */
   readonly services?: RegisterServiceOptions & TokenServiceOptions;
 }
 
 /**
- * The real registers and tokens of a few nodes in one process: only disks and links are in memory. Each node is served
- * over gRPC on a port of its own. To test clients against: nodes can be cut off, and told to hold their answers back.
+ * Runs the real registers and tokens of a few nodes in one process, with disks and links in memory. Each node is served
+ * over gRPC on its own port. It is for testing clients: nodes can be cut off, and made to hold their answers back.
  */
 export class RegisterStand {
   readonly nodes: readonly StandNode[];
@@ -90,7 +90,7 @@ const noStats: Omit<PerformanceReport, 'server'> = {
   loopDelayMs: 0,
 };
 
-/** One node of a stand. */
+/** One node of a `RegisterTestCluster`. */
 export class StandNode implements RegisterBackend, NodeBackend {
   readonly id: NodeId;
   /** Every command of clients and tokens, in order of arrival. */
@@ -157,7 +157,7 @@ export class StandNode implements RegisterBackend, NodeBackend {
     this.#port = this.#host.port;
   }
 
-  /** Serves it no more; the node itself goes on. What is under way has `graceMs` to end. */
+  /** Stops serving it, while the node keeps running. Calls in flight have `graceMs` to end. */
   async hangUp(graceMs = 1): Promise<void> {
     await this.#host?.close(graceMs);
     this.#host = undefined;
@@ -168,7 +168,7 @@ export class StandNode implements RegisterBackend, NodeBackend {
     await this.#loop.stop();
   }
 
-  /** From now on what is asked is done, but the answers wait for `release`. */
+  /** From now on commands still run, but their answers wait for `release`. */
   hold(): void {
     this.#held ??= [];
   }

@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { Server, ServerCredentials, status, type ServerDuplexStream } from '@grpc/grpc-js';
 import { PeerServiceService, type LinkRequest, type LinkResponse } from '../../gen/synod/peer/v1/peer.js';
 
-/** A peer that does what a test tells it. */
+/** A peer that a test controls step by step. */
 export class HandMadePeer {
   readonly #server = new Server();
   readonly #arrivals = new EventEmitter();
@@ -55,7 +55,7 @@ export class HandMadePeer {
   }
 }
 
-/** One stream that was opened to a hand-made peer. It reads nothing until it is told to. */
+/** One stream that was opened to a hand-made peer. It reads nothing until `read` is called. */
 export class HandMadeStream {
   readonly #call: ServerDuplexStream<LinkRequest, LinkResponse>;
   /** Requests read after Hello. */

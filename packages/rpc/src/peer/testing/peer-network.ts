@@ -26,7 +26,7 @@ export class PeerNetwork implements TransportNetwork {
   readonly #options: (node: string) => Partial<PeerLinksOptions<string>>;
   readonly #watching = new Set<() => void>();
 
-  /** `options`: what one node does differently. */
+  /** `options` returns the overrides for one node. */
   static async of(
     nodes: readonly string[],
     options: (node: string) => Partial<PeerLinksOptions<string>> = () => ({}),
