@@ -73,7 +73,12 @@ test('where the home of an account is, is asked once, however many transfers wai
   const servers = addresses.map((address, i) => ({ id: `S${i + 1}`, address }));
   const { description } = banks[0]!;
   let asked = 0;
-  Object.defineProperty(banks[0], 'description', { get: () => (asked++, { ...description, servers }) });
+  Object.defineProperty(banks[0], 'description', {
+    get: () => {
+      asked++;
+      return { ...description, servers };
+    },
+  });
   const { ledger } = client({ servers: [addresses[0]!] });
   const transfers = Array.from({ length: 1_000 }, (_, i) => ({ id: `${i}`, from: 'S2', to: 'S1', amount: 1n }));
   const results = await ledger.transferBatch(transfers);

@@ -40,7 +40,9 @@ describe('stop', () => {
 
   test('takes in what the machine still tells itself', async () => {
     const node = await new ScriptedNode().open();
-    node.react = (input, effects) => input.kind === 'deliver' && effects.put('told', input.message);
+    node.react = (input, effects) => {
+      if (input.kind === 'deliver') effects.put('told', input.message);
+    };
     node.ask('first', (effects) => effects.to('S1', 'myself'));
     const stopped = node.loop.stop();
     node.settle();

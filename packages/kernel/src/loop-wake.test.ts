@@ -5,7 +5,9 @@ import { ScriptedNode } from './testing/scripted-node.js';
 async function sleeper(wakeAt?: number): Promise<ScriptedNode> {
   const node = new ScriptedNode();
   node.wakeAt = wakeAt;
-  node.react = (input, _, now) => input.kind === 'wake' && node.log.push(`wake at ${now}`);
+  node.react = (input, _, now) => {
+    if (input.kind === 'wake') node.log.push(`wake at ${now}`);
+  };
   return node.open();
 }
 

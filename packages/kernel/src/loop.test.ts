@@ -400,7 +400,9 @@ describe('those who watch', () => {
         released: (output, input) => log.push(`released ${output.persist.length} puts of ${input.kind}`),
       },
     });
-    node.react = (input, effects) => input.kind === 'deliver' && effects.put('heard', input.message);
+    node.react = (input, effects) => {
+      if (input.kind === 'deliver') effects.put('heard', input.message);
+    };
     node.clock.moveTo(3);
     node.network.deliver('S2', 'hello');
     node.network.link('S2', true);

@@ -20,7 +20,9 @@ function askForAll(bank: SimulatedBank, short: ShortPolicy): Map<string, Transfe
         durability: 'local',
         gather: undefined,
       },
-      (result) => result.type === 'outcome' && told.set(id, result.outcome),
+      (result) => {
+        if (result.type === 'outcome') told.set(id, result.outcome);
+      },
     );
   }
   return told;

@@ -225,7 +225,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       case 'replace': {
         if (this.#unready) return this.#refuse(id, this.#unready);
         const result = this.#replacing.ask(id, command.change, this.#consensus, effects, now);
-        return result && effects.answer(id, result);
+        if (result) effects.answer(id, result);
+        return;
       }
     }
   }

@@ -189,7 +189,8 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
       }
       case 'replace': {
         const result = this.#replacing.ask(id, command.change, this.#consensus, this.#effects, now);
-        return result && this.#effects.answer(id, result);
+        if (result) this.#effects.answer(id, result);
+        return;
       }
       case 'sync':
         this.#syncs.ask(id, this.#consensus.nextRequestNumber());

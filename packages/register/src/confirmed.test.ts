@@ -5,8 +5,9 @@ import { text } from '../test/notation.js';
 
 test('what a node has confirmed rises by timestamp, and each value is seen once', () => {
   const seen: string[] = [];
-  const onConfirmed = (node: string) => (key: string, cell: { counter: number; value: Uint8Array | undefined }) =>
-    void (node === 'S1' && seen.push(`${key} ${cell.counter} ${text(cell.value)}`));
+  const onConfirmed = (node: string) => (key: string, cell: { counter: number; value: Uint8Array | undefined }) => {
+    if (node === 'S1') seen.push(`${key} ${cell.counter} ${text(cell.value)}`);
+  };
   const cluster = new RegisterCluster({ seed: 1, nodes: nodesUpTo(3), onConfirmed });
   cluster.ask('S1', 'any', 'read');
   cluster.ask('S1', 'any', 'write');
@@ -20,8 +21,9 @@ test('what a node has confirmed rises by timestamp, and each value is seen once'
 
 test('a slower round that ends later confirms nothing older', () => {
   const seen: number[] = [];
-  const onConfirmed = (node: string) => (_key: string, cell: { counter: number }) =>
-    void (node === 'S1' && seen.push(cell.counter));
+  const onConfirmed = (node: string) => (_key: string, cell: { counter: number }) => {
+    if (node === 'S1') seen.push(cell.counter);
+  };
   const cluster = new RegisterCluster({
     seed: 1,
     nodes: nodesUpTo(3),

@@ -25,7 +25,9 @@ function join(id: string, through: string[], prepare: (counter: Counter) => void
 
 function event({ instruments: { events } }: Counter, kind: string, peer: string): Promise<ServerEvent> {
   return new Promise((resolve) => {
-    const look = (one: ServerEvent): void => void (one.kind === kind && one.fields['peer'] === peer && resolve(one));
+    const look = (one: ServerEvent): void => {
+      if (one.kind === kind && one.fields['peer'] === peer) resolve(one);
+    };
     events.onEvent(look);
     events.last(100).forEach(look);
   });

@@ -29,7 +29,9 @@ async function kinds(): Promise<string[]> {
 /** The first event of that kind, which may have happened already. */
 function eventOf({ instruments: { events } }: Counter, kind: string): Promise<ServerEvent> {
   return new Promise((resolve) => {
-    const look = (event: ServerEvent): void => void (event.kind === kind && resolve(event));
+    const look = (event: ServerEvent): void => {
+      if (event.kind === kind) resolve(event);
+    };
     events.onEvent(look);
     events.last(100).forEach(look);
   });

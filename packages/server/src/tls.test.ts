@@ -22,7 +22,9 @@ async function start(counters: Counters, id: string, options: Partial<ServerOpti
   const lines = (kind: string) => events.last(1000).flatMap((event) => (event.kind === kind ? [event.message] : []));
   const logged = (kind: string, pattern = /./) =>
     new Promise<void>((resolve) => {
-      const look = () => void (lines(kind).some((line) => pattern.test(line)) && resolve());
+      const look = () => {
+        if (lines(kind).some((line) => pattern.test(line))) resolve();
+      };
       events.onEvent(look);
       look();
     });
@@ -113,7 +115,9 @@ describe('peers', () => {
         tls: given,
         // A dial that is given up on a busy machine would be logged as a second refusal.
         limits: { handshakeMs: 3_600_000 },
-        report: ({ kind, message }) => kind === 'link-refused' && resolve(message),
+        report: ({ kind, message }) => {
+          if (kind === 'link-refused') resolve(message);
+        },
       });
       keep(links).start({ standing: { disk: 1n, incarnation: 1n, recovered: 0, earlier: [] } } as never);
     });

@@ -28,7 +28,9 @@ export class DiskSwap {
 
   begin(): void {
     for (const [i, start] of this.#fault.starts.entries()) {
-      this.#simulation.after(this.#offsetMs(i), () => this.#ended || this.#start(start));
+      this.#simulation.after(this.#offsetMs(i), () => {
+        if (!this.#ended) this.#start(start);
+      });
     }
   }
 

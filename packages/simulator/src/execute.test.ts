@@ -19,7 +19,13 @@ function traceOf(schedule: Schedule<Increment>): string {
     ...sound,
     start: (...[its, theirs]: Parameters<typeof sound.start>) => {
       const running = sound.start(its, theirs);
-      return { ...running, settle: () => (running.settle(), void lines.push(running.simulation.trace.toString())) };
+      return {
+        ...running,
+        settle: () => {
+          running.settle();
+          lines.push(running.simulation.trace.toString());
+        },
+      };
     },
   };
   execute(watched, schedule, probe);

@@ -64,7 +64,13 @@ describe('is noticed', () => {
     note('S2', 'own');
     note('S3', 'own');
     expect([simulation.isRollbackDetected('S1', 0), simulation.isRollbackDetected('S1', 1)]).toEqual([true, false]);
-    forget({ whileDown: () => ['S2', 'S3'].forEach((node) => (simulation.crash(node), simulation.restart(node))) });
+    forget({
+      whileDown: () =>
+        ['S2', 'S3'].forEach((node) => {
+          simulation.crash(node);
+          simulation.restart(node);
+        }),
+    });
     expect(refused).toHaveLength(1);
   });
 
@@ -134,7 +140,13 @@ describe('is not noticed, and the node serves with less', () => {
   test('by a peer that was restarted, and had written nothing since it was told', () => {
     note('S1', 'gone');
     simulation.run({ for: 110 });
-    forget({ whileDown: () => ['S2', 'S3'].forEach((node) => (simulation.crash(node), simulation.restart(node))) });
+    forget({
+      whileDown: () =>
+        ['S2', 'S3'].forEach((node) => {
+          simulation.crash(node);
+          simulation.restart(node);
+        }),
+    });
     expect([simulation.isUp('S1'), refused]).toEqual([true, []]);
   });
 });

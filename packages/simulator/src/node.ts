@@ -93,9 +93,15 @@ export class SimulatedNode<P extends Protocol> {
             this.#events = new NamedEvents(this.id, this.#world, events, (from) => this.#world.former(this.id, from));
             network.join(this.id, process, this.#events);
           },
-          send: (messages, number) => process.alive && network.send(this.id, this.#addressed(messages), number),
-          announce: (number) => process.alive && network.announce(this.id, number),
-          restate: () => process.alive && network.restate(this.id),
+          send: (messages, number) => {
+            if (process.alive) network.send(this.id, this.#addressed(messages), number);
+          },
+          announce: (number) => {
+            if (process.alive) network.announce(this.id, number);
+          },
+          restate: () => {
+            if (process.alive) network.restate(this.id);
+          },
         },
         clock: process,
         observer: this.#observer(),

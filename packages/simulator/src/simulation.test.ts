@@ -209,8 +209,12 @@ test('observers see their own node', () => {
     {},
     {
       observer: (node) => ({
-        stepped: (input) => input.kind === 'invoke' && seen.push(`${node} stepped`),
-        released: ({ complete }) => complete.length > 0 && seen.push(`${node} answered`),
+        stepped: (input) => {
+          if (input.kind === 'invoke') seen.push(`${node} stepped`);
+        },
+        released: ({ complete }) => {
+          if (complete.length > 0) seen.push(`${node} answered`);
+        },
       }),
     },
   );

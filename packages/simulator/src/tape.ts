@@ -152,7 +152,9 @@ function* watching<O>(
   try {
     yield* executing({ ...system, start }, schedule, {
       traceLimit: Number.MAX_SAFE_INTEGER,
-      afterEvent: (simulation) => running && look(simulation, running),
+      afterEvent: (simulation) => {
+        if (running) look(simulation, running);
+      },
     });
     return undefined;
   } catch (error) {

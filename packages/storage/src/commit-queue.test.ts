@@ -90,7 +90,10 @@ test('never more than one write of the journal is in flight, none while it turns
   for (let i = 0; i < 100; i++) {
     finished.push(
       i % 10 === 9
-        ? queue.turn().then(({ number }) => order.push(i) && turnedAt.push(number))
+        ? queue.turn().then(({ number }) => {
+            order.push(i);
+            turnedAt.push(number);
+          })
         : new Promise<void>((resolve) =>
             queue.append([{ key: `k${i}`, value: Buffer.from('v') }], 10, () => resolve(void order.push(i))),
           ),

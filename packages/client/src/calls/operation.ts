@@ -185,7 +185,10 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     this.#failures++;
     // Tries each candidate once before it backs off.
     if (this.#failures % candidates > 0) return this.#attempt(now);
-    if (!this.#backoff) (this.#backoff = new Backoff()).next();
+    if (!this.#backoff) {
+      this.#backoff = new Backoff();
+      this.#backoff.next();
+    }
     this.#againAt = now + this.#backoff.next();
   }
 

@@ -63,7 +63,10 @@ export class NumberedMap<V extends object> {
   }
 
   #makeRoom(number: number): void {
-    if (this.#first > this.#last) return void (this.#first = number);
+    if (this.#first > this.#last) {
+      this.#first = number;
+      return;
+    }
     const place = this.#first & (this.#ring.length - 1);
     const oldest = this.#ring[place];
     if (oldest !== undefined) {

@@ -59,7 +59,11 @@ test('a new disk takes the history that first gives it data, and then drops the 
     history.arrived(input.from, input);
   }
   const stepped: string[] = [];
-  for (const input of inputs) history.guard(input, () => void (stepped.push(input.from), (machine.hasHistory = true)));
+  for (const input of inputs)
+    history.guard(input, () => {
+      stepped.push(input.from);
+      machine.hasHistory = true;
+    });
   expect(stepped).toEqual(['S2']);
   expect(restart().claim).toMatchObject({ founding: ['S2'], generation: '0123456789abcdef' });
 });

@@ -148,7 +148,10 @@ export function storageSuite(suite: StorageSuite): void {
 
   prove('close waits for what is being written', async (storage) => {
     let done = 0;
-    for (let i = 0; i < 20; i++) storage.write(puts({ [`k${i}`]: 'v' }), (error) => void (error ?? done++));
+    for (let i = 0; i < 20; i++)
+      storage.write(puts({ [`k${i}`]: 'v' }), (error) => {
+        if (!error) done++;
+      });
     await storage.close();
     assert.equal(done, 20);
   });

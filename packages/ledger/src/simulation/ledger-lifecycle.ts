@@ -34,7 +34,9 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
         durability: 'committed',
         gather: undefined,
       } as const;
-      simulation.invoke(from, command, (result) => result.type === 'outcome' && result.outcome.committed && done());
+      simulation.invoke(from, command, (result) => {
+        if (result.type === 'outcome' && result.outcome.committed) done();
+      });
     };
     return {
       define(self, { role }, random) {

@@ -158,7 +158,9 @@ export class SimulatedBank {
     simulation.after(how.rebootMs, () => {
       if (!simulation.isUp(next)) return;
       this.#crash(next, how.rebootMs);
-      simulation.after(how.rebootMs, () => simulation.isCrashed(next) && simulation.restart(next));
+      simulation.after(how.rebootMs, () => {
+        if (simulation.isCrashed(next)) simulation.restart(next);
+      });
     });
     this.#ask(server, next, done);
     return true;
@@ -195,7 +197,9 @@ export class SimulatedBank {
     const disk = this.#disk(next);
     const asked = this.servers.filter((other) => other !== server);
     const node = this.nodeOf(asked[turn % asked.length]!);
-    simulation.after(1000, () => this.#replacing.get(server) === next && this.#ask(server, next, done, turn + 1));
+    simulation.after(1000, () => {
+      if (this.#replacing.get(server) === next) this.#ask(server, next, done, turn + 1);
+    });
     if (disk === undefined || !simulation.isUp(node)) return;
     this.#identities.set(next, this.#disk(next));
     simulation.invoke(node, { type: 'replace', change: { server, disk, address: next } }, (result) => {
@@ -221,7 +225,9 @@ export class SimulatedBank {
     const isOneOfTwo = hadOthers(node) && this.simulation.nodes.filter(hadOthers).length > 1;
     if (code === 'disk_lost' && this.nodeOf(server) === node && isOneOfTwo) {
       // A late answer from one empty disk to another has reached the real one. Nothing is recorded, and a restart helps.
-      this.simulation.after(50, () => this.simulation.isUp(node) || this.simulation.restart(node));
+      this.simulation.after(50, () => {
+        if (!this.simulation.isUp(node)) this.simulation.restart(node);
+      });
       return true;
     }
     // To a peer that knows only the replacement, the former disk looks like a lost one.

@@ -85,7 +85,8 @@ export class RegisterCluster {
           (node) => error.message.startsWith(`${node} remembers that`) && this.simulation.disk(node).cut,
         );
         if (isByBackup) this.#superseded.add(this.#identityAt(place) ?? '');
-        return error.code === 'disk_cut' && this.#giveUp(place);
+        if (error.code !== 'disk_cut') return false;
+        return this.#giveUp(place);
       },
     });
     this.#moves = new Moves(this.simulation);

@@ -32,11 +32,9 @@ export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
         },
       }),
       write(node, key, done) {
-        simulation.invoke(
-          node,
-          { type: 'write', key, value: Uint8Array.of(1) },
-          ({ type }) => type === 'written' && done(),
-        );
+        simulation.invoke(node, { type: 'write', key, value: Uint8Array.of(1) }, ({ type }) => {
+          if (type === 'written') done();
+        });
       },
       read(node, key, done) {
         simulation.invoke(node, { type: 'read', key }, (result) => {

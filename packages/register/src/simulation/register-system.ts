@@ -102,7 +102,8 @@ export const registerSystem: System<RegisterOperation> = {
       operate: (operation) => {
         const { node } = operation;
         if (operation.type === 'replace') {
-          return !cluster.mustLast(node) && cluster.replace(node, operation.former, [operation.by, ...nodes]);
+          if (cluster.mustLast(node)) return false;
+          return cluster.replace(node, operation.former, [operation.by, ...nodes]);
         }
         if (operation.type === 'consult') return cluster.consult(node, operation.key, operation.pauseMs);
         return cluster[operation.type](node, operation.key);

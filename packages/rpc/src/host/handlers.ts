@@ -44,9 +44,12 @@ export function paged<Request, Page>(
     try {
       call.once('cancelled', backlog.lend(pageBytes));
     } catch (error) {
-      return void (mutes(undefined) || fail(call, error));
+      if (!mutes(undefined)) fail(call, error);
+      return;
     }
-    sendAll(call, handle(call.request, call), mutes).catch((error: unknown) => mutes(undefined) || fail(call, error));
+    sendAll(call, handle(call.request, call), mutes).catch((error: unknown) => {
+      if (!mutes(undefined)) fail(call, error);
+    });
   };
 }
 

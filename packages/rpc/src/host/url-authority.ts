@@ -31,7 +31,10 @@ function readOpening(socket: Socket, serve: () => void): void {
   let bytes = Buffer.alloc(0);
   let [hasAnswered, isIdle] = [false, false];
   const timers = [
-    setTimeout(() => ((isIdle = true), read()), limits.idleMs).unref(),
+    setTimeout(() => {
+      isIdle = true;
+      read();
+    }, limits.idleMs).unref(),
     setTimeout(() => socket.destroy(), limits.openingMs).unref(),
   ];
   const stopTimers = (): void => timers.forEach(clearTimeout);

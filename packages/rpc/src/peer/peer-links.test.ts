@@ -15,7 +15,13 @@ async function start(nodes: readonly string[], options: Partial<PeerLinksOptions
 describe('sending', () => {
   test('one message object is encoded once, however many peers get it', async () => {
     let encoded = 0;
-    const codec = { ...textCodec, encode: (message: string) => (encoded++, textCodec.encode(message)) };
+    const codec = {
+      ...textCodec,
+      encode: (message: string) => {
+        encoded++;
+        return textCodec.encode(message);
+      },
+    };
     const [S1, ...others] = await start(['S1', 'S2', 'S3', 'S4'], { codec });
     S1!.send(others.map(({ node }) => ({ to: node, message: 'to all' })));
     for (const other of others) expect(await other.receivedFrom('S1', 1)).toEqual(['to all']);
@@ -110,7 +116,13 @@ describe('a message that is muted', () => {
 
   test('is not encoded, and reaches nobody, while others reach everybody', async () => {
     const encoded: string[] = [];
-    const codec = { ...textCodec, encode: (message: string) => (encoded.push(message), textCodec.encode(message)) };
+    const codec = {
+      ...textCodec,
+      encode: (message: string) => {
+        encoded.push(message);
+        return textCodec.encode(message);
+      },
+    };
     const [S1, ...others] = await start(['S1', 'S2', 'S3'], {
       codec,
       audible: (message) => (message === 'about X' ? undefined : message),

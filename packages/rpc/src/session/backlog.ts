@@ -122,7 +122,10 @@ export class Backlog {
   }
 
   #note(isAdmitted: boolean): void {
-    if (isAdmitted) return void (this.#refused = undefined);
+    if (isAdmitted) {
+      this.#refused = undefined;
+      return;
+    }
     const now = performance.now();
     this.#refused = { since: this.#refused?.since ?? now, last: now };
   }

@@ -59,7 +59,9 @@ export class TlsAcceptor {
     this.#waiting.get(key)?.socket.destroy();
     this.#stopWaiting(key);
     this.#waiting.set(key, { socket, timer: setTimeout(() => socket.destroy(), admitWithinMs).unref() });
-    socket.once('close', () => this.#waiting.get(key)?.socket === socket && this.#stopWaiting(key));
+    socket.once('close', () => {
+      if (this.#waiting.get(key)?.socket === socket) this.#stopWaiting(key);
+    });
     for (const [oldest, waiting] of this.#waiting) {
       if (this.#waiting.size <= this.#most) break;
       waiting.socket.destroy();
@@ -105,7 +107,9 @@ export class TlsAcceptor {
     if (problem !== undefined) return this.#refuse(socket, address, problem);
     this.#stopWaiting(keyOf(socket));
     // With TLS 1.3 a client's side of the handshake is complete before it judges the server's certificate.
-    socket.once('close', () => socket.bytesRead === 0 && !this.#isClosed && this.#log.add(address, hungUp));
+    socket.once('close', () => {
+      if (socket.bytesRead === 0 && !this.#isClosed) this.#log.add(address, hungUp);
+    });
     this.#serve(socket);
   }
 

@@ -23,13 +23,17 @@ async function linked(): Promise<{ one: Counter; delivered: EventEmitter }> {
   const delivered = new EventEmitter();
   await counters.start('S2', {}, (it) => {
     it.observer = {
-      released: (_output, input) => void (input.kind === 'deliver' && delivered.emit('total', input.message.total)),
+      released: (_output, input) => {
+        if (input.kind === 'deliver') delivered.emit('total', input.message.total);
+      },
     };
   });
   const { counter: one } = await counters.start('S1', { allowFaults: true });
   const events = one.instruments.events;
   await new Promise<void>((resolve) => {
-    const look = ({ kind }: { readonly kind: string }): void => void (kind === 'link-up' && resolve());
+    const look = ({ kind }: { readonly kind: string }): void => {
+      if (kind === 'link-up') resolve();
+    };
     events.onEvent(look);
     events.last(100).forEach(look);
   });

@@ -84,7 +84,11 @@ function openFile(options: LogFileOptions): LogFile {
 function standardOutput(): DestinationStream {
   const { stdout } = process;
   stdout.off('error', ignore).on('error', ignore);
-  return { write: (line) => void (stdout.writableLength < mostWaiting && stdout.write(line)) };
+  return {
+    write: (line) => {
+      if (stdout.writableLength < mostWaiting) stdout.write(line);
+    },
+  };
 }
 
 function ignore(): void {}

@@ -44,7 +44,10 @@ describe('a log file', () => {
   function logOf(...records: (number | Buffer)[]): Buffer {
     const parts: Buffer[] = [];
     let length = 0;
-    const add = (part: Buffer) => void (parts.push(part), (length += part.length));
+    const add = (part: Buffer) => {
+      parts.push(part);
+      length += part.length;
+    };
     for (const [i, record] of records.entries()) {
       let left = typeof record === 'number' ? Buffer.alloc(record, i + 1) : record;
       for (let first = true; first || left.length > 0; first = false) {

@@ -59,7 +59,11 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
   const pages = { mutes, backlog, pageBytes };
   const large = new LargeAnswers(backlog);
   const batched = (request: TransferRequest, call: OpenCall): Promise<TransferResult> => {
-    return new Promise((resolve) => admission.enter(request, rightsOf(call), (result) => result && resolve(result)));
+    return new Promise((resolve) =>
+      admission.enter(request, rightsOf(call), (result) => {
+        if (result) resolve(result);
+      }),
+    );
   };
 
   const implementation: LedgerServiceServer = {
