@@ -32,8 +32,8 @@ export const mutants = [
     name: 'an output that overtakes those before it',
     rule: 'an output that persists nothing waits for those before it',
     file: 'src/loop.ts',
-    find: '    if (this.#underWay) return;\n    const group = this.#group;',
-    replace: `    if (this.#underWay && this.#unwritten.size > 0) return;
+    find: '    if (this.#writeInFlight) return;\n    const group = this.#group;',
+    replace: `    if (this.#writeInFlight && this.#unwritten.size > 0) return;
     const group = this.#group;`,
     killedBy: { file: loop, test: 'does not overtake one that is not durable yet' },
   },

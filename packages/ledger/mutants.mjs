@@ -38,7 +38,7 @@ export const mutants = [
   {
     name: 'a replacement that executes again what the disk before it has executed',
     rule: 'at most once: what a block holds is known to the server that replaces its home',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: 'if (waits) this.#inherit(block, effects);',
     replace: '',
     killedBy: { file: 'src/replacing.test.ts', test: 'is not executed again' },
@@ -89,7 +89,7 @@ export const mutants = [
   {
     name: 'check and append apart, so that another is decided between',
     rule: 'check and append are one step; appended but not yet durable entries included',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: '    this.accounts.reserve(transfer);\n    const',
     replace: '    setImmediate(() => this.accounts.reserve(transfer));\n    const',
     killedBy: { file: deciding, test: 'check and append are one step' },
@@ -97,7 +97,7 @@ export const mutants = [
   {
     name: 'money that is free until the entry is durable',
     rule: 'entries appended but not yet durable included (1,780 of 2,500)',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: '    this.accounts.reserve(transfer);\n    const { sequence } = this.#consensus.append(transfer, effects);',
     replace: `    const { sequence } = this.#consensus.append(transfer, effects);
     setTimeout(() => this.accounts.reserve(transfer), 5);`,
@@ -106,7 +106,7 @@ export const mutants = [
   {
     name: 'a log whose money is free again after a restart',
     rule: 'spendable = committed balance − own uncommitted outgoing',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: '{ outgoing: value.amount }',
     replace: '{}',
     killedBy: { file: deciding, test: 'what a log held before a restart is still spent after it' },
@@ -114,7 +114,7 @@ export const mutants = [
   {
     name: 'a receiver credited before the block commits',
     rule: "the receiver is credited when the transfer's block commits, not before",
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: '    this.accounts.reserve(transfer);\n    const',
     replace:
       '    this.accounts.reserve(transfer);\n    this.accounts.reserve({ ...transfer, from: transfer.to, amount: -transfer.amount });\n    const',
@@ -132,8 +132,8 @@ export const mutants = [
     name: 'a transfer that overtakes one of its account that waits',
     rule: 'transfers of one account are decided in arrival order, one at a time',
     file: 'src/machine.ts',
-    find: 'if (!isBehindOthers && this.#books.canExecute(transfer)) {',
-    replace: 'if (this.#books.canExecute(transfer)) {',
+    find: 'if (!isBehindOthers && this.#state.canExecute(transfer)) {',
+    replace: 'if (this.#state.canExecute(transfer)) {',
     killedBy: { file: deciding, test: 'a transfer behind one that waits is not overtaken' },
   },
   {
@@ -179,7 +179,7 @@ export const mutants = [
   {
     name: 'a pending transfer answered and not durable',
     rule: 'queue order durable before `pending` is answered',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: '    effects.put(ledgerKeys.pending(record.number), record);',
     replace: '',
     killedBy: { file: deciding, test: 'the answer of queue is durable first' },
@@ -235,7 +235,7 @@ export const mutants = [
   {
     name: 'a head that enters the log and leaves the queue in two writes',
     rule: 'leaving the queue and entering the log is *one* durable write',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: '      effects.put(ledgerKeys.pending(head.number), undefined);',
     replace: '      setImmediate(() => effects.put(ledgerKeys.pending(head.number), undefined));',
     killedBy: { file: pending, test: 'a received block executes the covered heads' },
@@ -243,7 +243,7 @@ export const mutants = [
   {
     name: 'heads left waiting after a received block',
     rule: 'after every block heads that are covered execute, without a round',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: 'const waiting = this.queues.isEmpty ?',
     replace: 'const waiting = block.ballot.server !== this.#self ?',
     killedBy: { file: pending, test: 'a received block executes the covered heads' },
@@ -251,7 +251,7 @@ export const mutants = [
   {
     name: 'a covered transfer that overtakes the head of its queue',
     rule: 'first in first out per account',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: 'return this.queues.lengthOf(transfer.from) === 0 && this.accounts.covers(transfer);',
     replace: 'return this.accounts.covers(transfer);',
     killedBy: { file: pending, test: 'a transfer behind a pending one joins at once' },
@@ -276,7 +276,7 @@ export const mutants = [
     name: 'a queue that starts no round when a majority returns',
     rule: 'a server with a queue also starts a round for its head when a majority returns',
     file: 'src/machine.ts',
-    find: 'if (up && hasMajority && !this.#books.queues.isEmpty) this.#queueRounds.hurry(now);',
+    find: 'if (up && hasMajority && !this.#state.queues.isEmpty) this.#queueRounds.hurry(now);',
     replace: '',
     killedBy: { file: pending, test: 'a peer that comes back starts one' },
   },
@@ -284,7 +284,7 @@ export const mutants = [
     name: 'a round for queues that a block has emptied',
     rule: 'consensus starts only on shortage',
     file: 'src/rounds/shortage.ts',
-    find: 'gather: undefined }) || this.#books.queues.isEmpty)',
+    find: 'gather: undefined }) || this.#state.queues.isEmpty)',
     replace: 'gather: undefined }))',
     killedBy: { file: pending, test: 'none follows when a block has emptied the queue' },
   },
@@ -372,14 +372,14 @@ export const mutants = [
     name: 'a snapshot that answers nobody who waits for a commit',
     rule: 'a snapshot answers those that wait for commits',
     file: 'src/machine.ts',
-    find: 'this.#shortage.applied(own, this.#books.adopt',
-    replace: 'this.#shortage.applied([], this.#books.adopt',
+    find: 'this.#shortage.applied(own, this.#state.adopt',
+    replace: 'this.#shortage.applied([], this.#state.adopt',
     killedBy: { file: snapshot, test: 'answers those who wait for a commit' },
   },
   {
     name: 'balances of a snapshot that are not durable',
     rule: 'a snapshot is adopted in one atomic durable write',
-    file: 'src/state/books.ts',
+    file: 'src/state/ledger-state.ts',
     find: 'return this.#committed(changed, this.queues.accounts(), effects);',
     replace: 'return this.#committed([], this.queues.accounts(), effects);',
     killedBy: { file: snapshot, test: 'goes on with the numbers and balances after a restart' },

@@ -175,7 +175,7 @@ export const mutants = [
     name: 'a proposer that ends in silence',
     rule: 'a proposer that ends without a block says so',
     file: 'src/proposer/proposer.ts',
-    find: "      this.#tellOthers({ type: 'withdraw', ballot, height, survey: isEmpty ? survey : undefined }, effects);",
+    find: "      this.#sendToOthers({ type: 'withdraw', ballot, height, survey: isEmpty ? survey : undefined }, effects);",
     replace: '',
     killedBy: { file: consensus, test: 'empty: nobody has anything' },
   },

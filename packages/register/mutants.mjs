@@ -67,7 +67,7 @@ export const mutants = [
     name: 'a question answered whole, however much that is',
     rule: 'So many bytes of values answer one message at most, and one more value',
     file: 'src/replica/replica.ts',
-    find: 'if (told > mostToldBytes) break;',
+    find: 'if (replyBytes > maxReplyBytes) break;',
     replace: '',
     killedBy: { file: slowLinks, test: 'a node that has missed many large values' },
   },
@@ -110,8 +110,8 @@ export const mutants = [
     name: 'a value shown to others that is not durable',
     rule: 'Nothing is acknowledged, and no cell is shown to another node, before it is durable',
     file: '../kernel/src/loop.ts',
-    find: '    if (this.#underWay) return;\n    const group = this.#group;',
-    replace: `    if (this.#underWay && this.#unwritten.size > 0) return;
+    find: '    if (this.#writeInFlight) return;\n    const group = this.#group;',
+    replace: `    if (this.#writeInFlight && this.#unwritten.size > 0) return;
     const group = this.#group;`,
     killedBy: { file: atomicity, test: 'a replica in the middle of its write shows nobody what it writes' },
   },

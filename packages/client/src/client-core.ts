@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { SynodError, thisMoment, type NodeId } from '@synod/kernel';
+import { SynodError, cachedNow, type NodeId } from '@synod/kernel';
 import { Deadline } from './calls/deadline.js';
 import { Hedging } from './calls/hedging.js';
 import { QuorumReadBatches } from './register/quorum-read-batches.js';
@@ -61,7 +61,7 @@ export class ClientCore {
   /** Calls of one moment that ask for nothing else have one in common. Throws `SynodError` `invalid_argument`. */
   deadline(options: CallOptions): Deadline {
     if (options.timeoutMs !== undefined || options.signal) return new Deadline(options, this.#timeoutMs);
-    const moment = thisMoment();
+    const moment = cachedNow();
     if (this.#shared?.start !== moment) this.#shared = new Deadline({}, this.#timeoutMs, moment);
     return this.#shared;
   }

@@ -1,16 +1,16 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
-import type { StandNode } from '@synod/transport/testing';
+import type { TestNode } from '@synod/transport/testing';
 import { clusters } from '../test/cluster.js';
-import { asked, stands, three } from '../test/stand.js';
+import { asked, testClusters, three } from '../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 const cluster = clusters(afterEach);
 afterEach(() => void jest.restoreAllMocks());
 
 /** Makes a node refuse operations on keys with a prefix after `ms`, as one without a majority does. Returns what heals it. */
-function cutOff(node: StandNode, ms = 0, prefix = '') {
+function cutOff(node: TestNode, ms = 0, prefix = '') {
   const invoke = node.invoke.bind(node);
   node.invoke = (command, done) => {
     if (command.type === 'consult' || !('key' in command) || !command.key.startsWith(prefix))
@@ -24,7 +24,7 @@ function cutOff(node: StandNode, ms = 0, prefix = '') {
 test.each(['server', 'replicas'] as const)(
   'a client that reads from %s leaves a node without a majority, and returns when it has healed',
   async (readFrom) => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ prefer: 'S3', readFrom }).register('any/a');
     const heal = cutOff(node('S3'));
     for (let i = 0; i < 5; i++) {
@@ -38,7 +38,7 @@ test.each(['server', 'replicas'] as const)(
 );
 
 test('a node is left only for the replicas of which it has no majority', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const synod = client({ prefer: 'S3', hedgeMs: 0 });
   cutOff(node('S3'), 0, 'any/');
   await synod.register('any/a').write('x');
@@ -48,7 +48,7 @@ test('a node is left only for the replicas of which it has no majority', async (
 });
 
 test('without a majority anywhere a write fails definite, wherever its deadline falls', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const synod = client();
   await synod.register('any/a').read();
   for (const id of three) cutOff(node(id), 100);
@@ -61,7 +61,7 @@ test('without a majority anywhere a write fails definite, wherever its deadline 
 
 test('a change of a token without a majority fails definite, and works when the majority is back', async () => {
   const tokens = [{ id: 'a', writer: 'S1', replicas: three, initial: undefined }];
-  const { client, node } = await stand({ tokens: { nodes: three, tokens } });
+  const { client, node } = await testCluster({ tokens: { nodes: three, tokens } });
   const token = client().token('a');
   await expect(token.create()).rejects.toMatchObject({ code: 'exists' });
   const heal = cutOff(node('S1'), 200);
@@ -71,7 +71,7 @@ test('a change of a token without a majority fails definite, and works when the 
 });
 
 test('watches avoid a node that has refused one of them', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const register = client().register('any/a');
   cutOff(node('S3'));
   // The client's clock stands still, so the node's next probe never falls due.
@@ -85,7 +85,7 @@ test('watches avoid a node that has refused one of them', async () => {
 });
 
 test('a write that is sent once the majority is back, and not answered, is unknown', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const register = client().register('one/a');
   await register.read();
   const heal = cutOff(node('S1'));

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { stands } from '../test/stand.js';
+import { testClusters } from '../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 const proxy = createServer();
 afterEach(() => {
   jest.restoreAllMocks();
@@ -19,7 +19,7 @@ test.each([
   { variable: 'http_proxy', asked: '1', tunnels: true },
   { variable: 'http_proxy', asked: '1', useProxy: false, tunnels: false },
 ])('a proxy is used only on request: %j', async ({ variable, asked, useProxy, tunnels }) => {
-  const { client } = await stand();
+  const { client } = await testCluster();
   let connections = 0;
   proxy.on('connect', (request, socket) => {
     connections++;

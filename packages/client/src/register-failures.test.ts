@@ -2,13 +2,13 @@ import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
-import type { StandNode } from '@synod/transport/testing';
-import { asked, stands, text, three } from '../test/stand.js';
+import type { TestNode } from '@synod/transport/testing';
+import { asked, testClusters, text, three } from '../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 
 /** Makes a node answer the next operations of one type with errors, one after the other, without doing them. */
-function refuses(node: StandNode, type: string, errors: SynodError[]): void {
+function refuses(node: TestNode, type: string, errors: SynodError[]): void {
   const invoke = node.invoke.bind(node);
   node.invoke = (command, done) => {
     const error = command.type === type ? errors.shift() : undefined;
@@ -24,7 +24,7 @@ const notReady = new SynodError('not_ready', 'it must first register with its pe
 
 describe('a writer that is down', () => {
   test('a write waits for it, and is made when it comes', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client().register('one/a');
     await register.read();
     await node('S1').hangUp();
@@ -35,7 +35,7 @@ describe('a writer that is down', () => {
   });
 
   test('until the deadline: it was never sent, so it did not happen, and does not later', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client().register('one/a');
     await register.read();
     await node('S1').hangUp();
@@ -50,7 +50,7 @@ describe('a writer that is down', () => {
   });
 
   test('where all may write, another one writes at once', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const { registers } = client();
     await registers.readMany(Array.from({ length: 6 }, (_, i) => `any/${i}`));
     await node('S2').hangUp();
@@ -63,7 +63,7 @@ describe('a writer that is down', () => {
 
 describe('a session that ends under a write', () => {
   test('the write is of unknown outcome at once, and is not sent again', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client().register('one/a');
     node('S1').hold();
     const written = register.write('x');
@@ -78,7 +78,7 @@ describe('a session that ends under a write', () => {
   });
 
   test('with retryIndefinite it is sent again', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client().register('one/a');
     node('S1').hold();
     const written = register.write('x', { retryIndefinite: true });
@@ -91,7 +91,7 @@ describe('a session that ends under a write', () => {
   });
 
   test('with retryIndefinite every later error stays indefinite', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client().register('one/a');
     refuses(node('S1'), 'write', [noQuorum(false), new SynodError('resource_exhausted', 'too many')]);
     await expect(register.write('x', { retryIndefinite: true })).rejects.toMatchObject({
@@ -106,7 +106,7 @@ describe('a write that was not done', () => {
   test.each([notReady, noQuorum(true), new SynodError('unavailable', 'it is stopping')])(
     'and certainly not ($code) is sent again',
     async (error) => {
-      const { client, node } = await stand();
+      const { client, node } = await testCluster();
       refuses(node('S1'), 'write', [error, error]);
       expect(await client().register('one/a').write('x')).toEqual({ tag: [1, 'S1'] });
       expect(asked(node('S1'), 'write')).toBe(3);
@@ -114,7 +114,7 @@ describe('a write that was not done', () => {
   );
 
   test('and certainly not: at the deadline the reason of the server comes through', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     refuses(
       node('S1'),
       'delete',
@@ -128,7 +128,7 @@ describe('a write that was not done', () => {
   });
 
   test('or nobody knows: not again', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     refuses(node('S1'), 'write', [noQuorum(false)]);
     await expect(client().register('one/a').write('x')).rejects.toMatchObject({
       code: 'no_quorum',
@@ -141,7 +141,7 @@ describe('a write that was not done', () => {
 
 describe('no majority', () => {
   test('a read fails definite and a write indefinite, at their deadlines; healed, all works again', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     const register = client({ timeoutMs: 400 }).register('one/a');
     await register.write('before', { timeoutMs: 5_000 });
     for (let i = 0; i < 3; i++) await register.read({ timeoutMs: 5_000 });
@@ -160,7 +160,7 @@ describe('no majority', () => {
   });
 
   test('what is under way when it heals is answered', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     const register = client().register('one/a');
     for (const id of three) it.isolate(id, true);
     const written = register.write('x');
@@ -170,7 +170,7 @@ describe('no majority', () => {
   });
 
   test('a majority is enough', async () => {
-    const { stand: it, client } = await stand();
+    const { testCluster: it, client } = await testCluster();
     const register = client().register('one/a');
     await register.write('x');
     it.isolate('S3', true);
@@ -181,7 +181,7 @@ describe('no majority', () => {
 
 describe('a reader that is down', () => {
   test('reads go on at the others, at once', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 0, prefer: 'S2' }).register('one/a');
     await register.write('x');
     await register.read();
@@ -190,7 +190,7 @@ describe('a reader that is down', () => {
   });
 
   test('what it was asked is asked elsewhere', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const { registers } = client({ hedgeMs: 0, prefer: 'S2' });
     node('S2').hold();
     const read = registers.readMany(Array.from({ length: 300 }, (_, i) => `one/${i}`));
@@ -200,7 +200,7 @@ describe('a reader that is down', () => {
   });
 
   test.each([notReady, noQuorum(true)])('one that answers $code is passed over for the next', async (error) => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 0, prefer: 'S2' }).register('pair');
     refuses(
       node('S2'),
@@ -211,7 +211,7 @@ describe('a reader that is down', () => {
   });
 
   test('if all refuse, their reason comes through at the deadline, definite', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     for (const id of three)
       refuses(
         node(id),
@@ -227,7 +227,7 @@ describe('a reader that is down', () => {
 });
 
 test('a change that waits for a connection which is not taken goes to another that may', async () => {
-  const { stand: it, client, node } = await stand();
+  const { testCluster: it, client, node } = await testCluster();
   const silent = createServer((socket) => socket.unref());
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
@@ -243,7 +243,7 @@ test('a change that waits for a connection which is not taken goes to another th
 });
 
 test('a read goes on to another replica when one has too much under way', async () => {
-  const { client, node } = await stand({ services: { maxOperationsInFlight: 1 } });
+  const { client, node } = await testCluster({ services: { maxOperationsInFlight: 1 } });
   const busy = client({ prefer: 'S1' });
   const other = client({ prefer: 'S1' });
   await other.register('any/a').write('x');

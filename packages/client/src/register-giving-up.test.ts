@@ -1,12 +1,12 @@
 import { getEventListeners } from 'node:events';
 import { afterEach, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
-import { asked, stands, three } from '../test/stand.js';
+import { asked, testClusters, three } from '../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 
 test('given up by a signal, before anything was sent: definite', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const register = client().register('one/a');
   const cancelled = { code: 'cancelled', definite: true };
   await expect(register.write('x', { signal: AbortSignal.abort() })).rejects.toMatchObject(cancelled);
@@ -21,7 +21,7 @@ test('given up by a signal, before anything was sent: definite', async () => {
 });
 
 test('given up by a signal, after it was sent: a write is of unknown outcome, a read is not', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const { registers } = client();
   for (const id of three) node(id).hold();
   const given = new AbortController();
@@ -38,7 +38,7 @@ test('given up by a signal, after it was sent: a write is of unknown outcome, a 
 });
 
 test('given up by closing the client: every call ends, and no other begins', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const closing = client();
   const register = closing.register('one/a');
   for (const id of three) node(id).hold();
@@ -53,7 +53,7 @@ test('given up by closing the client: every call ends, and no other begins', asy
 });
 
 test('given up for another error of Synod: a call says that it was given up, a watch ends', async () => {
-  const { client } = await stand();
+  const { client } = await testCluster();
   const one = client();
   const reason = await one.describe('S7').catch((error: unknown) => error);
   await expect(one.registers.status('S1', { signal: AbortSignal.abort(reason) })).rejects.toMatchObject({
@@ -67,7 +67,7 @@ test('given up for another error of Synod: a call says that it was given up, a w
 });
 
 test('a watch that is given up while its server is still looked for ends like any other', async () => {
-  const { client } = await stand();
+  const { client } = await testCluster();
   const given = new AbortController();
   const first = client().watchEvents('S1', given.signal).next();
   given.abort();
@@ -75,7 +75,7 @@ test('a watch that is given up while its server is still looked for ends like an
 });
 
 test('a call about nothing leaves nothing at its signal', async () => {
-  const { client } = await stand();
+  const { client } = await testCluster();
   const { signal } = new AbortController();
   expect(await client().registers.readMany([], { signal })).toEqual([]);
   expect(getEventListeners(signal, 'abort')).toEqual([]);

@@ -3,14 +3,14 @@ import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { connect } from './index.js';
-import { stands, text, three } from '../test/stand.js';
+import { testClusters, text, three } from '../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 const scheme = { nodes: three, tokens: [{ id: '101', writer: 'S1', replicas: three, initial: undefined }] };
 
 describe('what one server of registers holds and tells', () => {
   test('its cells, tombstones and tokens included; one that was cut off holds none of it', async () => {
-    const { stand: it, client } = await stand({ tokens: scheme });
+    const { testCluster: it, client } = await testCluster({ tokens: scheme });
     const one = client();
     it.isolate('S3', true);
     await one.register('one/b').write('new');
@@ -30,7 +30,7 @@ describe('what one server of registers holds and tells', () => {
   });
 
   test('the layout, as a server tells it, or as any does', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     const layout = { nodes: three.map((id, i) => ({ id, address: it.addresses[i] })), tokens: [] };
     expect(await client().registers.layout('S2')).toMatchObject(layout);
     await node('S1').hangUp();
@@ -39,7 +39,7 @@ describe('what one server of registers holds and tells', () => {
   });
 
   test('its report, then each new one, until the signal', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const one = client();
     expect(await one.registers.status('S2')).toMatchObject({ node: 'S2', cells: 0 });
     const watch = new AbortController();
@@ -54,7 +54,7 @@ describe('what one server of registers holds and tells', () => {
   });
 
   test('of a server that was replaced: who asks for it by its name is led to where the others say it is', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const one = client();
     await one.describe('S1');
     await node('S2').hangUp();
@@ -69,7 +69,7 @@ describe('what one server of registers holds and tells', () => {
   });
 
   test('a watch throws when its server stops', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const watching = client().registers.watchStatus('S1');
     expect((await watching.next()).value).toMatchObject({ node: 'S1' });
     const ended = expect(watching.next()).rejects.toMatchObject({ code: 'unavailable' });
@@ -79,7 +79,7 @@ describe('what one server of registers holds and tells', () => {
 });
 
 test('a server that another one names is found at once, though one that says nothing was given too', async () => {
-  const { stand: it } = await stand();
+  const { testCluster: it } = await testCluster();
   const silent = createServer((socket) => socket.on('error', () => {}).unref()).listen(0, '127.0.0.1');
   await once(silent, 'listening');
   const one = connect({ servers: [it.addresses[0]!, `127.0.0.1:${(silent.address() as AddressInfo).port}`] });

@@ -5,15 +5,15 @@ import { until } from '@synod/kernel/testing';
 import { cleanup, Relay } from '@synod/transport/testing';
 import { connect } from './connect.js';
 import { clusters } from '../test/cluster.js';
-import { stands, three } from '../test/stand.js';
+import { testClusters, three } from '../test/test-cluster.js';
 
 const keep = cleanup(afterEach);
 const cluster = clusters(afterEach);
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 
 describe('what every server tells', () => {
   test('who it is, and who the others are, by id or by address', async () => {
-    const { stand: it, client } = await stand();
+    const { testCluster: it, client } = await testCluster();
     const description = { cluster: 'stand', servers: three.map((id, i) => ({ id, address: it.addresses[i] })) };
     expect(await client().describe('S2')).toMatchObject({ ...description, server: 'S2' });
     expect(await client().describe(it.addresses[2]!)).toMatchObject({ ...description, server: 'S3' });
@@ -63,7 +63,7 @@ describe('what every server tells', () => {
   });
 
   test('which servers are known: those given, then those that a description names', async () => {
-    const { stand: it, client } = await stand();
+    const { testCluster: it, client } = await testCluster();
     const [first, second, third] = it.addresses;
     const one = client({ servers: [second!] });
     expect(one.servers).toEqual([{ id: undefined, address: second }]);
@@ -76,7 +76,7 @@ describe('what every server tells', () => {
   });
 
   test('a server that is unknown, or down, is named', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     await expect(client().describe('S7')).rejects.toMatchObject({
       code: 'unknown_server',
       message: "there is no server 'S7'; there are S1, S2, S3",
@@ -88,7 +88,7 @@ describe('what every server tells', () => {
 });
 
 test('who watches a server is told that it stopped, also if it stopped in order', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const one = client();
   const signal = new AbortController().signal;
   const watches: readonly AsyncGenerator<unknown>[] = [
@@ -106,7 +106,7 @@ test('who watches a server is told that it stopped, also if it stopped in order'
 });
 
 test('the ledger is not among what a server of registers does, and the other way round', async () => {
-  const [registers, ledger] = [(await stand()).client(), (await cluster(1)).client()];
+  const [registers, ledger] = [(await testCluster()).client(), (await cluster(1)).client()];
   await expect(registers.ledger.balance('S1')).rejects.toMatchObject({ code: 'refused', definite: true });
   await expect(ledger.register('one/a').read()).rejects.toMatchObject({ code: 'refused', definite: true });
 });
@@ -126,7 +126,7 @@ describe('lifeSignMs', () => {
 });
 
 test('nothing is connected before the first call', async () => {
-  const { stand: it, client } = await stand();
+  const { testCluster: it, client } = await testCluster();
   let connections = 0;
   const listener = createServer((socket) => {
     connections++;

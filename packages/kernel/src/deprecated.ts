@@ -21,3 +21,23 @@ export {
   /** @deprecated Use `RequestStats`. */
   type RequestStats as RequestFigures,
 } from './reports.js';
+export {
+  /** @deprecated Use `ChurnMap`. */
+  ChurnMap as PassingMap,
+} from './collections/churn-map.js';
+export {
+  /** @deprecated Use `growArray`. */
+  growArray as grown,
+} from './collections/grow-array.js';
+export {
+  /** @deprecated Use `SequenceMap`. */
+  SequenceMap as NumberedMap,
+} from './collections/sequence-map.js';
+export {
+  /** @deprecated Use `stringInterner`. */
+  stringInterner as texts,
+} from './encoding/string-interner.js';
+export {
+  /** @deprecated Use `cachedNow`. */
+  cachedNow as thisMoment,
+} from './system-clock.js';

@@ -50,14 +50,14 @@ export { systemClock } from './system-clock.js';
 export { Alarm } from './alarm.js';
 export { escapeControls, escapeLine } from './input/escape-controls.js';
 export { Fifo } from './collections/fifo.js';
-export { grown } from './collections/grown.js';
+export { growArray } from './collections/grow-array.js';
 export { InvariantError } from './invariant.js';
 export { isText } from './encoding/is-text.js';
 export { keyPart } from './encoding/key-part.js';
 export { withLongFlags, type LongFlag } from './input/long-flags.js';
 export { compareNatural } from './natural-order.js';
-export { NumberedMap } from './collections/numbered-map.js';
-export { PassingMap } from './collections/passing-map.js';
+export { SequenceMap } from './collections/sequence-map.js';
+export { ChurnMap } from './collections/churn-map.js';
 export type { Failpoints, Stepped } from './ports.js';
 export { Quorum } from './quorum.js';
 export { fromNothing, Recovery, type RecoveryOptions } from './recovery.js';
@@ -71,8 +71,8 @@ export type {
   ServerEvent,
   TracedMessage,
 } from './reports.js';
-export { thisMoment } from './system-clock.js';
-export { texts } from './encoding/texts.js';
+export { cachedNow } from './system-clock.js';
+export { stringInterner } from './encoding/string-interner.js';
 export { readOptions, type GivenOptions } from './input/read-options.js';
 export { unknownOptionCheck, type OptionNames } from './input/unknown-options.js';
 export { isOneByte, writeVarint } from './encoding/varint.js';
@@ -81,6 +81,11 @@ export { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.
 
 // Deprecated names.
 export {
+  grown,
+  NumberedMap,
+  PassingMap,
+  texts,
+  thisMoment,
   Witness,
   witnessKey,
   type EarlierOpening,

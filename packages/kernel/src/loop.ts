@@ -13,8 +13,8 @@ import type {
   StorageWrite,
   Transport,
 } from './ports.js';
-import { NumberedMap } from './collections/numbered-map.js';
-import type { PassingMap } from './collections/passing-map.js';
+import { SequenceMap } from './collections/sequence-map.js';
+import type { ChurnMap } from './collections/churn-map.js';
 import { History } from './disk/history.js';
 import { PeerDisks } from './disk/peer-disks.js';
 import { fromNothing, Recovery } from './recovery.js';
@@ -97,8 +97,8 @@ export class NodeLoop<P extends Protocol> {
   readonly #failpoints: Failpoints<P> | undefined;
   readonly #onFatal: (error: Error) => void;
   readonly #detector: RollbackDetector;
-  readonly #unwritten: PassingMap<string, P['record'] | undefined>;
-  readonly #waiting = new NumberedMap<(result: P['result']) => void>();
+  readonly #unwritten: ChurnMap<string, P['record'] | undefined>;
+  readonly #waiting = new SequenceMap<(result: P['result']) => void>();
   readonly #wake: Alarm;
   /** What a peer has not heard of it can not miss. One alarm tells all that changes before it rings. */
   readonly #announcement: Alarm;
@@ -119,7 +119,7 @@ export class NodeLoop<P extends Protocol> {
   /** `wakeAt` has come. */
   #wakeDue = false;
   /** One group is being written or released; the next one gathers meanwhile. */
-  #underWay = false;
+  #writeInFlight = false;
   /** Since when. */
   #writingSince: Time = 0;
   /** Peers wait until it is over. */
@@ -235,7 +235,7 @@ export class NodeLoop<P extends Protocol> {
     if (this.#state === 'running') {
       this.#state = 'stopping';
       this.#cancelAlarms();
-      if (this.#group.length > 0 && !this.#underWay) this.#scheduleTurn(); // for a group that is quiet
+      if (this.#group.length > 0 && !this.#writeInFlight) this.#scheduleTurn(); // for a group that is quiet
     }
     return new Promise((resolve) => {
       this.#stopped.push(resolve);
@@ -279,7 +279,7 @@ export class NodeLoop<P extends Protocol> {
       if (this.#machine.hasGathered) this.#step({ kind: 'turn' }, now);
       this.#armWake();
       this.#writeGroup();
-      this.#hold(this.#underWay && now - this.#writingSince > timeoutMs);
+      this.#hold(this.#writeInFlight && now - this.#writingSince > timeoutMs);
     } catch (error) {
       this.#fail(error as Error);
     }
@@ -300,13 +300,13 @@ export class NodeLoop<P extends Protocol> {
   }
 
   #writeGroup(): void {
-    if (this.#underWay) return;
+    if (this.#writeInFlight) return;
     const group = this.#group;
     if (group.length === 0) return this.#endIfIdle();
     if (this.#groupIsQuiet && this.#unwritten.size > 0 && this.#state === 'running') return;
     this.#groupIsQuiet = true;
     this.#group = [];
-    this.#underWay = true;
+    this.#writeInFlight = true;
     this.#failpoints?.reached('before-write', group);
     if (this.#unwritten.size === 0) return this.#release(group);
 
@@ -348,7 +348,7 @@ export class NodeLoop<P extends Protocol> {
       this.#observer?.released?.(output, input);
     }
     this.#failpoints?.reached('after-release', group);
-    this.#underWay = false;
+    this.#writeInFlight = false;
     this.#hold(false);
     this.#writeGroup();
   }
@@ -364,13 +364,13 @@ export class NodeLoop<P extends Protocol> {
 
   /** Writes what was heard of peers' disks, and nothing else. Returns false if another write is in flight. */
   #writeMemory(): boolean {
-    if (this.#underWay) return false;
-    this.#underWay = true;
+    if (this.#writeInFlight) return false;
+    this.#writeInFlight = true;
     this.#writingSince = this.#clock.now();
     this.#storage.write(this.#peerDisks.addTo([], false), (error) => {
       if (this.#state === 'stopped') return;
       if (error) return this.#fail(error);
-      this.#underWay = false;
+      this.#writeInFlight = false;
       this.#scheduleTurn();
     });
     return true;
@@ -393,7 +393,7 @@ export class NodeLoop<P extends Protocol> {
 
   #endIfIdle(): void {
     if (this.#state === 'running') return;
-    if (this.#state === 'stopping' && (this.#turnScheduled || this.#underWay)) return;
+    if (this.#state === 'stopping' && (this.#turnScheduled || this.#writeInFlight)) return;
     if (this.#state === 'stopping' && this.#peerDisks.hasNews && this.#writeMemory()) return;
     this.#state = 'stopped';
     for (const resolve of this.#stopped.splice(0)) resolve();

@@ -1,5 +1,5 @@
 import { SynodError } from './errors.js';
-import { PassingMap } from './collections/passing-map.js';
+import { ChurnMap } from './collections/churn-map.js';
 import type { Machine, Protocol } from './machine.js';
 import type { Clock, MachineBuilder, MachineDefinition, RecordCodec, RecordReader, Storage } from './ports.js';
 import { historyRecord } from './disk/history.js';
@@ -18,7 +18,7 @@ export interface RecoveryOptions<P extends Protocol> {
  */
 export class Recovery<P extends Protocol> implements RecordReader<P['record']> {
   /** What is to be written next. */
-  readonly unwritten = new PassingMap<string, P['record'] | undefined>();
+  readonly unwritten = new ChurnMap<string, P['record'] | undefined>();
   readonly #codec: RecordCodec<P['record']>;
   readonly #storage: Pick<Storage, 'get'>;
   readonly #builder: MachineBuilder<P>;

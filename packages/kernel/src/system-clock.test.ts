@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
-import { systemClock, thisMoment } from './system-clock.js';
+import { systemClock, cachedNow } from './system-clock.js';
 
 const at = (time: number): Promise<number> =>
   new Promise((resolve) => systemClock.at(time, () => resolve(systemClock.now())));
@@ -54,10 +54,10 @@ function spend(ms: number): void {
 }
 
 test('what is done in one go has one time, what follows an await has another', async () => {
-  const [before, first, after] = [performance.now(), thisMoment(), performance.now()];
+  const [before, first, after] = [performance.now(), cachedNow(), performance.now()];
   expect([before <= first, first <= after]).toEqual([true, true]);
   spend(2);
-  expect(thisMoment()).toBe(first);
+  expect(cachedNow()).toBe(first);
   await Promise.resolve();
-  expect(thisMoment()).toBeGreaterThan(first);
+  expect(cachedNow()).toBeGreaterThan(first);
 });

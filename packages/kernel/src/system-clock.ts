@@ -31,7 +31,7 @@ const pass = (): void => {
  * The time of `systemClock`, looked at once for all that is done in one go, with nothing awaited in between: thousands of
  * operations may arrive, or end, in one frame.
  */
-export function thisMoment(): Time {
+export function cachedNow(): Time {
   if (moment === undefined) {
     moment = performance.now();
     void resolved.then(pass); // `queueMicrotask` makes an async resource each time

@@ -169,9 +169,9 @@ export class LedgerAudit {
     }
     for (const [account, balance] of known) {
       if (balance < 0n) this.#complain(`${server}'s log overdraws ${account} by ${-balance}`);
-      const told = balances.get(account);
-      if (told !== balance)
-        this.#complain(`${server} reports that ${account} holds ${told}, but the correct balance is ${balance}`);
+      const reported = balances.get(account);
+      if (reported !== balance)
+        this.#complain(`${server} reports that ${account} holds ${reported}, but the correct balance is ${balance}`);
     }
   }
 

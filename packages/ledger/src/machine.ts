@@ -13,7 +13,7 @@ import {
   type Time,
 } from '@synod/kernel';
 import { Consensus, liveKeys, Replacing, type Application, type PaxosRecord, type RoundEnd } from '@synod/paxos';
-import { Books } from './state/books.js';
+import { LedgerState } from './state/ledger-state.js';
 import {
   isName,
   notDecided,
@@ -58,7 +58,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   readonly #members: readonly NodeId[];
   readonly #pendingEntries: number;
   readonly #consensus: Consensus<Transfer>;
-  readonly #books: Books;
+  readonly #state: LedgerState;
   readonly #replies: Replies;
   readonly #shortage: Shortage;
   readonly #queueRounds: QueueRounds;
@@ -86,30 +86,30 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       { get: (key) => asPaxos(reader.get(key)) },
       now,
     );
-    this.#books = new Books({ self, accounts, consensus: this.#consensus, reader });
+    this.#state = new LedgerState({ self, accounts, consensus: this.#consensus, reader });
     this.#replies = new Replies(this.#consensus);
     this.#shortage = new Shortage({
       self,
       members,
-      books: this.#books,
+      state: this.#state,
       consensus: this.#consensus,
       replies: this.#replies,
     });
     this.#queueRounds = new QueueRounds(queueRounds === 'automatic', random);
     this.#logRounds = new LogRounds(queueRounds === 'automatic' ? logEntries : Number.POSITIVE_INFINITY);
     this.#commitTimer = new CommitTimer(options.commitIntervalMs);
-    this.#inspection = new Inspection(self, this.#books, this.#consensus);
+    this.#inspection = new Inspection(self, this.#state, this.#consensus);
   }
 
   /** Restores one stored record. */
   recover(key: string, record: LedgerRecord): void {
     if (isPaxos(record)) this.#consensus.recover(key, record);
-    this.#books.recover(record);
+    this.#state.recover(record);
   }
 
   recovered(now: Time): this {
     this.#consensus.recovered();
-    this.#books.accounts.recovered();
+    this.#state.accounts.recovered();
     this.#commitTimer.update(this.#consensus.log.length > 0, now);
     return this;
   }
@@ -132,7 +132,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
 
   step(input: Input<LedgerProtocol>, now: Time): Output<LedgerProtocol> {
     const effects = (this.#effects = new Effects<LedgerProtocol>());
-    this.#books.outcomes.begin();
+    this.#state.outcomes.begin();
     this.#consensus.begin(effects, now);
     switch (input.kind) {
       case 'invoke':
@@ -151,7 +151,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       case 'turn': // the ledger batches nothing per turn
         break;
     }
-    if (this.#books.queues.isEmpty) this.#queueRounds.rest();
+    if (this.#state.queues.isEmpty) this.#queueRounds.rest();
     else this.#queueRounds.keep(now);
     if (this.#logRounds.due(this.#consensus.log.length)) this.#consensus.requestRound(undefined, effects, now);
     const isCommitDue = this.#commitTimer.update(this.#consensus.log.length > 0, now);
@@ -160,15 +160,15 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   }
 
   apply(block: LedgerBlock): void {
-    this.#shortage.applied(block.entries, this.#books.apply(block, this.#effects), this.#effects);
+    this.#shortage.applied(block.entries, this.#state.apply(block, this.#effects), this.#effects);
   }
 
   snapshot(): Uint8Array {
-    return writeBalances(this.#books.accounts.balances());
+    return writeBalances(this.#state.accounts.balances());
   }
 
   adopt(state: Uint8Array, own: readonly LoggedTransfer[]): void {
-    this.#shortage.applied(own, this.#books.adopt(readBalances(state), own, this.#effects), this.#effects);
+    this.#shortage.applied(own, this.#state.adopt(readBalances(state), own, this.#effects), this.#effects);
   }
 
   ended(end: RoundEnd, _effects: unknown, now: Time): void {
@@ -189,7 +189,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     // Every link counts, not only the one that completes a majority: the peer's log may hold the money that a queue
     // needs.
     const hasMajority = this.#consensus.linked.size + 1 >= quorumSize(this.#members.length);
-    if (up && hasMajority && !this.#books.queues.isEmpty) this.#queueRounds.hurry(now);
+    if (up && hasMajority && !this.#state.queues.isEmpty) this.#queueRounds.hurry(now);
   }
 
   #invoke(id: OperationId, command: LedgerCommand, now: Time): void {
@@ -205,7 +205,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       case 'withdraw':
         return this.#withdraw(id, command.account, command.id);
       case 'balance': {
-        const account = this.#books.accounts.get(command.account);
+        const account = this.#state.accounts.get(command.account);
         if (!account) return this.#refuse(id, unknownAccount('account', command.account));
         return effects.answer(id, { type: 'balance', balance: this.#inspection.balance(account) });
       }
@@ -235,19 +235,19 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   #transfer(id: OperationId, command: TransferCommand, now: Time): void {
     const { transfer } = command;
     const rejection =
-      validate(transfer, this.#books.accounts, this.#self) ?? validateGather(command.gather, this.#members);
+      validate(transfer, this.#state.accounts, this.#self) ?? validateGather(command.gather, this.#members);
     if (rejection) return this.#refuse(id, rejection);
     if (this.#unready) return this.#refuse(id, this.#unready);
     if (this.#repeat(id, command, now)) return;
 
     const effects = this.#effects;
     const isBehindOthers = this.#shortage.undecided.lengthOf(transfer.from) > 0;
-    if (!isBehindOthers && this.#books.canExecute(transfer)) {
-      const outcome = this.#books.execute(transfer, 'local', effects);
+    if (!isBehindOthers && this.#state.canExecute(transfer)) {
+      const outcome = this.#state.execute(transfer, 'local', effects);
       if (command.durability === 'local') return this.#replies.decided([id], outcome, effects);
       return this.#shortage.awaitCommit(outcome, id, command.gather, effects, now);
     }
-    const { queues } = this.#books;
+    const { queues } = this.#state;
     const waiting = queues.lengthOf(transfer.from);
     // A transfer behind one that waits for a round may end up in the queue with it, so it counts towards the limit.
     const joins = command.short === 'queue' && (isBehindOthers || waiting > 0);
@@ -257,7 +257,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (isBehindOthers || waiting === 0 || command.short === 'reject') {
       return this.#shortage.add(command, id, effects, now);
     }
-    this.#books.enqueue(transfer, effects);
+    this.#state.enqueue(transfer, effects);
     this.#replies.pending([id], transfer, `${waiting} pending before it`, effects);
     this.#queueRounds.hurry(now);
   }
@@ -267,17 +267,17 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     const rejection = this.#validateOwner(account) ?? (isName(transfer) ? undefined : notPending(account, transfer));
     if (rejection) return this.#refuse(id, rejection);
     if (this.#unready) return this.#refuse(id, this.#unready);
-    const withdrawn = this.#books.withdraw(account, transfer, effects);
-    const outcome = withdrawn ?? this.#books.outcomes.find(account, transfer);
+    const withdrawn = this.#state.withdraw(account, transfer, effects);
+    const outcome = withdrawn ?? this.#state.outcomes.find(account, transfer);
     const isUndecided = this.#shortage.undecided.find(account, transfer) !== undefined;
     if (!outcome) return this.#refuse(id, (isUndecided ? notDecided : notPending)(account, transfer));
     this.#replies.decided([id], outcome, effects);
-    if (withdrawn) this.#shortage.applied([], this.#books.executeHeads(account, effects), effects);
+    if (withdrawn) this.#shortage.applied([], this.#state.executeHeads(account, effects), effects);
   }
 
   /** Returns an error unless this server is the account's home. */
   #validateOwner(id: AccountId): SynodError | undefined {
-    const account = this.#books.accounts.get(id);
+    const account = this.#state.accounts.get(id);
     if (!account) return unknownAccount('account', id);
     return account.home === this.#self ? undefined : wrongHome(account, this.#self);
   }
@@ -285,8 +285,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   /** Handles a repeated id, which joins the transfer in flight or gets its outcome. Returns false if the id is new. */
   #repeat(id: OperationId, command: TransferCommand, now: Time): boolean {
     const { transfer, durability } = command;
-    const outcome = this.#books.outcomes.find(transfer.from, transfer.id);
-    const pending = this.#books.queues.find(transfer.from, transfer.id);
+    const outcome = this.#state.outcomes.find(transfer.from, transfer.id);
+    const pending = this.#state.queues.find(transfer.from, transfer.id);
     const undecided = this.#shortage.undecided.find(transfer.from, transfer.id);
     const before = outcome?.transfer ?? pending?.transfer ?? undecided?.transfer;
     if (!before) return false;

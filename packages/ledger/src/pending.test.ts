@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { Queues } from './state/books.js';
+import { Queues } from './state/ledger-state.js';
 import { LoneHome, transfer } from '../test/lone-home.js';
 
 /** S1 is short of what `a` and `b` need, in this order; the round that showed it is over. */

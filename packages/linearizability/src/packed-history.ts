@@ -1,4 +1,4 @@
-import { grown } from '@synod/kernel';
+import { growArray } from '@synod/kernel';
 import type { History, Instant, Operation, Outcome, Value } from './operation.js';
 import { demandValid, vouchFor } from './valid-history.js';
 import { noWord, Words, type Word } from './words.js';
@@ -98,7 +98,7 @@ export class PackedHistory {
   add(operation: PackedOperation): void {
     const { process, f, key, value, outcome, mismatch, start, end = Infinity, counter, writer } = operation;
     const row = width * this.#length++;
-    if (row === this.numbers.length) this.numbers = grown(this.numbers);
+    if (row === this.numbers.length) this.numbers = growArray(this.numbers);
     const { numbers } = this;
     numbers[row + field.process] = Number(process);
     numbers[row + field.kind] =

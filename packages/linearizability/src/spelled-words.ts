@@ -1,4 +1,4 @@
-import { grown } from '@synod/kernel';
+import { growArray } from '@synod/kernel';
 import type { Value } from './operation.js';
 import { noWord, Words, type Word } from './words.js';
 
@@ -46,7 +46,7 @@ export class SpelledWords extends Words {
 
   protected override number(value: Value): Word {
     if (typeof value !== 'string' || !plain.test(value)) return this.#add(this.#spelling, 0, 0, emptyHash);
-    while (value.length > this.#spelling.length) this.#spelling = grown(this.#spelling);
+    while (value.length > this.#spelling.length) this.#spelling = growArray(this.#spelling);
     let hash = emptyHash;
     for (let i = 0; i < value.length; i++) hash = hashWith(hash, (this.#spelling[i] = value.charCodeAt(i)));
     return this.spelled(this.#spelling, 0, value.length, hash);
@@ -63,7 +63,7 @@ export class SpelledWords extends Words {
   #add(bytes: Uint8Array, from: number, to: number, hash: number): Word {
     const word = this.size++;
     let at = this.#ends[word - 1]!;
-    while (at + to - from > this.#bytes.length) this.#bytes = grown(this.#bytes);
+    while (at + to - from > this.#bytes.length) this.#bytes = growArray(this.#bytes);
     for (let i = from; i < to; i++) this.#bytes[at++] = bytes[i]!;
     this.#ends[word] = at;
     this.#hashes[word] = hash;
@@ -72,8 +72,8 @@ export class SpelledWords extends Words {
   }
 
   #grow(): void {
-    this.#ends = grown(this.#ends);
-    this.#hashes = grown(this.#hashes);
+    this.#ends = growArray(this.#ends);
+    this.#hashes = growArray(this.#hashes);
     const former = this.#slots;
     const slots = (this.#slots = new Int32Array(2 * this.#ends.length));
     const mask = slots.length - 1;

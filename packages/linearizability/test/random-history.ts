@@ -97,15 +97,15 @@ export function concurrentUpdates(options: {
   const chance = fc.noBias(fc.nat(9999)).map((n) => n / 10_000);
   const draws = fc.sample(fc.tuple(chance, chance, chance, chance, chance), { seed, numRuns: length });
   const states: Value[] = [null];
-  return draws.map(([kind, fate, pick, before, after], i): Operation => {
+  return draws.map(([kind, luck, pick, before, after], i): Operation => {
     const state = states.at(-1)!;
     const f = kind < 0.45 ? 'read' : kind < 0.55 ? 'write' : update;
     const value = f === 'read' ? state : values === Infinity ? `<${i}>` : Math.floor(pick * 10_000) % values;
     const expected = pick < 0.5 ? state : (states.at(-3) ?? null);
     const mismatch = f === 'cas' && expected !== state;
-    if (f !== 'read' && !mismatch && fate >= unknown / 2)
+    if (f !== 'read' && !mismatch && luck >= unknown / 2)
       states.push(f === 'append' ? `${state ?? ''}${value}` : value);
-    const outcome = fate < unknown ? 'info' : mismatch ? 'fail' : 'ok';
+    const outcome = luck < unknown ? 'info' : mismatch ? 'fail' : 'ok';
     const point = 100 * (i + clients);
     const start = point - Math.floor(100 * clients * before);
     const end = outcome === 'info' ? undefined : point + Math.floor(100 * clients * after);

@@ -23,7 +23,7 @@ import {
 } from './options.js';
 import { Proposer } from './proposer/proposer.js';
 import type { PaxosRecord } from './encoding/records.js';
-import { recoverRecord, type Lasting } from './encoding/recovery.js';
+import { recoverRecord, type DurableState } from './encoding/recovery.js';
 import { Voter } from './acceptor/voter.js';
 
 /**
@@ -49,7 +49,7 @@ export class Consensus<T> {
   readonly #registration: DiskRegistration<T>;
   readonly #linked = new Set<NodeId>();
   readonly #responsiveness: PeerResponsiveness;
-  readonly #lasting: Lasting<T>;
+  readonly #durable: DurableState<T>;
   #recoveredHeight = 0;
   #statusAt: Time;
   /** The time of the current step. */
@@ -77,7 +77,7 @@ export class Consensus<T> {
       linked: this.#linked,
       ended: (end, effects, at) => this.#learner.ended(end, effects, at),
     });
-    this.#lasting = {
+    this.#durable = {
       chain: this.#chain,
       log: this.#log,
       acceptor: this.#acceptor,
@@ -85,7 +85,7 @@ export class Consensus<T> {
       membership: this.#membership,
       registration: this.#registration,
     };
-    const context = { ...this.#lasting, options, limits: this.limits, catchUp: this.#catchUp };
+    const context = { ...this.#durable, options, limits: this.limits, catchUp: this.#catchUp };
     this.#voter = new Voter(context);
     this.#responder = new CatchUpResponder(context);
     this.#learner = new Learner({
@@ -98,7 +98,7 @@ export class Consensus<T> {
 
   /** Restores one stored record. Records come in key order. */
   recover(key: string, record: PaxosRecord<T>): void {
-    recoverRecord(key, record, this.#lasting);
+    recoverRecord(key, record, this.#durable);
   }
 
   /**
@@ -108,7 +108,7 @@ export class Consensus<T> {
   recovered(): void {
     this.#recoveredHeight = this.height;
     this.#registration.recovered(this.height > 0);
-    this.#learner.tell([...this.#membership.all()]);
+    this.#learner.reportMembers([...this.#membership.all()]);
   }
 
   get height(): number {

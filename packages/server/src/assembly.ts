@@ -1,4 +1,4 @@
-import { systemClock, thisMoment } from '@synod/kernel';
+import { systemClock, cachedNow } from '@synod/kernel';
 import { Metrics } from '@synod/metrics';
 import {
   Backlog,
@@ -69,12 +69,12 @@ export function assemble<P extends ServedProtocol>(
   opened: Opened,
 ): Assembly<P> {
   const { id: server } = options;
-  const metrics = opened.keep(new Metrics({ server, now: thisMoment, keepRequests }));
+  const metrics = opened.keep(new Metrics({ server, now: cachedNow, keepRequests }));
   const events = new EventLog(server);
   const tls = openTls(options, events);
   if (tls) opened.keep(tls);
   const security = { tls, refusals: new RefusalLog((...event) => events.add(...event)) };
-  const silence: Silences = opened.keep(new Silences(systemClock, () => application.door.changes.tell('state')));
+  const silence: Silences = opened.keep(new Silences(systemClock, () => application.door.changes.notify('state')));
   const members = new Members(options, events);
   const roleOf = rolesFor(options, () => members.ids);
   const audit = new AuditLog(events);

@@ -94,7 +94,7 @@ export async function openStore(
     }
   } catch (error) {
     if (!(error instanceof SynodError)) throw error;
-    const { code, message } = toldDamage(error, directory, made);
+    const { code, message } = explainDamage(error, directory, made);
     throw new DataDirectoryError(code === 'invalid_argument' ? 'storage_failed' : code, message, { cause: error });
   }
 }
@@ -102,13 +102,13 @@ export async function openStore(
 /** Rewords the error of a machine that cannot recover from the store, because of its configuration or of damage. */
 export function refusedByStore(error: unknown, directory: string, made: StoreConfiguration): unknown {
   if (error instanceof DataDirectoryError && error.code === 'config') return error;
-  if (!(error instanceof SynodError) || error.code !== 'config') return toldDamage(error, directory, made);
+  if (!(error instanceof SynodError) || error.code !== 'config') return explainDamage(error, directory, made);
   const message = `the store in ${storeIn(directory)} was created with a different configuration: ${error.message}`;
   return new DataDirectoryError(error.code, message, { cause: error });
 }
 
 /** Adds the store's location and advice to a `corrupt` or `disk_cut` error. Returns any other error unchanged. */
-export function toldDamage<E>(error: E, directory: string, { whenDamaged }: StoreConfiguration): E | SynodError {
+export function explainDamage<E>(error: E, directory: string, { whenDamaged }: StoreConfiguration): E | SynodError {
   if (!(error instanceof SynodError)) return error;
   const location = storeIn(directory);
   if (error.code === 'disk_cut') {

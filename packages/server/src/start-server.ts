@@ -5,7 +5,7 @@ import type { LevelStorage } from '@synod/storage';
 import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
-import { logIn, openStore, refusedByStore, toldDamage } from './data-directory.js';
+import { logIn, openStore, refusedByStore, explainDamage } from './data-directory.js';
 import { Discovery } from './discovery.js';
 import { HealthPage } from './observation/health-page.js';
 import { openLog } from './observation/log.js';
@@ -151,7 +151,7 @@ async function recover<P extends ServedProtocol>(
     clock: systemClock,
     observer: new ServerObserver<P>(metrics, trace, application.observer),
     failpoints: allowFaults ? failpoints : undefined,
-    onFatal: (error) => onFatal(toldDamage(error, dataDirectory, application.store)),
+    onFatal: (error) => onFatal(explainDamage(error, dataDirectory, application.store)),
   }).catch((error: unknown) => {
     throw refusedByStore(error, dataDirectory, application.store);
   });

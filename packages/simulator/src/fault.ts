@@ -50,12 +50,12 @@ export type Fault =
   | NodeFault<'pause'>
   | { readonly kind: 'clock-jump'; readonly node: NodeId; readonly byMs: number }
   | (NodeFault<'clock-rate'> & { readonly rate: number })
-  | (Lasting<'one-way'> & { readonly from: NodeId; readonly to: NodeId })
-  | (Lasting<'partition'> & { readonly groups: readonly (readonly NodeId[])[] })
-  | (Lasting<'majority'> & { readonly nodes: readonly NodeId[] })
-  | (Lasting<'ring'> & { readonly nodes: readonly NodeId[] })
-  | (Lasting<'loss' | 'duplication' | 'reordering'> & { readonly probability: number })
-  | (Lasting<'delay'> & { readonly delayMs: Range })
+  | (TimedFault<'one-way'> & { readonly from: NodeId; readonly to: NodeId })
+  | (TimedFault<'partition'> & { readonly groups: readonly (readonly NodeId[])[] })
+  | (TimedFault<'majority'> & { readonly nodes: readonly NodeId[] })
+  | (TimedFault<'ring'> & { readonly nodes: readonly NodeId[] })
+  | (TimedFault<'loss' | 'duplication' | 'reordering'> & { readonly probability: number })
+  | (TimedFault<'delay'> & { readonly delayMs: Range })
   | (NodeFault<'slow-disk'> & { readonly times: number })
   | NodeFault<'full-disk'>
   | NodeFault<'lost-disk'>
@@ -79,12 +79,12 @@ export type DiskStart = (
   readonly restart?: NodeId;
 };
 
-interface Lasting<K> {
+interface TimedFault<K> {
   readonly kind: K;
   readonly forMs: number;
 }
 
-interface NodeFault<K> extends Lasting<K> {
+interface NodeFault<K> extends TimedFault<K> {
   readonly node: NodeId;
 }
 

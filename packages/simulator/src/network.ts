@@ -72,7 +72,7 @@ interface Endpoint<M> {
   readonly process: Process;
   readonly events: TransportEvents<M>;
   /** The connection to each peer that this process was last told of. */
-  readonly told: Map<NodeId, number>;
+  readonly reported: Map<NodeId, number>;
   /** The incarnation of each peer that this process welcomed. */
   readonly welcomed: Map<NodeId, bigint>;
   /** The highest number that each peer was sent over the present connection. */
@@ -120,7 +120,7 @@ export class SimulatedNetwork<M> {
   }
 
   join(node: NodeId, process: Process, events: TransportEvents<M>): void {
-    const endpoint = { process, events, told: new Map(), welcomed: new Map(), numbers: new Map() };
+    const endpoint = { process, events, reported: new Map(), welcomed: new Map(), numbers: new Map() };
     this.#endpoints.set(node, { ...endpoint, redials: new Set() });
     for (const peer of this.#peers(node)) this.#review(node, peer);
   }
@@ -155,9 +155,9 @@ export class SimulatedNetwork<M> {
 
   /** Tells the number to those who are connected and were sent none as high. It may be lost, as messages are. */
   announce(from: NodeId, number: number): void {
-    const { events, told, numbers } = this.#endpoint(from);
+    const { events, reported, numbers } = this.#endpoint(from);
     const sender = { standing: events.standing, claim: events.history?.claim, number };
-    for (const to of told.keys()) {
+    for (const to of reported.keys()) {
       if ((numbers.get(to) ?? events.standing.recovered) >= number) continue;
       numbers.set(to, number);
       const direction = this.#direction(from, to);
@@ -172,10 +172,10 @@ export class SimulatedNetwork<M> {
 
   /** A node's claim of a history has changed, so both ends of each of its links judge each other again. */
   restate(node: NodeId): void {
-    for (const peer of this.#endpoint(node).told.keys()) {
+    for (const peer of this.#endpoint(node).reported.keys()) {
       this.#timeline.schedule(this.#timeline.now + this.conditions.delayMs[0], () => {
-        this.#tell(peer, node);
-        this.#tell(node, peer);
+        this.#notify(peer, node);
+        this.#notify(node, peer);
       });
     }
   }
@@ -266,23 +266,23 @@ export class SimulatedNetwork<M> {
       [b, a],
     ] as const) {
       const noticed = this.#timeline.now + drawFrom(this.#random, this.conditions.detectionMs);
-      this.#timeline.schedule(noticed, () => this.#tell(node, peer));
+      this.#timeline.schedule(noticed, () => this.#notify(node, peer));
     }
   }
 
-  #tell(node: NodeId, peer: NodeId): void {
+  #notify(node: NodeId, peer: NodeId): void {
     const endpoint = this.#endpoints.get(node);
     if (!endpoint) return;
-    const { process, events, told } = endpoint;
-    const known = told.get(peer);
+    const { process, events, reported } = endpoint;
+    const known = reported.get(peer);
     const reached = this.#connection(node, peer);
     const connection = reached !== undefined && this.#areOfOneHistory(node, peer) ? reached : undefined;
     if (known === connection) return;
     if (known !== undefined) process.run(() => events.link(peer, false));
-    told.delete(peer);
+    reported.delete(peer);
     endpoint.numbers.delete(peer);
     if (connection === undefined || !this.#areWelcome(node, peer)) return;
-    told.set(peer, connection);
+    reported.set(peer, connection);
     process.run(() => events.link(peer, true));
   }
 
@@ -295,7 +295,7 @@ export class SimulatedNetwork<M> {
     redials.add(peer);
     this.#timeline.schedule(this.#timeline.now + redialMs, () => {
       redials.delete(peer);
-      if (this.#endpoints.get(node)?.redials === redials) this.#tell(node, peer);
+      if (this.#endpoints.get(node)?.redials === redials) this.#notify(node, peer);
     });
     return false;
   }

@@ -85,22 +85,22 @@ class SingleCall<Command, Outcome, Result> extends Call<Command, Outcome> {
 /** Several, each told by itself. */
 class ManyCalls<Command, Outcome, Result> extends Call<Command, Outcome> {
   readonly #view: View<Outcome, Result>;
-  readonly #told: (number: number, result: Result | SynodError) => void;
+  readonly #onResult: (number: number, result: Result | SynodError) => void;
 
   constructor(
     core: ClientCore,
     traffic: Traffic<Command, Outcome>,
     options: ChangeOptions,
     view: View<Outcome, Result>,
-    told: (number: number, result: Result | SynodError) => void,
+    onResult: (number: number, result: Result | SynodError) => void,
   ) {
     super(core, traffic, options);
     this.#view = view;
-    this.#told = told;
+    this.#onResult = onResult;
   }
 
   protected ended(number: number, outcome: Outcome | SynodError): void {
-    this.#told(number, seen(outcome, this.#view));
+    this.#onResult(number, seen(outcome, this.#view));
   }
 }
 

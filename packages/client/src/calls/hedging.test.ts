@@ -2,13 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
-import { asked, stands, text, three } from '../../test/stand.js';
+import { asked, testClusters, text, three } from '../../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 
 describe('a read that is not answered', () => {
   test('is also sent to the next replica; the first answer wins', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 30, prefer: 'S2' }).register('pair');
     await register.write('x');
     node('S2').hold();
@@ -18,7 +18,7 @@ describe('a read that is not answered', () => {
   });
 
   test('goes on to the one after that', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 30, prefer: 'S1' }).register('one/a');
     node('S1').hold();
     node('S2').hold();
@@ -27,7 +27,7 @@ describe('a read that is not answered', () => {
   });
 
   test('is asked once of each, and the answer of a slow one still counts', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 20 }).register('one/a');
     for (const id of three) node(id).hold();
     const read = register.read();
@@ -38,7 +38,7 @@ describe('a read that is not answered', () => {
   });
 
   test('is asked of each anew when all answers are lost', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     for (const id of three) node(id).hold();
     const read = client({ hedgeMs: 20 }).register('one/a').read();
     await until(() => three.every((id) => asked(node(id), 'read') === 1));
@@ -54,7 +54,7 @@ describe('a read that is not answered', () => {
   });
 
   test('stays where it is with hedgeMs 0', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 0 }).register('one/a');
     for (const id of three) node(id).hold();
     await expect(register.read({ timeoutMs: 1_500 })).rejects.toMatchObject({ code: 'deadline', definite: true });
@@ -62,7 +62,7 @@ describe('a read that is not answered', () => {
   });
 
   test('a write never goes to two', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 20 }).register('any/a');
     for (const id of three) node(id).hold();
     await expect(register.write('x', { timeoutMs: 1_500 })).rejects.toMatchObject({
@@ -73,7 +73,7 @@ describe('a read that is not answered', () => {
   });
 
   test('without an answer anywhere it ends at its deadline, definite', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     for (const id of three) node(id).hold();
     await expect(client({ hedgeMs: 20 }).register('one/a').read({ timeoutMs: 1_500 })).rejects.toMatchObject({
       code: 'deadline',
@@ -85,7 +85,7 @@ describe('a read that is not answered', () => {
 
 describe('a silent server', () => {
   test('costs one read its time, not every read', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 100, prefer: 'S2' }).register('one/a');
     node('S2').hold();
     await register.read();
@@ -98,7 +98,7 @@ describe('a silent server', () => {
   });
 
   test('is asked like the others again as soon as it answers anything', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ hedgeMs: 50, prefer: 'S2' }).register('pair');
     node('S2').hold();
     const written = register.write('x');
@@ -116,7 +116,7 @@ describe('a silent server', () => {
   });
 
   test('lets no read of many wait', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const { registers } = client({ hedgeMs: 100, prefer: 'S3' });
     node('S3').hold();
     const read = await registers.readMany(
@@ -128,7 +128,7 @@ describe('a silent server', () => {
 });
 
 test('all reads leave a server that is silent for one that is not', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const { registers } = client({ hedgeMs: 50, prefer: 'S2' });
   await registers.readMany(['pair', 'pair']);
   node('S2').hold();
@@ -146,7 +146,7 @@ test('all reads leave a server that is silent for one that is not', async () => 
 });
 
 test('a cluster that is silent as a whole is asked everything once of each server, and no more', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const { registers } = client({ hedgeMs: 100 });
   for (const id of three) node(id).hold();
   await registers.readMany(
@@ -157,7 +157,7 @@ test('a cluster that is silent as a whole is asked everything once of each serve
 });
 
 test('a server that answers others gets no flood of second tries', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const { registers } = client({ hedgeMs: 400 }); // long enough that quick answers are quick on a busy machine, too
   // Each node answers some, and lets all others wait.
   for (const id of three) {
@@ -181,7 +181,7 @@ test('a server that answers others gets no flood of second tries', async () => {
 });
 
 test('a server that works off what it was asked in order is asked alone, however long that takes', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const { registers } = client({ hedgeMs: 300, prefer: 'S2' });
   const invoke = node('S2').invoke.bind(node('S2'));
   let turn = Promise.resolve();
@@ -194,7 +194,7 @@ test('a server that works off what it was asked in order is asked alone, however
 });
 
 test('options that can never work are refused at once', async () => {
-  const { client } = await stand();
+  const { client } = await testCluster();
   expect(() => client({ hedgeMs: -1 })).toThrow('hedgeMs: must be 0 or greater, got -1');
   expect(() => client({ hedgeMs: NaN })).toThrow('hedgeMs: must be 0 or greater, got NaN');
 });

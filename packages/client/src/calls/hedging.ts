@@ -3,7 +3,7 @@ import type { ServerHealth } from '../routing/server-health.js';
 /** A read that one server has not answered after this time goes to another one, hedged or not. */
 const tryMs = 3_000;
 /** Where servers are slow rather than silent, more second tries than this would only add to the load. */
-const maxUnderWay = 100;
+const maxInFlight = 100;
 
 /** Whether a server that was asked then is taken for silent: who waits for it goes to another one, hedged or not. */
 export function isSilent(server: ServerHealth, askedAt: number, now: number): boolean {
@@ -20,7 +20,7 @@ export class Hedging {
   /** After which a read that waits at one server is looked at. */
   readonly waitLimitMs: number;
   /** Tries beside the first one of their read. */
-  underWay = 0;
+  inFlight = 0;
 
   constructor(delayMs: number) {
     this.delayMs = delayMs;
@@ -33,6 +33,6 @@ export class Hedging {
    */
   allows(from: ServerHealth, askedAt: number, to: ServerHealth, now: number): boolean {
     if (!from.neglects(askedAt, now, this.delayMs)) return false;
-    return (from.quietMs(now) >= this.delayMs && to.isGood) || this.underWay < maxUnderWay;
+    return (from.quietMs(now) >= this.delayMs && to.isGood) || this.inFlight < maxInFlight;
   }
 }

@@ -1,8 +1,8 @@
-import { SynodError, thisMoment, type NodeId } from '@synod/kernel';
+import { SynodError, cachedNow, type NodeId } from '@synod/kernel';
 import { Backoff } from './backoff.js';
 import { choose, type Chooser } from '../routing/choose.js';
 import { isSilent } from './hedging.js';
-import { isOfServer } from '../routing/lasting-session.js';
+import { isOfServer } from '../routing/reconnecting-session.js';
 import { isMisdirected, mayTryAgain } from './retry.js';
 import type { Routes } from '../routing/routes.js';
 import type { ServerLink } from '../routing/server-link.js';
@@ -151,7 +151,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
   #answered(sent: Try, result: Outcome | SynodError, candidates: number): void {
     const { core } = this.#call;
     const { link } = sent;
-    const now = thisMoment();
+    const now = cachedNow();
     this.#tries = end(this.#tries, sent, core.hedging);
     if (isOfServer(result)) link.health.answered(now, sent.sentAt);
     link.health.served(this.replicas, result, now);

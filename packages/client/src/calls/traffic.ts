@@ -1,7 +1,7 @@
 import type { SynodError } from '@synod/kernel';
 import type { ClientCore } from '../client-core.js';
 import type { Deadline } from './deadline.js';
-import type { LastingSession } from '../routing/lasting-session.js';
+import type { ReconnectingSession } from '../routing/reconnecting-session.js';
 import type { Access, Routes } from '../routing/routes.js';
 import type { ServerLink } from '../routing/server-link.js';
 
@@ -15,7 +15,7 @@ export interface Running {
 
 /** What is particular to the operations of one service. */
 export interface Traffic<Command, Outcome> {
-  session(link: ServerLink): LastingSession<Command, Outcome>;
+  session(link: ServerLink): ReconnectingSession<Command, Outcome>;
   /** It changes nothing. */
   isRead(command: Command): boolean;
   /** A read of the same. */

@@ -21,13 +21,13 @@ export const noTries: Tries = [];
 
 export function begin(tries: Tries, link: ServerLink, sentAt: number, hedging: Hedging): Tries {
   const isHedge = tries.length > 0;
-  if (isHedge) hedging.underWay++;
+  if (isHedge) hedging.inFlight++;
   const begun: Try = { link, sentAt, isHedge, isCheck: false, submission: undefined };
   return isHedge ? [...tries, begun] : [begun];
 }
 
 export function end(tries: Tries, ended: Try, hedging: Hedging): Tries {
-  if (ended.isHedge) hedging.underWay--;
+  if (ended.isHedge) hedging.inFlight--;
   return tries.length === 1 ? noTries : tries.filter((one) => one !== ended);
 }
 

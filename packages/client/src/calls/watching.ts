@@ -26,13 +26,13 @@ export function whileListening<T>(
 ): AsyncGenerator<T> {
   const left = new AbortController();
   const until = signal ? AbortSignal.any([signal, left.signal]) : left.signal;
-  const told = untilAborted(values(until), until);
-  const leave = told.return.bind(told);
-  told.return = (value) => {
+  const stream = untilAborted(values(until), until);
+  const leave = stream.return.bind(stream);
+  stream.return = (value) => {
     left.abort();
     return leave(value);
   };
-  return told;
+  return stream;
 }
 
 /** That it was given up is how it is meant to end, whatever was under way. */

@@ -1,4 +1,4 @@
-import { SynodError, thisMoment, type ErrorCode } from '@synod/kernel';
+import { SynodError, cachedNow, type ErrorCode } from '@synod/kernel';
 import type { TransferCommand } from '@synod/ledger';
 import type { Submission, TransferResult } from '@synod/transport/client';
 import { Backoff } from '../calls/backoff.js';
@@ -95,13 +95,13 @@ export class TransferCall implements Timed {
 
   #submit(home: ServerLink): void {
     if (this.#settled) return;
-    const sentAt = thisMoment();
+    const sentAt = cachedNow();
     if (this.#refusalMs !== undefined && !this.#unanswered && !this.#deadline.allowsRetry(sentAt, this.#refusalMs))
       return;
     this.#home = home;
     this.#submission = home.transfers.submit(this.#command, (result) => {
       this.#submission = undefined;
-      if (isRefusal(result)) this.#refusalMs = thisMoment() - sentAt;
+      if (isRefusal(result)) this.#refusalMs = cachedNow() - sentAt;
       if (!(result instanceof SynodError)) this.#settle(result);
       else if (result.code === 'wrong_home' && this.#redirects < maxRedirects) this.#redirect(home);
       else this.#failed(result);

@@ -2,7 +2,7 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import type { ReplicaReply } from '@synod/register';
 import type { OperationOutcome, Submission } from '@synod/transport/client';
 import { isSilent, type Hedging } from '../calls/hedging.js';
-import { isOfServer } from '../routing/lasting-session.js';
+import { isOfServer } from '../routing/reconnecting-session.js';
 import type { ServerLink } from '../routing/server-link.js';
 import type { Timed, TimerWheel } from '../calls/timer-wheel.js';
 
@@ -14,7 +14,7 @@ export interface QuorumReader {
   /** Whether it is still part of the batch. */
   readonly waits: boolean;
   /** Receives a replica's reply; undefined if the replica has none for this register, or cannot be reached. */
-  told(from: Asked, reply: ReplicaReply | undefined, now: number): void;
+  received(from: Asked, reply: ReplicaReply | undefined, now: number): void;
   /** Called when a replica takes too long. The read must leave the batch. */
   late(now: number): void;
   giveUp(why: string): void;
@@ -118,7 +118,7 @@ export class QuorumReadBatch implements Timed {
     let place = 0;
     for (const quorumReader of this.#inquirers) {
       const reply = replies[place++];
-      if (quorumReader.waits) quorumReader.told(from, reply, now);
+      if (quorumReader.waits) quorumReader.received(from, reply, now);
     }
   }
 

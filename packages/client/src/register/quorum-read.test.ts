@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { connect } from '../index.js';
-import { asked, stands, text, three } from '../../test/stand.js';
+import { asked, testClusters, text, three } from '../../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 const readFrom = 'replicas';
 
 /** How often each of three was asked for its part in a read, and how often to read. */
@@ -13,7 +13,7 @@ function questions(node: (id: string) => Parameters<typeof asked>[0]): [consulte
 
 describe('a client that reads from the replicas', () => {
   test('asks a majority itself, and one of it for the value', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ readFrom, prefer: 'S2' }).register('any/a');
     const { tag } = await register.write('x');
     expect(await register.read()).toEqual({ value: Buffer.from('x'), tag });
@@ -26,7 +26,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('knows deleted and never written registers', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const own = client({ readFrom });
     await own.register('any/a').write('x');
     const { tag } = await own.register('any/a').delete();
@@ -36,7 +36,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('where replicas hold different values lets one of them read, so that a majority holds what it returns', async () => {
-    const { stand: nodes, client, node } = await stand();
+    const { testCluster: nodes, client, node } = await testCluster();
     const own = client({ readFrom, prefer: 'S3' });
     await own.register('one/a').write('old');
     nodes.isolate('S3', true);
@@ -55,7 +55,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('goes on without one that does not answer, and asks others from then on', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ readFrom, prefer: 'S1', hedgeMs: 500 }).register('any/a');
     await register.write('x');
     node('S2').hold();
@@ -68,7 +68,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('goes on without one that says nothing for three seconds, also if it never asks a second one sooner', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ readFrom, prefer: 'S1', hedgeMs: 0 }).register('any/a');
     await register.write('x');
     node('S2').hold();
@@ -76,7 +76,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('counts nobody twice: who is at the address of another one does not answer in its name', async () => {
-    const { stand: nodes, client, node } = await stand();
+    const { testCluster: nodes, client, node } = await testCluster();
     const [s1, s2] = nodes.addresses as [string, string];
     await client().register('any/a').write('old');
     nodes.isolate('S1', true);
@@ -91,7 +91,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('goes on without one that is away', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ readFrom, prefer: 'S1', hedgeMs: 500 }).register('any/a');
     await register.write('x');
     await register.read();
@@ -100,7 +100,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('takes the word of two that hold a register of two', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ readFrom }).register('pair');
     await register.write('x');
     expect(text((await register.read()).value)).toBe('x');
@@ -111,7 +111,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('reads many, each by itself', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     const own = client({ readFrom });
     await own.registers.writeMany(three.map((name) => ({ key: `any/${name}`, value: name })));
     const results = await own.registers.readMany(['any/S1', 'nowhere', 'any/S3', '']);
@@ -124,7 +124,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('asks each replica once about all that is read in one moment where the same may read', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const own = client({ readFrom, prefer: 'S1' });
     await own.register('any/a').write('x');
     await Promise.all([own.register('any/a').read(), own.register('any/b').read(), own.register('one/a').read()]);
@@ -134,7 +134,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('is told at its deadline that nobody answered', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ readFrom, hedgeMs: 0 }).register('any/a');
     await register.write('x');
     for (const id of three) node(id).hold();
@@ -146,7 +146,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('has a deadline of its own among the reads of one moment, whoever of them gave up', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const own = client({ readFrom, hedgeMs: 0 });
     await own.register('any/a').write('x');
     for (const id of three) node(id).hold();
@@ -166,7 +166,7 @@ describe('a client that reads from the replicas', () => {
   });
 
   test('can give up, before and after a replica was asked to read', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ readFrom, hedgeMs: 20, prefer: 'S1' }).register('any/a');
     await register.write('x');
     for (const id of three) node(id).hold();
@@ -190,7 +190,7 @@ test('a source of reads that there is not is refused', () => {
 });
 
 test('what can not be a key is refused by itself, however long it is: nothing else under way is lost', async () => {
-  const { client, node } = await stand();
+  const { client, node } = await testCluster();
   const own = client({ readFrom, prefer: 'S1' });
   await own.register('any/a').write('x');
   node('S1').hold();

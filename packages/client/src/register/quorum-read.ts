@@ -59,7 +59,7 @@ export class QuorumRead implements QuorumReader {
     else if (!this.#over) this.#settle(new SynodError('cancelled', why));
   }
 
-  told({ node, timestampOnly }: Asked, reply: ReplicaReply | undefined, now: number): void {
+  received({ node, timestampOnly }: Asked, reply: ReplicaReply | undefined, now: number): void {
     if (!reply) return this.#leaveToReplica(now);
     if (!timestampOnly) this.#first = reply;
     this.#votes.add(node, reply);

@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { asked, stands, text, three } from '../../test/stand.js';
+import { asked, testClusters, text, three } from '../../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 
 describe('a register', () => {
   test('is empty, then holds what was written, then was deleted; tags tell', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     const register = client().register('one/a');
     expect(await register.read()).toEqual({ value: undefined, tag: undefined });
     expect(await register.write('hello')).toEqual({ tag: [1, 'S1'] });
@@ -17,7 +17,7 @@ describe('a register', () => {
   });
 
   test('holds bytes as they are, and text as UTF-8', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     const register = client().register('one/a');
     await register.write(Uint8Array.of(0, 255, 128));
     expect([...(await register.read()).value!]).toEqual([0, 255, 128]);
@@ -28,7 +28,7 @@ describe('a register', () => {
   });
 
   test('refuses text that no bytes stand for, before anything is sent', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     await expect(client().register('one/a').write('half \uD800')).rejects.toMatchObject({
       code: 'invalid_argument',
       definite: true,
@@ -38,7 +38,7 @@ describe('a register', () => {
   });
 
   test.each([{ a: 1 }, 5, null, new Uint16Array(2)])('refuses %j, which is neither text nor bytes', async (value) => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const write = client()
       .register('one/a')
       .write(value as never);
@@ -50,19 +50,19 @@ describe('a register', () => {
   });
 
   test.each(['', 'x'.repeat(513), 'one/' + 'x'.repeat(509), 'one/\uFFFD'])('refuses the key %j', async (key) => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     await expect(client().register(key).read()).rejects.toMatchObject({ code: 'invalid_argument', definite: true });
   });
 
   test('refuses a timeout that is none', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     await expect(client().register('one/a').read({ timeoutMs: 0 })).rejects.toMatchObject({ code: 'invalid_argument' });
   });
 });
 
 describe('many at once', () => {
   test('are answered one by one, in order, errors too', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     const { registers } = client();
     const written = await registers.writeMany([
       { key: 'one/a', value: 'A' },
@@ -91,7 +91,7 @@ describe('many at once', () => {
   });
 
   test('a thousand of them', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     const { registers } = client();
     const writes = Array.from({ length: 1_000 }, (_, i) => ({ key: `any/${i}`, value: String(i) }));
     const written = await registers.writeMany(writes);
@@ -103,7 +103,7 @@ describe('many at once', () => {
 
 describe('where operations go', () => {
   test('writes to the writer, reads to the replica that is preferred', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client({ prefer: 'S3' }).register('one/a');
     for (let i = 0; i < 6; i++) {
       await register.write(String(i));
@@ -114,7 +114,7 @@ describe('where operations go', () => {
   });
 
   test('where several may, each client keeps to one of them, many clients to all', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const clients = Array.from({ length: 30 }, () => client());
     for (const { registers } of clients) {
       const before = three.map((id) => asked(node(id), 'write') + asked(node(id), 'read'));
@@ -128,13 +128,13 @@ describe('where operations go', () => {
   });
 
   test('who prefers a server that may not has another asked', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     await client({ prefer: 'S3' }).register('one/a').write('x');
     expect(three.map((id) => asked(node(id), 'write'))).toEqual([1, 0, 0]);
   });
 
   test('what one turn asks for travels in one frame', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const one = client();
     await one.register('one/a').write('x');
     let turn = 0;

@@ -4,9 +4,9 @@ import { until } from '@synod/kernel/testing';
 import type { RegisterValue } from '@synod/transport/client';
 import { ClientCore } from '../client-core.js';
 import { watchRegister } from './register-watch.js';
-import { asked, stands, text, three } from '../../test/stand.js';
+import { asked, testClusters, text, three } from '../../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 const cores: ClientCore[] = [];
 afterEach(() => {
   for (const core of cores.splice(0)) core.close();
@@ -20,7 +20,7 @@ async function next(values: AsyncGenerator<RegisterValue>): Promise<string | und
 
 describe('a watch', () => {
   test('begins with the current value, and goes on with newer ones, tombstones too', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     const register = client().register('one/a');
     const given = new AbortController();
     const values = register.watch({ signal: given.signal });
@@ -35,7 +35,7 @@ describe('a watch', () => {
   });
 
   test('goes on at another replica; tags only rise', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client().register('one/a');
     const given = new AbortController();
     await register.write('0');
@@ -55,7 +55,7 @@ describe('a watch', () => {
   });
 
   test('does not repeat itself when it begins anew', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client().register('pair');
     await register.write('x');
     const values = register.watch();
@@ -73,7 +73,7 @@ describe('a watch', () => {
   });
 
   test('is left at once, also while it waits for a value that may never come', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     const values = client().register('one/a').watch();
     await values.next();
     const waiting = values.next();
@@ -86,7 +86,7 @@ describe('a watch', () => {
   });
 
   test('waits for a cluster that is not there yet', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     for (const id of three) await node(id).hangUp();
     const values = client().register('one/a').watch();
     const first = values.next();
@@ -96,17 +96,17 @@ describe('a watch', () => {
   });
 
   test('leaves a replica that is silent', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     const register = client().register('pair');
     await register.write('x');
     const core = new ClientCore({ servers: it.addresses });
     cores.push(core);
     node('S2').hold();
-    const silentFirst = watchRegister(core, 'pair', { doubtMs: 50 });
+    const silentFirst = watchRegister(core, 'pair', { watchdogMs: 50 });
     expect(await next(silentFirst)).toBe('x');
     node('S2').release();
     // Both watches that follow begin at a replica that speaks; whichever is at the one that falls silent leaves it.
-    const [one, other] = [1, 2].map(() => watchRegister(core, 'pair', { doubtMs: 50 }));
+    const [one, other] = [1, 2].map(() => watchRegister(core, 'pair', { watchdogMs: 50 }));
     expect([await next(one!), await next(other!)]).toEqual(['x', 'x']);
     node('S3').hold();
     const both = [next(one!), next(other!), next(silentFirst)];
@@ -117,7 +117,7 @@ describe('a watch', () => {
   });
 
   test('of a register that nobody knows throws; one at the wrong server finds the right one', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     await expect(client().register('nowhere').watch().next()).rejects.toMatchObject({ code: 'unknown_key' });
     const { layout } = node('S1');
     let asks = 0;
@@ -134,7 +134,7 @@ describe('a watch', () => {
   });
 
   test('ends with its signal at once, whatever it waits for', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     for (const id of three) await node(id).hangUp();
     const given = new AbortController();
     const waiting = client().register('one/a').watch({ signal: given.signal }).next();
@@ -145,7 +145,7 @@ describe('a watch', () => {
   });
 
   test('ends with cancelled when the client is closed', async () => {
-    const { client } = await stand();
+    const { client } = await testCluster();
     const closing = client();
     const values = closing.register('one/a').watch();
     await values.next();
@@ -156,7 +156,7 @@ describe('a watch', () => {
   });
 
   test('that is left asks nobody any more', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const register = client().register('one/a');
     for await (const { tag } of register.watch()) {
       expect(tag).toBeUndefined();

@@ -4,7 +4,7 @@ import type { RegisterValue } from '@synod/transport/client';
 import { Backoff } from '../calls/backoff.js';
 import { choose, type Chooser } from '../routing/choose.js';
 import type { ClientCore } from '../client-core.js';
-import { Doubt } from './doubt.js';
+import { WatchWatchdog } from './watch-watchdog.js';
 import { registerTraffic } from './register-traffic.js';
 import { pause } from '../calls/pause.js';
 import { isMisdirected } from '../calls/retry.js';
@@ -28,14 +28,14 @@ const passing: ReadonlySet<ErrorCode> = new Set([
 export interface WatchOptions {
   readonly signal?: AbortSignal;
   /** How often it is doubted that the replica tells all it should, milliseconds. Default 3,000. */
-  readonly doubtMs?: number;
+  readonly watchdogMs?: number;
 }
 
 /** The values of one register as they come, from one replica after the other. Ends with the signal. */
 export async function* watchRegister(
   core: ClientCore,
   key: string,
-  { signal, doubtMs = 3_000 }: WatchOptions,
+  { signal, watchdogMs = 3_000 }: WatchOptions,
 ): AsyncGenerator<RegisterValue> {
   const backoff = new Backoff();
   const replicas = new Replicas(core, key);
@@ -44,7 +44,7 @@ export async function* watchRegister(
     try {
       await pause(backoff.next(), signal, core.closed);
       const link = await replicas.next(signal);
-      for await (const value of watchAt(link, core, key, { signal, doubtMs })) {
+      for await (const value of watchAt(link, core, key, { signal, watchdogMs })) {
         backoff.reset();
         replicas.agreed();
         if (last && !isLaterTag(value.tag, last.tag)) continue;
@@ -63,17 +63,17 @@ async function* watchAt(
   link: ServerLink,
   core: ClientCore,
   key: string,
-  { signal, doubtMs }: WatchOptions & { readonly doubtMs: number },
+  { signal, watchdogMs }: WatchOptions & { readonly watchdogMs: number },
 ): AsyncGenerator<RegisterValue> {
-  const doubt = new Doubt(core, key, doubtMs, signal);
+  const watchdog = new WatchWatchdog(core, key, watchdogMs, signal);
   try {
-    for await (const value of link.calls.registers.watch(key, { signal: doubt.signal })) {
-      doubt.told(value);
+    for await (const value of link.calls.registers.watch(key, { signal: watchdog.signal })) {
+      watchdog.received(value);
       yield value;
     }
     if (!signal?.aborted) link.health.failed(performance.now());
   } finally {
-    doubt.giveUp();
+    watchdog.giveUp();
   }
 }
 

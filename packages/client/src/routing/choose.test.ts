@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { choose } from './choose.js';
 import type { ServerLink } from './server-link.js';
 import { ServerHealth } from './server-health.js';
-import { three } from '../../test/stand.js';
+import { three } from '../../test/test-cluster.js';
 
 function servers(...ids: string[]) {
   const links = new Map(ids.map((id) => [id, { id, health: new ServerHealth() } as unknown as ServerLink]));

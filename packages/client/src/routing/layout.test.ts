@@ -2,10 +2,10 @@ import { createServer, type AddressInfo, type Server } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import type { RegisterLayout } from '@synod/transport/client';
-import type { StandNode } from '@synod/transport/testing';
-import { asked, stands, three } from '../../test/stand.js';
+import type { TestNode } from '@synod/transport/testing';
+import { asked, testClusters, three } from '../../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 const silent: Server[] = [];
 afterEach(() => {
   for (const server of silent.splice(0)) server.close();
@@ -20,7 +20,7 @@ async function silentServer(): Promise<string> {
 }
 
 /** Makes a node tell another layout; counts how often it is asked. */
-function tells(node: StandNode, change: (true_: RegisterLayout) => RegisterLayout): () => number {
+function tells(node: TestNode, change: (true_: RegisterLayout) => RegisterLayout): () => number {
   const { layout } = node;
   let times = 0;
   Object.defineProperty(node, 'layout', {
@@ -41,7 +41,7 @@ const writtenBy = (writer: string) => (layout: RegisterLayout) => ({
 
 describe('the layout', () => {
   test('is asked for once, however many need it at once, and not again', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     const times = three.map((id) => tells(node(id), asIs));
     const one = client({ servers: it.addresses.slice(0, 1) });
     await Promise.all(Array.from({ length: 50 }, (_, i) => one.register(`any/${i}`).write('x')));
@@ -50,19 +50,19 @@ describe('the layout', () => {
   });
 
   test('comes from the next server when the first is down', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     await node('S1').hangUp();
     expect(await client().register('pair').write('x')).toEqual({ tag: [1, 'S2'] });
   });
 
   test('comes from the next server when the first says nothing', async () => {
-    const { stand: it, client } = await stand();
+    const { testCluster: it, client } = await testCluster();
     const one = client({ servers: [await silentServer(), ...it.addresses] });
     expect(await one.register('pair').write('x', { timeoutMs: 8_000 })).toEqual({ tag: [1, 'S2'] });
   });
 
   test('no server has it: unavailable, definite, with the reason', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     for (const id of three) await node(id).hangUp();
     await expect(client().register('one/a').write('x', { timeoutMs: 1_000 })).rejects.toMatchObject({
       code: 'unavailable',
@@ -74,7 +74,7 @@ describe('the layout', () => {
 
 describe('a server that is the wrong one', () => {
   test('sends the operation on: the layout is learned anew', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     tells(node('S1'), writtenBy('S2'));
     const one = client({ servers: it.addresses.slice(0, 1) });
     // S2 refuses, knows better, and is asked before S1 repeats its mistake.
@@ -83,7 +83,7 @@ describe('a server that is the wrong one', () => {
   });
 
   test('many of them learn it anew once', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     let first = true;
     tells(node('S1'), (layout) => {
       const told = first ? writtenBy('S2')(layout) : layout;
@@ -99,7 +99,7 @@ describe('a server that is the wrong one', () => {
   });
 
   test('after three times its refusal is believed', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     for (const id of three) tells(node(id), writtenBy('S2'));
     await expect(client().register('one/a').write('x')).rejects.toMatchObject({
       code: 'unauthorised',
@@ -110,7 +110,7 @@ describe('a server that is the wrong one', () => {
   });
 
   test('a register that nobody knows is asked about once more, and no server is bothered', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const times = tells(node('S1'), asIs);
     await expect(client().register('nowhere').read()).rejects.toMatchObject({
       code: 'unknown_key',
@@ -121,7 +121,7 @@ describe('a server that is the wrong one', () => {
   });
 
   test('a register that came since is found', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     let registers: RegisterLayout['registers'] = [];
     for (const id of three) tells(node(id), (layout) => ({ ...layout, registers }));
     const register = client().register('one/a');
@@ -132,7 +132,7 @@ describe('a server that is the wrong one', () => {
 });
 
 /** As behind a translation of addresses: what the nodes call themselves leads nowhere. */
-function isNowhere(node: StandNode): void {
+function isNowhere(node: TestNode): void {
   const nowhere = three.map((id) => ({ id, address: '127.0.0.1:1' }));
   tells(node, (layout) => ({ ...layout, nodes: nowhere }));
   const { description } = node;
@@ -141,7 +141,7 @@ function isNowhere(node: StandNode): void {
 
 describe('servers', () => {
   test('one address is enough: the others are learned', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     for (const prefer of three) {
       const one = client({ servers: [it.addresses[2]!], prefer });
       await one.register('one/a').write('x');
@@ -151,7 +151,7 @@ describe('servers', () => {
   });
 
   test('what the caller says of an address holds, whatever the cluster says', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     for (const id of three) isNowhere(node(id));
     expect(await client().register('one/a').write('x')).toEqual({ tag: [1, 'S1'] });
     const named = client({ servers: three.map((id, i) => ({ id, address: it.addresses[i]! })) });
@@ -161,7 +161,7 @@ describe('servers', () => {
   });
 
   test('one that was replaced is followed to where the others say it is, learned or named by the caller', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     const clients = [client({ servers: it.addresses.slice(0, 1) }), client()];
     for (const one of clients) await one.register('pair').write('x');
     await node('S2').hangUp();
@@ -173,7 +173,7 @@ describe('servers', () => {
   });
 
   test('one that was replaced before the client began is found where the others say it is, whatever the caller says', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     const before = three.map((id, i) => ({ id, address: it.addresses[i]! }));
     await node('S2').hangUp();
     await node('S2').serve({ address: '127.0.0.1:0' });
@@ -183,7 +183,7 @@ describe('servers', () => {
   });
 
   test('all that have changed places are found', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     const one = client();
     await one.register('pair').write('x');
     const [first, ...others] = it.addresses as [string, ...string[]];
@@ -194,7 +194,7 @@ describe('servers', () => {
   });
 
   test('one that is said to be where nobody is stays where it is', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const one = client();
     await one.register('pair').write('x');
     for (const id of three) isNowhere(node(id));
@@ -203,7 +203,7 @@ describe('servers', () => {
   });
 
   test('one that was down when the others were asked is known once it is back', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     for (const id of three) isNowhere(node(id));
     await node('S2').hangUp();
     const register = client().register('pair');
@@ -214,7 +214,7 @@ describe('servers', () => {
   });
 
   test('one that has moved while a write waits for its connection gets it where it is now', async () => {
-    const { client, node } = await stand();
+    const { client, node } = await testCluster();
     const one = client();
     await one.register('pair').write('x');
     await node('S2').hangUp();
@@ -224,7 +224,7 @@ describe('servers', () => {
   });
 
   test('one whose address nobody tells is named', async () => {
-    const { stand: it, client, node } = await stand();
+    const { testCluster: it, client, node } = await testCluster();
     tells(node('S1'), (layout) => ({ ...layout, nodes: layout.nodes.slice(0, 1) }));
     await expect(
       client({ servers: it.addresses.slice(0, 1) })

@@ -31,8 +31,8 @@ export class Layout {
     if (this.#waiting.length > 1) return;
     const learning = this.#patience.within((options) => this.learn(options, refusedBy));
     learning.then(
-      () => this.#tell(undefined),
-      (problem: Error) => this.#tell(problem),
+      () => this.#notify(undefined),
+      (problem: Error) => this.#notify(problem),
     );
   }
 
@@ -51,7 +51,7 @@ export class Layout {
     return firstAnswer(order, options, (link, rest) => link.calls.registers.layout(rest));
   }
 
-  #tell(problem: Error | undefined): void {
+  #notify(problem: Error | undefined): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const done of waiting) done(problem);

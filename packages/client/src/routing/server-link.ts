@@ -8,7 +8,7 @@ import {
   type TokenOperation,
   type TokenOutcome,
 } from '@synod/transport/client';
-import { LastingSession } from './lasting-session.js';
+import { ReconnectingSession } from './reconnecting-session.js';
 import type { ServerAddress } from '../options.js';
 import { ServerHealth } from './server-health.js';
 
@@ -17,9 +17,9 @@ export class ServerLink {
   readonly address: string;
   readonly calls: ServerConnection;
   readonly health = new ServerHealth();
-  readonly transfers: LastingSession<TransferCommand, TransferOutcome>;
-  readonly registers: LastingSession<RegisterOperation, OperationOutcome>;
-  readonly tokens: LastingSession<TokenOperation, TokenOutcome>;
+  readonly transfers: ReconnectingSession<TransferCommand, TransferOutcome>;
+  readonly registers: ReconnectingSession<RegisterOperation, OperationOutcome>;
+  readonly tokens: ReconnectingSession<TokenOperation, TokenOutcome>;
   #id: NodeId | undefined;
 
   constructor({ id, address }: ServerAddress, options: ConnectionOptions) {
@@ -27,9 +27,9 @@ export class ServerLink {
     const calls = new ServerConnection(address, options);
     this.calls = calls;
     if (id !== undefined) this.isCalled(id);
-    this.transfers = new LastingSession((options) => calls.ledger.session(options), this.health);
-    this.registers = new LastingSession((options) => calls.registers.session(options), this.health);
-    this.tokens = new LastingSession((options) => calls.tokens.session(options), this.health);
+    this.transfers = new ReconnectingSession((options) => calls.ledger.session(options), this.health);
+    this.registers = new ReconnectingSession((options) => calls.registers.session(options), this.health);
+    this.tokens = new ReconnectingSession((options) => calls.tokens.session(options), this.health);
   }
 
   /** Unknown until the server was asked, if nobody has told. */

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import type { TokenScheme } from '@synod/tokens';
-import { asked, stands, three } from '../../test/stand.js';
+import { asked, testClusters, three } from '../../test/test-cluster.js';
 
-const stand = stands(afterEach);
+const testCluster = testClusters(afterEach);
 
 const tokens: TokenScheme = {
   nodes: three,
@@ -19,7 +19,7 @@ const final = { x: 15n, hash: 902613196918738813n };
 
 describe('a token', () => {
   test('is written, read, dropped and created, wherever it has to go', async () => {
-    const { client } = await stand({ tokens });
+    const { client } = await testCluster({ tokens });
     const token = client().token('007');
     await expect(token.read()).rejects.toMatchObject({ code: 'never_written', definite: true });
     await expect(token.create()).rejects.toMatchObject({ code: 'exists', definite: true });
@@ -34,7 +34,7 @@ describe('a token', () => {
   });
 
   test('that is not configured is unknown', async () => {
-    const { client } = await stand({ tokens });
+    const { client } = await testCluster({ tokens });
     await expect(client().token('7').read()).rejects.toMatchObject({
       code: 'unknown_token',
       definite: true,
@@ -43,7 +43,7 @@ describe('a token', () => {
   });
 
   test('with a domain that is none is refused before anything is sent', async () => {
-    const { client, node } = await stand({ tokens });
+    const { client, node } = await testCluster({ tokens });
     const domain = { low: 5n, mid: 1n, high: 25n };
     await expect(client().token('a').write({ name: 'abc', domain })).rejects.toMatchObject({
       code: 'invalid_argument',
@@ -53,7 +53,7 @@ describe('a token', () => {
   });
 
   test('whose writer is down is not written: definite; its readers read', async () => {
-    const { client, node } = await stand({ tokens });
+    const { client, node } = await testCluster({ tokens });
     const token = client().token('a');
     await token.write(abc);
     await node('S1').hangUp();
@@ -62,7 +62,7 @@ describe('a token', () => {
   });
 
   test('whose reader is silent is read elsewhere', async () => {
-    const { client, node } = await stand({ tokens });
+    const { client, node } = await testCluster({ tokens });
     const token = client({ hedgeMs: 30 }).token('007');
     await token.write(abc);
     node('S3').hold();
@@ -70,7 +70,7 @@ describe('a token', () => {
   });
 
   test('whose writer falls silent is of unknown state', async () => {
-    const { client, node } = await stand({ tokens });
+    const { client, node } = await testCluster({ tokens });
     const token = client().token('a');
     await token.write(abc);
     node('S1').hold();
@@ -82,7 +82,7 @@ describe('a token', () => {
   });
 
   test('that is given up is searched for no longer', async () => {
-    const { client, node } = await stand({ tokens });
+    const { client, node } = await testCluster({ tokens });
     const one = client();
     const given = new AbortController();
     const endless = { name: 'abc', domain: { low: 0n, mid: (1n << 23n) - 1n, high: 1n << 23n } };
@@ -98,7 +98,7 @@ describe('a token', () => {
 });
 
 test('tokens are listed as they are configured now', async () => {
-  const { client, node } = await stand({ tokens });
+  const { client, node } = await testCluster({ tokens });
   const { tokens: listed } = client();
   const expected = tokens.tokens.map(({ id, writer, replicas }) => ({ id, writer, replicas }));
   expect(await listed.list()).toEqual(expected);

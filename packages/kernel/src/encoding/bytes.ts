@@ -1,7 +1,7 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { SynodError } from '../errors.js';
 import { invariant } from '../invariant.js';
-import { texts } from './texts.js';
+import { stringInterner } from './string-interner.js';
 import { isOneByte, writeVarint } from './varint.js';
 
 /** What a writer has room for at first, bytes. */
@@ -182,7 +182,7 @@ export class ByteReader {
   name(): string {
     const end = this.#end();
     if (!this.#isAscii(end)) return this.#utf8(end);
-    const name = texts.read(this.#bytes, this.#at, end);
+    const name = stringInterner.read(this.#bytes, this.#at, end);
     this.#at = end;
     return name;
   }

@@ -1,7 +1,10 @@
 export { encoded } from './encoded.js';
 export type { StoragePlace, Survival } from './storage-place.js';
 export { storageSuite, type StorageSuite } from './storage-suite.js';
-export { Station, standingOf } from './station.js';
+export { TestEndpoint, standingOf } from './test-endpoint.js';
 export { TestClock } from './test-clock.js';
 export { transportSuite, type TransportNetwork, type TransportSuite } from './transport-suite.js';
 export { until } from './until.js';
+
+// Deprecated names.
+export { Station } from './deprecated.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { NodeId } from '../machine.js';
 import type { Transport } from '../ports.js';
-import { Station } from './station.js';
+import { TestEndpoint } from './test-endpoint.js';
 
 /** A network under test, made anew for every test. */
 export interface TransportNetwork {
@@ -27,18 +27,18 @@ export interface TransportSuite {
 
 const members = ['S1', 'S2', 'S3'] as const;
 
-type Stations = Record<(typeof members)[number], Station>;
+type Endpoints = Record<(typeof members)[number], TestEndpoint>;
 
 /** Proves what `Transport` promises, on a network that is well unless a test hurts it. */
 export function transportSuite(suite: TransportSuite): void {
-  const prove = (promise: string, body: (stations: Stations, network: TransportNetwork) => Promise<void>) =>
+  const prove = (promise: string, body: (endpoints: Endpoints, network: TransportNetwork) => Promise<void>) =>
     suite.test(`${suite.name}: ${promise}`, async () => {
       const network = await suite.network(members);
       try {
-        const start = async (node: NodeId) => new Station(node, await network.transport(node));
-        const stations = { S1: await start('S1'), S2: await start('S2'), S3: await start('S3') };
-        await Promise.all(Object.values(stations).map((station) => station.linkedTo(members)));
-        await body(stations, network);
+        const start = async (node: NodeId) => new TestEndpoint(node, await network.transport(node));
+        const endpoints = { S1: await start('S1'), S2: await start('S2'), S3: await start('S3') };
+        await Promise.all(Object.values(endpoints).map((endpoint) => endpoint.linkedTo(members)));
+        await body(endpoints, network);
       } finally {
         await network.close?.();
       }
@@ -122,8 +122,8 @@ export function transportSuite(suite: TransportSuite): void {
   prove('a node that comes back is linked again', async ({ S1, S2 }, network) => {
     await network.leave('S3');
     await Promise.all([S1.linkedTo(['S2']), S2.linkedTo(['S1'])]);
-    const again = new Station('S3', await network.transport('S3'));
-    await Promise.all([S1, S2, again].map((station) => station.linkedTo(members)));
+    const again = new TestEndpoint('S3', await network.transport('S3'));
+    await Promise.all([S1, S2, again].map((endpoint) => endpoint.linkedTo(members)));
     S1.send([{ to: 'S3', message: 'welcome' }]);
     again.send([{ to: 'S1', message: 'thanks' }]);
     assert.deepEqual(await again.receivedFrom('S1', 1), ['welcome']);
@@ -135,10 +135,10 @@ export function transportSuite(suite: TransportSuite): void {
     await Promise.all([S1.linkedTo(['S2']), S2.linkedTo(['S1'])]);
     const earlier = [{ incarnation: 2n ** 64n - 1n, after: 2 ** 53 - 1 }];
     const standing = { disk: 'another', incarnation: 2n ** 63n, recovered: 2 ** 53 - 1, earlier };
-    const again = new Station('S3', await network.transport('S3'), { standing });
-    await Promise.all([S1, S2, again].map((station) => station.linkedTo(members)));
-    for (const station of [S1, S2]) {
-      assert.deepEqual(station.greetings.findLast(({ peer }) => peer === 'S3')?.standing, standing);
+    const again = new TestEndpoint('S3', await network.transport('S3'), { standing });
+    await Promise.all([S1, S2, again].map((endpoint) => endpoint.linkedTo(members)));
+    for (const endpoint of [S1, S2]) {
+      assert.deepEqual(endpoint.greetings.findLast(({ peer }) => peer === 'S3')?.standing, standing);
     }
   });
 
@@ -153,9 +153,9 @@ export function transportSuite(suite: TransportSuite): void {
   prove('a node that is refused learns why, is linked to the others alone, and nobody hears it', async (_, network) => {
     for (const node of members) await network.leave(node);
     const refuses = (peer: NodeId) => (peer === 'S3' ? 'S1 remembers more' : undefined);
-    const S1 = new Station('S1', await network.transport('S1'), { refuses });
-    const S2 = new Station('S2', await network.transport('S2'));
-    const S3 = new Station('S3', await network.transport('S3'));
+    const S1 = new TestEndpoint('S1', await network.transport('S1'), { refuses });
+    const S2 = new TestEndpoint('S2', await network.transport('S2'));
+    const S3 = new TestEndpoint('S3', await network.transport('S3'));
     await Promise.all([S1.linkedTo(['S2']), S2.linkedTo(members), S3.linkedTo(['S2']), S3.refused()]);
     assert.ok(S3.refusals.every((reason) => reason === 'S1 remembers more'));
     S3.send(['S1', 'S2'].map((to) => ({ to, message: 'believe me' })));

@@ -1,4 +1,4 @@
-import { PassingMap, type NodeId, type OperationId } from '@synod/kernel';
+import { ChurnMap, type NodeId, type OperationId } from '@synod/kernel';
 import type { Outcome } from '../encoding/records.js';
 import type { LoggedTransfer } from '../transfer.js';
 
@@ -10,7 +10,7 @@ export interface CommitWaiter {
 
 /** Those who asked for `durability: committed`, by the sequence of their transfer. */
 export class CommitWaiters {
-  readonly #bySequence = new PassingMap<number, CommitWaiter>();
+  readonly #bySequence = new ChurnMap<number, CommitWaiter>();
 
   get isEmpty(): boolean {
     return this.#bySequence.size === 0;

@@ -1,6 +1,6 @@
 import { quorumSize, SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import type { Consensus, RoundEnd } from '@synod/paxos';
-import type { Books } from '../state/books.js';
+import type { LedgerState } from '../state/ledger-state.js';
 import { isMinority } from '../checks.js';
 import { CommitWaiters } from './commit-waiters.js';
 import type { LedgerProtocol, TransferCommand } from '../protocol.js';
@@ -39,7 +39,7 @@ export class Shortage {
   readonly undecided = new Waiting<Undecided>();
   readonly #self: NodeId;
   readonly #members: readonly NodeId[];
-  readonly #books: Books;
+  readonly #state: LedgerState;
   readonly #consensus: Consensus<Transfer>;
   readonly #replies: Replies;
   readonly #commits = new CommitWaiters();
@@ -50,13 +50,13 @@ export class Shortage {
   constructor(context: {
     self: NodeId;
     members: readonly NodeId[];
-    books: Books;
+    state: LedgerState;
     consensus: Consensus<Transfer>;
     replies: Replies;
   }) {
     this.#self = context.self;
     this.#members = context.members;
-    this.#books = context.books;
+    this.#state = context.state;
     this.#consensus = context.consensus;
     this.#replies = context.replies;
   }
@@ -72,7 +72,7 @@ export class Shortage {
 
   attemptQueue(account: AccountId, gather: GatherFrom, asker: OperationId, effects: LedgerEffects, now: Time): void {
     const attempt = { asker, account, gather, executed: [], asked: this.#consensus.nextRequestNumber() };
-    const isWorthARound = this.#books.queues.lengthOf(account) > 0 && this.#hasRound(gather);
+    const isWorthARound = this.#state.queues.lengthOf(account) > 0 && this.#hasRound(gather);
     if (!isWorthARound) return this.#answerQueue(attempt, effects);
     this.#attempts.add(attempt);
     this.#consensus.requestRound(gather, effects, now);
@@ -107,10 +107,10 @@ export class Shortage {
       (noQuorum && !attempt.gather) ||
       fails(end, attempt.gather) ||
       decides(end, attempt) ||
-      this.#books.queues.lengthOf(attempt.account) === 0;
+      this.#state.queues.lengthOf(attempt.account) === 0;
     for (const attempt of this.#attempts.take(isOver)) this.#answerQueue(attempt, effects, end);
     const asked = this.#queuesAsked ?? 0;
-    if (noQuorum || decides(end, { asked, gather: undefined }) || this.#books.queues.isEmpty)
+    if (noQuorum || decides(end, { asked, gather: undefined }) || this.#state.queues.isEmpty)
       this.#queuesAsked = undefined;
     this.#wantMore(effects, now);
   }
@@ -130,7 +130,7 @@ export class Shortage {
       const item = this.undecided.first(account);
       if (!item) return;
       const { transfer, gather } = item;
-      if (this.#books.canExecute(transfer)) this.#execute(item, effects);
+      if (this.#state.canExecute(transfer)) this.#execute(item, effects);
       else if (end.kind === 'no-quorum' && !gather) this.#decideShort(item, this.#noMajority(), effects);
       else if (!this.#hasRound(gather)) this.#decideShort(item, this.#tooFew(), effects);
       else if (fails(end, gather)) this.#fail(item, end.missing, effects);
@@ -141,12 +141,12 @@ export class Shortage {
   }
 
   #joinsQueue({ transfer, short }: Undecided): boolean {
-    return short === 'queue' && this.#books.queues.lengthOf(transfer.from) > 0;
+    return short === 'queue' && this.#state.queues.lengthOf(transfer.from) > 0;
   }
 
   #execute({ transfer, askers }: Undecided, effects: LedgerEffects): void {
     this.undecided.shift(transfer.from);
-    const outcome = this.#books.execute(transfer, 'consensus', effects);
+    const outcome = this.#state.execute(transfer, 'consensus', effects);
     const wants = (wanted: Durability): OperationId[] =>
       askers.filter(({ durability }) => durability === wanted).map(({ id }) => id);
     this.#replies.decided(wants('local'), outcome, effects);
@@ -157,8 +157,8 @@ export class Shortage {
   #decideShort({ transfer, short, askers }: Undecided, reason: string, effects: LedgerEffects): void {
     this.undecided.shift(transfer.from);
     const ids = askers.map(({ id }) => id);
-    if (short === 'reject') return this.#replies.decided(ids, this.#books.reject(transfer, reason, effects), effects);
-    this.#books.enqueue(transfer, effects);
+    if (short === 'reject') return this.#replies.decided(ids, this.#state.reject(transfer, reason, effects), effects);
+    this.#state.enqueue(transfer, effects);
     this.#replies.pending(ids, transfer, reason, effects);
   }
 
@@ -195,8 +195,8 @@ export class Shortage {
   }
 
   #shortBy({ from, amount }: Transfer): string {
-    const ahead = this.#books.queues.lengthOf(from);
-    const has = `${from} holds ${this.#books.accounts.spendable(from)}, ${amount} needed`;
+    const ahead = this.#state.queues.lengthOf(from);
+    const has = `${from} holds ${this.#state.accounts.spendable(from)}, ${amount} needed`;
     return ahead === 0 ? `insufficient funds: ${has}` : `${ahead} pending before it, which are paid first: ${has}`;
   }
 

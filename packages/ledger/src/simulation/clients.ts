@@ -9,7 +9,7 @@ const timeoutMs = 1500;
 /** One transfer, and what its client knows of it. */
 interface Submission {
   readonly command: TransferCommand;
-  told: TransferOutcome | undefined;
+  answer: TransferOutcome | undefined;
   /** Its place in the order of arrival; undefined if a crash between arrival and answer makes that uncertain. */
   arrival: number | undefined;
   life: number | undefined;
@@ -34,14 +34,14 @@ export class Clients {
   }
 
   /** Whether every transfer has an answer, except those whose home is lost. */
-  get allTold(): boolean {
-    return this.#submissions.every((submission) => submission.told ?? this.#bank.isLost(this.#homeOf(submission)));
+  get allAnswered(): boolean {
+    return this.#submissions.every((submission) => submission.answer ?? this.#bank.isLost(this.#homeOf(submission)));
   }
 
   submit(command: TransferCommand): void {
-    const submission: Submission = { command, told: undefined, arrival: undefined, life: undefined, replaced: false };
+    const submission: Submission = { command, answer: undefined, arrival: undefined, life: undefined, replaced: false };
     this.#submissions.push(submission);
-    this.#untilTold(submission);
+    this.#untilAnswered(submission);
   }
 
   /** Repeats something that was submitted before. Returns whether it was. */
@@ -65,12 +65,12 @@ export class Clients {
   checkOrder(): void {
     const byAccount = new Map<AccountId, Submission[]>();
     for (const submission of this.#submissions) {
-      if (submission.arrival === undefined || !submission.told?.sequence) continue;
+      if (submission.arrival === undefined || !submission.answer?.sequence) continue;
       const { from } = submission.command.transfer;
       byAccount.set(from, [...(byAccount.get(from) ?? []), submission]);
     }
     for (const executed of byAccount.values()) {
-      executed.sort((a, b) => a.told!.sequence - b.told!.sequence);
+      executed.sort((a, b) => a.answer!.sequence - b.answer!.sequence);
       for (const [i, { arrival, command }] of executed.entries()) {
         const before = executed[i - 1]?.arrival ?? 0;
         invariant(before < arrival!, `${command.transfer.id} is executed after one that arrived later`);
@@ -78,19 +78,19 @@ export class Clients {
     }
   }
 
-  #untilTold(submission: Submission): void {
-    if (submission.told) return;
+  #untilAnswered(submission: Submission): void {
+    if (submission.answer) return;
     this.#send(submission);
-    this.#bank.simulation.after(timeoutMs, () => this.#untilTold(submission));
+    this.#bank.simulation.after(timeoutMs, () => this.#untilAnswered(submission));
   }
 
   /** Makes the clients of a replaced server ask its replacement for the outcomes of their transfers. */
   #replaced(server: NodeId): void {
     for (const submission of this.#submissions) {
       if (this.#homeOf(submission) !== server) continue;
-      const wasTold = submission.told !== undefined;
-      Object.assign(submission, { told: undefined, arrival: undefined, replaced: true });
-      if (wasTold) this.#bank.simulation.after(timeoutMs, () => this.#untilTold(submission));
+      const wasAnswered = submission.answer !== undefined;
+      Object.assign(submission, { answer: undefined, arrival: undefined, replaced: true });
+      if (wasAnswered) this.#bank.simulation.after(timeoutMs, () => this.#untilAnswered(submission));
     }
   }
 
@@ -100,7 +100,7 @@ export class Clients {
     if (!this.#bank.simulation.isUp(node)) return;
     const life = this.#bank.lives.get(node);
     if (submission.life === undefined && !submission.replaced) submission.arrival = ++this.#arrivals;
-    else if (submission.life !== life && !submission.told) submission.arrival = undefined;
+    else if (submission.life !== life && !submission.answer) submission.arrival = undefined;
     submission.life = life;
     this.#bank.simulation.invoke(node, submission.command, (result) => {
       if (this.#bank.nodeOf(home) !== node) return; // answers of a replaced server are ignored
@@ -117,13 +117,13 @@ export class Clients {
   #take(submission: Submission, outcome: TransferOutcome): void {
     const { audit } = this.#bank;
     const { transfer } = submission.command;
-    const before = submission.told;
+    const before = submission.answer;
     const decided = before && before.status !== 'pending';
     const agrees = decided
       ? outcome.status === before.status && outcome.sequence === before.sequence
       : outcome.status === 'pending' || !before || outcome.status === 'consensus';
     invariant(agrees, `${transfer.id} is ${before?.status} ${before?.sequence}, then ${outcome.status}`);
-    submission.told = outcome;
+    submission.answer = outcome;
     this.answers[outcome.status] = (this.answers[outcome.status] ?? 0) + 1;
     const owedABlock = submission.command.durability === 'committed' && outcome.sequence > 0;
     invariant(!owedABlock || outcome.committed || outcome.reason !== '', `${transfer.id} is answered before its block`);

@@ -20,7 +20,7 @@ import { describeDisk } from './describe-disk.js';
 import { settle } from './settle.js';
 import { SimulatedBank } from './simulated-bank.js';
 
-/** What a client does: submits a transfer, and repeats it until it is told what became of it; or repeats one at will. */
+/** What a client does: submits a transfer, and repeats it until it is answer what became of it; or repeats one at will. */
 export type LedgerOperation =
   | {
       readonly type: 'transfer';
@@ -42,7 +42,7 @@ const judgeMs = 5000;
 
 /**
  * A ledger. In all runs: one chain, without gaps, each (owner, sequence) once; no balance below 0 at any prefix, and a
- * constant sum; what was acknowledged is durable, what was refused is never applied, a repeat is told the same; each
+ * constant sum; what was acknowledged is durable, what was refused is never applied, a repeat is answer the same; each
  * account's transfers are executed as they arrived; after healing all chains are equal, and no queue's head is covered.
  */
 export const ledgerSystem: System<LedgerOperation> = {
@@ -96,7 +96,7 @@ export const ledgerSystem: System<LedgerOperation> = {
           : operate(clients, operation),
       settle() {
         simulation.runUntil(() => bank.allReplaced, { within: 20_000, goal: 'that every replacement is ready' });
-        simulation.runUntil(() => clients.allTold, { within: 20_000, goal: 'that every client has an answer' });
+        simulation.runUntil(() => clients.allAnswered, { within: 20_000, goal: 'that every client has an answer' });
         settle(bank, 60_000);
         clients.repeatAll();
         clients.checkOrder();

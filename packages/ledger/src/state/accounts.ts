@@ -1,4 +1,4 @@
-import { compareNatural, invariant, SynodError, texts, type NodeId } from '@synod/kernel';
+import { compareNatural, invariant, SynodError, stringInterner, type NodeId } from '@synod/kernel';
 import type { LedgerBlock } from '../protocol.js';
 import type { Balance } from '../encoding/records.js';
 import type { AccountId, LoggedTransfer, Transfer } from '../transfer.js';
@@ -153,7 +153,14 @@ export class Accounts {
 
 /** Its names are the very strings that are read from the wire: these are compared without a look into them. */
 function newHolding({ id, home, initial }: Account): Holding {
-  return { id: texts.of(id), home: texts.of(home), initial, committed: initial, outgoing: 0n, changedAt: 0 };
+  return {
+    id: stringInterner.of(id),
+    home: stringInterner.of(home),
+    initial,
+    committed: initial,
+    outgoing: 0n,
+    changedAt: 0,
+  };
 }
 
 function balanceOf({ id, committed }: Holding): Balance {

@@ -1,24 +1,24 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { Consensus } from '@synod/paxos';
 import type { Account } from './accounts.js';
-import type { Books } from './books.js';
+import type { LedgerState } from './ledger-state.js';
 import type { AccountBalance, BalanceMap, LedgerStatus, LocalLog } from '../protocol.js';
 import type { Transfer } from '../transfer.js';
 
 /** What a server can tell about itself. Released like any other answer, so it shows only what is durable. */
 export class Inspection {
   readonly #self: NodeId;
-  readonly #books: Books;
+  readonly #state: LedgerState;
   readonly #consensus: Consensus<Transfer>;
 
-  constructor(self: NodeId, books: Books, consensus: Consensus<Transfer>) {
+  constructor(self: NodeId, state: LedgerState, consensus: Consensus<Transfer>) {
     this.#self = self;
-    this.#books = books;
+    this.#state = state;
     this.#consensus = consensus;
   }
 
   balance({ id, home }: Account): AccountBalance {
-    const { accounts, queues } = this.#books;
+    const { accounts, queues } = this.#state;
     return {
       account: id,
       home,
@@ -30,7 +30,7 @@ export class Inspection {
 
   /** `home`: only the accounts of that server. */
   balanceMap(home?: NodeId): BalanceMap {
-    const asked = [...this.#books.accounts.all()].filter((account) => home === undefined || account.home === home);
+    const asked = [...this.#state.accounts.all()].filter((account) => home === undefined || account.home === home);
     const balances = asked.map((account) => this.balance(account));
     return { server: this.#self, height: this.#consensus.height, balances };
   }
@@ -40,7 +40,7 @@ export class Inspection {
       server: this.#self,
       height: this.#consensus.height,
       entries: [...this.#consensus.log.after(after)],
-      pending: [...this.#books.queues.all()].map((item) => item.transfer),
+      pending: [...this.#state.queues.all()].map((item) => item.transfer),
     };
   }
 
@@ -53,7 +53,7 @@ export class Inspection {
       promised: consensus.promised,
       round: consensus.leading,
       logLength: consensus.log.length,
-      pending: this.#books.queues.length,
+      pending: this.#state.queues.length,
       undecided,
       connected: [...consensus.linked].sort(compareNatural),
       ready: consensus.ready,

@@ -1,9 +1,9 @@
-import { compareNatural, invariant, PassingMap } from '@synod/kernel';
+import { compareNatural, invariant, ChurnMap } from '@synod/kernel';
 import type { AccountId, Transfer } from '../transfer.js';
 
 /** Transfers that wait: one line per account, first in first out, in which each can be found by its id. */
 export class Waiting<T extends { readonly transfer: Transfer }> {
-  readonly #lines = new PassingMap<AccountId, Line<T>>();
+  readonly #lines = new ChurnMap<AccountId, Line<T>>();
   #length = 0;
 
   get length(): number {

@@ -3,9 +3,9 @@ import type { Ballot } from '../ballot.js';
 import type { CatchUp } from '../learner/catch-up.js';
 import type { Accept, Prepare } from '../messages.js';
 import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
-import type { Lasting } from '../encoding/recovery.js';
+import type { DurableState } from '../encoding/recovery.js';
 
-interface VoterContext<T> extends Lasting<T> {
+interface VoterContext<T> extends DurableState<T> {
   readonly options: Pick<ConsensusOptions<T>, 'self' | 'application' | 'codec'>;
   readonly limits: Limits;
   readonly catchUp: CatchUp<T>;

@@ -7,7 +7,7 @@ import type { Proposer } from '../proposer/proposer.js';
 import { entriesOf, nodeOfKey, sequenceOfKey, type PaxosRecord } from './records.js';
 
 /** The parts of a server that outlive a crash. */
-export interface Lasting<T> {
+export interface DurableState<T> {
   readonly chain: Chain<T>;
   readonly log: LocalLog<T>;
   readonly acceptor: Acceptor<T>;
@@ -17,7 +17,7 @@ export interface Lasting<T> {
 }
 
 /** Gives the part that it is of one record of what a crash left. */
-export function recoverRecord<T>(key: string, record: PaxosRecord<T>, parts: Lasting<T>): void {
+export function recoverRecord<T>(key: string, record: PaxosRecord<T>, parts: DurableState<T>): void {
   switch (record.kind) {
     case 'round':
       return parts.proposer.ballots.recover(record.round);

@@ -4,10 +4,10 @@ import { compareBallots } from '../ballot.js';
 import type { CatchUp } from './catch-up.js';
 import type { Fetch, Status } from '../messages.js';
 import type { ConsensusOptions, Limits, PaxosEffects } from '../options.js';
-import type { Lasting } from '../encoding/recovery.js';
+import type { DurableState } from '../encoding/recovery.js';
 
 /** The state that the responder serves, and the `CatchUp` that fetches what this server lacks. */
-interface CatchUpResponderContext<T> extends Lasting<T> {
+interface CatchUpResponderContext<T> extends DurableState<T> {
   readonly options: Pick<ConsensusOptions<T>, 'application'>;
   readonly limits: Limits;
   readonly catchUp: CatchUp<T>;

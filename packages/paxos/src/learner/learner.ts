@@ -10,10 +10,10 @@ import type { Commit, Snapshot, Status } from '../messages.js';
 import type { ConsensusOptions, PaxosEffects, RoundEnd } from '../options.js';
 import type { Proposer } from '../proposer/proposer.js';
 import { paxosKeys } from '../encoding/records.js';
-import type { Lasting } from '../encoding/recovery.js';
+import type { DurableState } from '../encoding/recovery.js';
 
 /** The parts of a server that change when its chain grows. */
-interface LearnerContext<T> extends Lasting<T> {
+interface LearnerContext<T> extends DurableState<T> {
   readonly options: ConsensusOptions<T>;
   readonly catchUp: CatchUp<T>;
   readonly linked: ReadonlySet<NodeId>;
@@ -55,7 +55,7 @@ export class Learner<T> {
     if (snapshot.height <= this.#chain.height) return;
     this.#registration.skip(snapshot.members);
     const changed = this.#membership.adopt(snapshot.members, effects);
-    this.tell(changed);
+    this.reportMembers(changed);
     // If this disk was replaced, the chain holds its successor's entries, which it cannot distinguish from its own.
     const { replaced } = this.#registration;
     if (replaced) {
@@ -136,13 +136,13 @@ export class Learner<T> {
     const last = this.#chain.committedSequence(block.change.server);
     const member = this.#membership.apply(block, block.change, last, effects);
     this.#registration.changed(effects);
-    this.tell([[block.change.server, member]]);
+    this.reportMembers([[block.change.server, member]]);
     // The status makes the former disk learn of its replacement and stop, and gets the new one the status of its peers.
     if (!this.#registration.replaced) effects.toAll(this.#linked, this.#status());
   }
 
   /** Reports this server's disk and the replaced members, so that the links can follow them. */
-  tell(members: Snapshot['members']): void {
+  reportMembers(members: Snapshot['members']): void {
     this.#options.onDisk?.(this.#registration.own);
     for (const [server, member] of members) this.#options.onMember?.(server, member);
   }

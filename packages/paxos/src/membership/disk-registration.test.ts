@@ -93,15 +93,15 @@ describe('a server takes part in one life only of those that a lost disk separat
       expected: ({ message }) => message.startsWith('S1 starts with a disk that') && stopped.push(message) > 0,
     });
     const { simulation } = cluster;
-    const takesPart = () =>
+    const isReady = () =>
       simulation.isUp('S1') && cluster.ask('S1', { type: 'append', value: 'kept' }).type === 'appended';
-    const tookPart = takesPart();
+    const wasReady = isReady();
     simulation.crash('S1');
     simulation.loseDisk('S1');
     simulation.partition([['S1', ...after.split(' ')]]);
     simulation.restart('S1');
     simulation.run({ for: 3000 });
-    expect([tookPart, takesPart()]).toEqual([before.length > 5, false]);
-    expect(stopped.length).toBe(tookPart ? 1 : 0);
+    expect([wasReady, isReady()]).toEqual([before.length > 5, false]);
+    expect(stopped.length).toBe(wasReady ? 1 : 0);
   });
 });

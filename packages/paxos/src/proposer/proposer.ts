@@ -147,7 +147,7 @@ export class Proposer<T> {
     const { self } = this.#context;
     if (next !== self || this.wants) return;
     if (ballot.server === self) this.requestRound(undefined, effects, now);
-    else this.#tellOthers({ type: 'withdraw', ballot, height, survey: undefined }, effects);
+    else this.#sendToOthers({ type: 'withdraw', ballot, height, survey: undefined }, effects);
   }
 
   promised(from: NodeId, message: PromiseMessage<T>, effects: PaxosEffects<T>, now: Time): void {
@@ -287,7 +287,7 @@ export class Proposer<T> {
     const isEmpty = end.kind === 'empty';
     if (attempt) {
       const { ballot, height, survey } = attempt;
-      this.#tellOthers({ type: 'withdraw', ballot, height, survey: isEmpty ? survey : undefined }, effects);
+      this.#sendToOthers({ type: 'withdraw', ballot, height, survey: isEmpty ? survey : undefined }, effects);
     }
     this.#reset();
     const next = attempt && isEmpty ? this.shared.next(attempt) : undefined;
@@ -307,7 +307,7 @@ export class Proposer<T> {
     this.#backoff.waitUntil(undefined);
   }
 
-  #tellOthers(message: PaxosMessage<T>, effects: PaxosEffects<T>): void {
+  #sendToOthers(message: PaxosMessage<T>, effects: PaxosEffects<T>): void {
     const { members, self } = this.#context;
     effects.toAll(
       members.filter((member) => member !== self),

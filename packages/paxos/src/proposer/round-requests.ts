@@ -54,7 +54,7 @@ export class RoundRequests {
   }
 
   /** Called when this server sends its log with a promise. */
-  told(): void {
+  promised(): void {
     this.#isNew = false;
   }
 

@@ -50,7 +50,7 @@ export class SharedRounds {
   /** The fields that this server adds to a Promise. */
   promising(): Pick<PromiseMessage<never>, 'wants' | 'asked'> {
     const { demand, membership } = this.#context;
-    demand.told();
+    demand.promised();
     return { wants: demand.exists && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };
   }
 

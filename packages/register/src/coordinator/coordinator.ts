@@ -1,4 +1,4 @@
-import { NumberedMap, PassingMap, type Effects, type NodeId, type SynodError, type Time } from '@synod/kernel';
+import { SequenceMap, ChurnMap, type Effects, type NodeId, type SynodError, type Time } from '@synod/kernel';
 import type { Cell } from '../replica/cell.js';
 import { Consulted } from './consulted.js';
 import { Lane } from './lane.js';
@@ -36,11 +36,11 @@ export abstract class Coordinator<O extends Operation> {
   readonly #consulted: Consulted;
   /** One timeout per kind of phase, because one may carry large values while the other does not. */
   readonly #retransmit: { readonly read: RetransmitTimeout; readonly write: RetransmitTimeout };
-  readonly #lanes = new PassingMap<string, Lane<O>>();
+  readonly #lanes = new ChurnMap<string, Lane<O>>();
   /** The lanes whose next round begins at the end of the turn. */
   #ready: Lane<O>[] = [];
   /** The rounds by the request number of their current phase, so that replies to earlier phases find nothing. */
-  readonly #rounds = new NumberedMap<Round<O>>();
+  readonly #rounds = new SequenceMap<Round<O>>();
 
   constructor(parts: CoordinatorParts) {
     this.parts = parts;

@@ -1,4 +1,4 @@
-import { PassingMap, type Effects, type NodeId } from '@synod/kernel';
+import { ChurnMap, type Effects, type NodeId } from '@synod/kernel';
 import type { ConfigId } from '../membership/configuration.js';
 import type { Incarnation } from '../membership/incarnation.js';
 import { Lists } from '../lists.js';
@@ -17,10 +17,10 @@ export class Questions {
   readonly #self: NodeId;
   readonly #incarnation: Incarnation;
   readonly #limits: Limits;
-  readonly #reads = new PassingMap<Asked, Lists<Item>>();
+  readonly #reads = new ChurnMap<Asked, Lists<Item>>();
   /** The reads that need only timestamps. */
-  readonly #timestamps = new PassingMap<Asked, Lists<Item>>();
-  readonly #writes = new PassingMap<Asked, Lists<WriteItem>>();
+  readonly #timestamps = new ChurnMap<Asked, Lists<Item>>();
+  readonly #writes = new ChurnMap<Asked, Lists<WriteItem>>();
   readonly #groups = new Map<string, Asked>();
 
   constructor(self: NodeId, incarnation: Incarnation, limits: Limits) {
@@ -62,7 +62,7 @@ export class Questions {
     return group;
   }
 
-  #askReads(reads: PassingMap<Asked, Lists<Item>>, mark: ConfigId, effects: Effects<RegisterProtocol>): void {
+  #askReads(reads: ChurnMap<Asked, Lists<Item>>, mark: ConfigId, effects: Effects<RegisterProtocol>): void {
     if (reads.size === 0) return;
     const incarnation = this.#incarnation;
     const timestampOnly = reads === this.#timestamps;
@@ -76,7 +76,7 @@ export class Questions {
     return asked.filter((node) => node !== this.#self);
   }
 
-  #listsOf<I>(gathered: PassingMap<Asked, Lists<I>>, asked: Asked): Lists<I> {
+  #listsOf<I>(gathered: ChurnMap<Asked, Lists<I>>, asked: Asked): Lists<I> {
     let lists = gathered.get(asked);
     if (!lists) gathered.set(asked, (lists = new Lists(this.#limits)));
     return lists;

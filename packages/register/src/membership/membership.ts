@@ -76,7 +76,7 @@ export class Membership {
 
   /** Everything is recovered: those who link the nodes must know where they are, before they do. */
   recovered(): void {
-    this.#tellDisk();
+    this.#reportDisk();
     this.#replacements.announce();
   }
 
@@ -163,7 +163,7 @@ export class Membership {
    */
   agrees(from: NodeId, mark: ConfigId, effects: Effects<RegisterProtocol>): boolean {
     if (mark === this.#configuration.mark) return true;
-    if (from !== this.#self) this.#replacements.tell(from, effects);
+    if (from !== this.#self) this.#replacements.sendTo(from, effects);
     return false;
   }
 
@@ -177,14 +177,14 @@ export class Membership {
     if (!this.registration.linked.has(peer)) return;
     this.#recovery.linked(peer);
     if (this.#state !== 'waiting') this.registration.introduceTo(peer, effects);
-    if (this.mark !== initialConfigId) this.#replacements.tell(peer, effects);
+    if (this.mark !== initialConfigId) this.#replacements.sendTo(peer, effects);
   }
 
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
     const { linked } = this.registration;
     if (now - this.#introducedAt >= this.#resendMs) {
       this.#introducedAt = now;
-      if (this.#state === 'waiting') for (const peer of linked) this.#replacements.tell(peer, effects);
+      if (this.#state === 'waiting') for (const peer of linked) this.#replacements.sendTo(peer, effects);
       else this.registration.introduce(effects);
     }
     if (this.#isCopying) this.#recovery.ask(linked, effects, now);
@@ -193,8 +193,8 @@ export class Membership {
 
   introduced(from: NodeId, message: Introduce, effects: Effects<RegisterProtocol>): void {
     // It does not know whom its former disk knew, and must not let empty disks into a history that it has yet to copy.
-    const cannotTell = (this.#state === 'lost' || this.#state === 'waiting') && this.hasHistory;
-    if (cannotTell && this.diskOf(from) === undefined) return;
+    const cannotKnow = (this.#state === 'lost' || this.#state === 'waiting') && this.hasHistory;
+    if (cannotKnow && this.diskOf(from) === undefined) return;
     this.registration.introduced(from, message, effects);
   }
 
@@ -204,7 +204,7 @@ export class Membership {
    */
   acquainted(from: NodeId, message: Acquainted, effects: Effects<RegisterProtocol>): void {
     if (this.#state === 'waiting') return;
-    if (message.identity !== this.#identity && this.isReplacement) return this.#replacements.tell(from, effects);
+    if (message.identity !== this.#identity && this.isReplacement) return this.#replacements.sendTo(from, effects);
     const wasKnown = this.registration.isKnownTo([from]);
     const isLost = this.registration.acquainted(from, message, effects);
     if (!wasKnown && !isLost) this.#recovery.linked(from); // its pages count from now on
@@ -240,7 +240,7 @@ export class Membership {
     const isStranger = this.#state === 'member' && !this.hasHistory && !this.registration.isKnownTo([from]);
     if (isStranger && !replacements.some(({ node }) => node === this.#self)) return false;
     const isNews = this.#take(replacements, effects);
-    if (this.#configuration.exceeds(replacements)) this.#replacements.tell(from, effects);
+    if (this.#configuration.exceeds(replacements)) this.#replacements.sendTo(from, effects);
     return isNews;
   }
 
@@ -315,12 +315,12 @@ export class Membership {
   #enter(standing: MemberState, effects: Effects<RegisterProtocol>): void {
     this.registration.takeOver(false, effects);
     this.#state = standing;
-    this.#tellDisk();
+    this.#reportDisk();
     this.#recovery.begin();
     this.#save(effects);
   }
 
-  #tellDisk(): void {
+  #reportDisk(): void {
     const own = this.#configuration.of(this.#self);
     const since = own?.disk === this.#identity ? own.version : 0;
     this.#onDisk?.({ identity: this.#identity, since, waits: this.#state === 'waiting' });

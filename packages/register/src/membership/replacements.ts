@@ -65,7 +65,7 @@ export class Replacements {
     return changed;
   }
 
-  tell(peer: NodeId, effects: Effects<RegisterProtocol>): void {
+  sendTo(peer: NodeId, effects: Effects<RegisterProtocol>): void {
     effects.to(peer, { type: 'configuration', replacements: this.#configuration.replacements });
   }
 
@@ -98,7 +98,7 @@ export class Replacements {
     if (now - this.#askedAt >= this.#timing.resendMs) {
       this.#askedAt = now;
       for (const { node, done } of this.#configuration.replacements)
-        if (!done && linked.has(node)) this.tell(node, effects);
+        if (!done && linked.has(node)) this.sendTo(node, effects);
     }
     this.#waiting = this.#waiting.filter(({ id, replacement, arrived }) => {
       if (now - arrived < this.#timing.replaceMs) return true;

@@ -1,4 +1,4 @@
-import { grown } from '@synod/kernel';
+import { growArray } from '@synod/kernel';
 import type { Cell } from './cell.js';
 import type { Timestamp } from '../timestamp.js';
 import { Values } from './values.js';
@@ -81,8 +81,8 @@ export class Cells {
     const place = this.#keys.push(key) - 1;
     this.#places.set(key, place);
     if (place === this.#counters.length) {
-      this.#counters = grown(this.#counters, 2);
-      this.#originNumbers = grown(this.#originNumbers, 2);
+      this.#counters = growArray(this.#counters, 2);
+      this.#originNumbers = growArray(this.#originNumbers, 2);
     }
     return (this.#lastPlace = place);
   }

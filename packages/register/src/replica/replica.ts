@@ -15,7 +15,7 @@ import type { Timestamp } from '../timestamp.js';
  * So many bytes of values answer one message at most, and one more value. A node that has missed what it is asked for can not
  * know how much it asks for; it gets the rest when it asks again, where all at once would come too late, again and again.
  */
-const mostToldBytes = 4 * 1024 * 1024;
+const maxReplyBytes = 4 * 1024 * 1024;
 
 /**
  * Holds copies and answers about them. (Algorithms 4.6 and 4.7: upon READ, reply with the value; upon WRITE, adopt what
@@ -42,13 +42,13 @@ export class Replica {
   ): void {
     if (!this.#membership.agrees(from, mark, effects)) return;
     const values = new Lists<ValueItem>(this.#limits);
-    let told = 0;
+    let replyBytes = 0;
     for (const { number, key } of items) {
-      if (told > mostToldBytes) break;
+      if (replyBytes > maxReplyBytes) break;
       if (!this.#sharedSet(from, key)) continue;
       const cell = timestampOnly ? withoutValue(this.#registers.timestamp(key)) : this.#registers.cell(key);
       const bytes = cell?.value?.length ?? 0;
-      told += bytes;
+      replyBytes += bytes;
       values.add({ number, key, cell }, bytes);
     }
     for (const list of values.all) effects.to(from, { type: 'value', incarnation, items: list });

@@ -1,4 +1,4 @@
-import { grown } from '@synod/kernel';
+import { growArray } from '@synod/kernel';
 
 /** Bytes of a slot: the first tells what it holds, and a short value lies in the others. */
 const slotBytes = 32;
@@ -18,7 +18,7 @@ export class Values {
   /** Copies it. `place`: one that was set before, or the next. `value` undefined: a tombstone. */
   set(place: number, value: Uint8Array | undefined): void {
     const at = place * slotBytes;
-    if (at === this.#slots.length) this.#slots = grown(this.#slots, 2);
+    if (at === this.#slots.length) this.#slots = growArray(this.#slots, 2);
     const slots = this.#slots;
     if (slots[at] === long) this.#long[place] = undefined;
     if (value === undefined) {

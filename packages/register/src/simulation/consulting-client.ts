@@ -23,7 +23,7 @@ export function readFromReplicas(
   done: (agreed: ReplicaReply | undefined) => void,
 ): void {
   const votes = new QuorumReadVotes();
-  let told: ReplicaReply | undefined;
+  let firstReply: ReplicaReply | undefined;
   let over = false;
   const end = (agreed: ReplicaReply | undefined): void => {
     if (!over) done(agreed);
@@ -36,10 +36,10 @@ export function readFromReplicas(
       simulation.invoke(place, { type: 'consult', keys: [key], timestampOnly: i > 0 }, (result) => {
         const reply = result.type === 'consulted' ? result.replies[0] : undefined;
         if (!reply) return end(undefined);
-        if (i === 0) told = reply;
+        if (i === 0) firstReply = reply;
         votes.add(node, reply);
         if (votes.differs) end(undefined);
-        else if (votes.agrees) end(told);
+        else if (votes.agrees) end(firstReply);
       });
     });
   }

@@ -22,15 +22,15 @@ export class Moves {
   /** Where former disks may still run. */
   readonly #former = new Set<Place>();
   /** The replacement in progress. Late answers to an earlier one must not complete it. */
-  #underWay: Wish | undefined;
+  #current: Wish | undefined;
   #clients = 0;
 
   constructor(simulation: Simulation<RegisterProtocol>) {
     this.#simulation = simulation;
   }
 
-  get underWay(): boolean {
-    return this.#underWay !== undefined;
+  get inProgress(): boolean {
+    return this.#current !== undefined;
   }
 
   wasReplaced(node: NodeId): boolean {
@@ -67,8 +67,8 @@ export class Moves {
     }
     this.#places.set(node, place);
     this.#simulation.restart(place);
-    this.#underWay = { node, by, done };
-    this.#ask(this.#underWay, 0);
+    this.#current = { node, by, done };
+    this.#ask(this.#current, 0);
     return true;
   }
 
@@ -87,7 +87,7 @@ export class Moves {
   /** Asks the running nodes of `by` in turn, until one confirms the replacement. */
   #ask(wish: Wish, asked: number): void {
     const { node, by, done } = wish;
-    if (this.#underWay !== wish) return;
+    if (this.#current !== wish) return;
     const [simulation, place] = [this.#simulation, this.placeOf(node)];
     const up = by.filter((other) => other !== node && simulation.isUp(this.placeOf(other)));
     const stored = simulation.durable(place).get(registerKeys.node);
@@ -96,8 +96,8 @@ export class Moves {
       const other = up[Math.floor(asked / patience) % up.length]!;
       const command = { type: 'replace', node, disk: record.identity, address: place } as const;
       simulation.invoke(this.placeOf(other), command, ({ type }) => {
-        if (type !== 'replaced' || this.#underWay !== wish) return;
-        this.#underWay = undefined;
+        if (type !== 'replaced' || this.#current !== wish) return;
+        this.#current = undefined;
         done();
       });
     }

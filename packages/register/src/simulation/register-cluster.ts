@@ -206,7 +206,7 @@ export class RegisterCluster {
   }
 
   get isReplacing(): boolean {
-    return this.#moves.underWay;
+    return this.#moves.inProgress;
   }
 
   /**
@@ -215,7 +215,7 @@ export class RegisterCluster {
    * until it is done. Returns whether it could start.
    */
   replace(node: NodeId, former: 'gone' | 'back', by = this.nodes): boolean {
-    if (this.#moves.underWay || this.nodes.some((other) => this.isRecovering(other))) return false;
+    if (this.#moves.inProgress || this.nodes.some((other) => this.isRecovering(other))) return false;
     if (!this.#moves.begin(node, former, by, () => this.#count({ type: 'replaced' }))) return false;
     if (former === 'gone') this.#checker.forget(this.#moves.placeOf(node));
     return true;
@@ -298,7 +298,7 @@ export class RegisterCluster {
       const giveUpAt = this.simulation.now + 8_000;
       const lost = (): NodeId[] => this.nodes.filter((node) => this.isRecovering(node));
       const isOver = (): boolean => lost().length === 0 || (lost().length > 1 && this.simulation.now > giveUpAt);
-      this.simulation.runUntil(() => !this.#moves.underWay && isOver(), {
+      this.simulation.runUntil(() => !this.#moves.inProgress && isOver(), {
         within: 10_000,
         goal: 'that every node is ready',
       });

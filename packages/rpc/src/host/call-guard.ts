@@ -1,7 +1,7 @@
 import { constants, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Readable } from 'node:stream';
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
-import { PassingMap, SynodError } from '@synod/kernel';
+import { ChurnMap, SynodError } from '@synod/kernel';
 import type { Backlog } from '../session/backlog.js';
 import { http2StreamOf } from '../stream/layers.js';
 import type { CallWatcher } from './call-watch.js';
@@ -26,7 +26,7 @@ export class CallGuard {
   readonly #limits: GuardLimits;
   readonly #backlog: Backlog | undefined;
   readonly #essential: readonly string[];
-  readonly #calls = new PassingMap<ServerHttp2Stream, GuardedCall>();
+  readonly #calls = new ChurnMap<ServerHttp2Stream, GuardedCall>();
   /** The calls with an incomplete message, oldest message first. */
   readonly #unfinished = new Set<GuardedCall>();
   #unfinishedBytes = 0;

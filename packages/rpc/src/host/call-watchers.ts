@@ -1,5 +1,5 @@
 import { status } from '@grpc/grpc-js';
-import { SynodError, thisMoment, type CallObserver, type NodeId } from '@synod/kernel';
+import { SynodError, cachedNow, type CallObserver, type NodeId } from '@synod/kernel';
 import { clusterKey, readOther, serverKey } from '../connection/meant.js';
 import { NodeServiceService } from '../gen/synod/node/v1/node_service.js';
 import type { CallWatch, CallWatcher } from './call-watch.js';
@@ -11,13 +11,13 @@ export function countCalls(calls: CallObserver, uncounted: ReadonlySet<string>):
   return ({ path, responseStream }) => {
     const name = path.slice(1);
     if (uncounted.has(name)) return undefined;
-    const start = thisMoment();
+    const start = cachedNow();
     let open = true;
     return {
       ends(code) {
         // Cancellation is the normal end of an endless response stream.
         const ok = code === undefined ? responseStream : code === status.OK;
-        if (open) calls.called(name, thisMoment() - start, ok);
+        if (open) calls.called(name, cachedNow() - start, ok);
         open = false;
       },
     };

@@ -23,7 +23,7 @@ export class Health {
   /** The empty name is the server as a whole. */
   set(name: string, serving: boolean): void {
     this.#serving.set(name, serving);
-    for (const watch of this.#watchers.get(name) ?? []) this.#tell(watch);
+    for (const watch of this.#watchers.get(name) ?? []) this.#notify(watch);
   }
 
   get service(): GrpcService {
@@ -48,10 +48,10 @@ export class Health {
       watchers.delete(call);
       if (watchers.size === 0) this.#watchers.delete(service);
     });
-    this.#tell(call);
+    this.#notify(call);
   };
 
-  #tell(watch: Watch): void {
+  #notify(watch: Watch): void {
     watch.write(this.#response(watch.request.service));
   }
 

@@ -64,15 +64,15 @@ export class StatusFeed<Report, Response> {
     this.#source.report().then(
       (report) => {
         const response = this.#write(report);
-        this.#tell((watcher) => watcher.offer(response));
+        this.#notify((watcher) => watcher.offer(response));
       },
-      (error: unknown) => this.#tell((watcher) => watcher.fail(error)),
+      (error: unknown) => this.#notify((watcher) => watcher.fail(error)),
     );
   }
 
-  #tell(tell: (watcher: StatusWatcher<Response>) => void): void {
+  #notify(send: (watcher: StatusWatcher<Response>) => void): void {
     this.#asking = false;
-    for (const watcher of this.#watchers) tell(watcher);
+    for (const watcher of this.#watchers) send(watcher);
     if (this.#askAgain && this.#watchers.size > 0) this.#ask();
   }
 }

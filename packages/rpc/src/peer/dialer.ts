@@ -46,7 +46,7 @@ interface Attempt {
   /** Bytes handed to the stream and not yet to the network. */
   queued: number;
   /** The highest write number that was sent on this stream. */
-  told: number;
+  announced: number;
 }
 
 /**
@@ -167,16 +167,16 @@ export class Dialer {
     if (attempt?.welcome === undefined) return true;
     if (attempt.queued > this.#limits.queueBytes) return false;
     for (const packed of pack(messages, this.#limits.frameBytes, number)) this.#write(attempt, packed);
-    attempt.told = number;
+    attempt.announced = number;
     return true;
   }
 
   /** Sends the write number, unless one as high was already sent on this stream. */
   announce(number: number): void {
     const attempt = this.#attempt;
-    if (attempt?.welcome === undefined || attempt.told >= number) return;
+    if (attempt?.welcome === undefined || attempt.announced >= number) return;
     this.#write(attempt, packNumber(number));
-    attempt.told = number;
+    attempt.announced = number;
   }
 
   /** Sends a heartbeat, unless the queue is full. */
@@ -216,7 +216,7 @@ export class Dialer {
       since: performance.now(),
       welcome: undefined,
       queued: 0,
-      told: hello.recovered,
+      announced: hello.recovered,
     };
     this.#attempt = attempt;
     stream.on('data', (response: LinkResponse) => this.#welcomed(attempt, response));

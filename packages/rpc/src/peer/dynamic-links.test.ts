@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { Station, until } from '@synod/kernel/testing';
+import { TestEndpoint, until } from '@synod/kernel/testing';
 import { GrpcHost } from '../host/grpc-host.js';
 import type { LinkEvent } from './link-event.js';
 import { PeerLinks, type PeerLinksOptions } from './peer-links.js';
@@ -37,24 +37,24 @@ async function start(self: string, peers: Record<string, string> = {}, options: 
     links.setPeers(new Map(Object.entries(servers).map(([id, address]) => [id, [address]])));
   links.setDisk({ identity: disk, since, waits: false });
   if (Object.keys(peers).length > 0) list(peers);
-  const station = new Station(self, links);
+  const endpoint = new TestEndpoint(self, links);
   const reported = async (kind: LinkEvent['kind']) => {
     while (!events.some((event) => event.kind === kind)) await once(emitter, 'event');
     return events.find((event) => event.kind === kind)!.message;
   };
   const stop = () => hosts.splice(hosts.indexOf(host), 1)[0]!.close(0);
-  return { address: host.address, links, station, list, events, reported, replaced, stop };
+  return { address: host.address, links, endpoint, list, events, reported, replaced, stop };
 }
 
 describe('a guest', () => {
   test('is dialled back, exchanges messages, is never missing, and is forgotten when it leaves', async () => {
     const S1 = await start('S1');
     const S2 = await start('S2', { S1: S1.address });
-    await Promise.all([S1.station.linkedTo(['S2']), S2.station.linkedTo(['S1'])]);
-    S1.station.send([{ to: 'S2', message: 'welcome' }]);
-    expect(await S2.station.receivedFrom('S1', 1)).toEqual(['welcome']);
+    await Promise.all([S1.endpoint.linkedTo(['S2']), S2.endpoint.linkedTo(['S1'])]);
+    S1.endpoint.send([{ to: 'S2', message: 'welcome' }]);
+    expect(await S2.endpoint.receivedFrom('S1', 1)).toEqual(['welcome']);
     S2.links.setLinks([]);
-    await S1.station.linkedTo([]);
+    await S1.endpoint.linkedTo([]);
     expect(S1.links.missing).toEqual([]);
     await S2.stop();
     await until(() => S1.links.allowed.length === 0);
@@ -72,10 +72,10 @@ describe('a guest', () => {
     const dynamic = { address: (): string => S1.address, admits: () => isAdmitted };
     const S1 = await start('S1', {}, { dynamic, limits: { handshakeMs: 500 } });
     const S2 = await start('S2', { S1: S1.address });
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo(['S2']);
     isAdmitted = false;
     S1.list({});
-    await S1.station.linkedTo([]);
+    await S1.endpoint.linkedTo([]);
     const isRefused = () => S2.events.some(({ message }) => message.includes("S1 knows no node 'S2'"));
     await until(isRefused);
   });
@@ -83,11 +83,11 @@ describe('a guest', () => {
   test('beyond the limit waits for a free place', async () => {
     const S1 = await start('S1', {}, { limits: { guests: 1 } });
     const S2 = await start('S2', { S1: S1.address });
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo(['S2']);
     const S3 = await start('S3', { S1: S1.address });
     expect(await S3.reported('link-unreachable')).toContain('too many links to non-members (limit 1)');
     S1.list({ S2: S2.address });
-    await S1.station.linkedTo(['S2', 'S3']);
+    await S1.endpoint.linkedTo(['S2', 'S3']);
   });
 
   test.each<[string, NodeOptions, NodeOptions]>([
@@ -104,14 +104,14 @@ describe('a guest', () => {
 test('a removed peer stays linked while it is connected, and is not dialled afterwards', async () => {
   const S2 = await start('S2');
   const S1 = await start('S1', { S2: S2.address, S3: nowhere });
-  await S1.station.linkedTo(['S2']);
+  await S1.endpoint.linkedTo(['S2']);
   S1.list({});
   expect(S1.links.allowed).toEqual(['S2']);
-  S1.station.send([{ to: 'S2', message: 'removed' }]);
-  expect(await S2.station.receivedFrom('S1', 1)).toEqual(['removed']);
+  S1.endpoint.send([{ to: 'S2', message: 'removed' }]);
+  expect(await S2.endpoint.receivedFrom('S1', 1)).toEqual(['removed']);
   await S2.stop();
   await until(() => S1.links.allowed.length === 0);
-  expect(S1.station.linkEvents).toEqual(['S2 up', 'S2 down']);
+  expect(S1.endpoint.linkEvents).toEqual(['S2 up', 'S2 down']);
 });
 
 test('a peer that is not where it is dialled is found at the address in its hello', async () => {
@@ -119,14 +119,14 @@ test('a peer that is not where it is dialled is found at the address in its hell
   const S1 = await start('S1', { S2: nowhere, S3: other.address });
   const S2 = await start('S2', { S1: S1.address });
   const S3 = await start('S3', { S1: S1.address }, { since: 4 });
-  await S1.station.linkedTo(['S2', 'S3']);
+  await S1.endpoint.linkedTo(['S2', 'S3']);
   expect([S1.links.addressOf('S2'), S1.links.addressOf('S3')]).toEqual([S2.address, S3.address]);
 });
 
 test('the addresses of a peer are dialled in turn', async () => {
   const [S1, S2] = [await start('S1'), await start('S2')];
   S1.links.setPeers(new Map([['S2', [nowhere, S2.address]]]));
-  await S1.station.linkedTo(['S2']);
+  await S1.endpoint.linkedTo(['S2']);
 });
 
 describe('a second process under the name of a running peer', () => {
@@ -139,10 +139,10 @@ describe('a second process under the name of a running peer', () => {
     const S1 = await start('S1');
     const S2 = await start('S2', { S1: S1.address }, { since, disk: 'a' });
     S1.list({ S2: S2.address });
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo(['S2']);
     const second = await start('S2', { S1: S1.address }, { since: sinceOfSecond, disk });
     expect(await second.replaced).toContain(`S2 is already running at ${S2.address}`);
-    expect(S1.station.linkEvents).toEqual(['S2 up']);
+    expect(S1.endpoint.linkEvents).toEqual(['S2 up']);
   });
 
   test('is not refused on account of a process that answers but has not greeted', async () => {
@@ -153,7 +153,7 @@ describe('a second process under the name of a running peer', () => {
     const S2 = await start('S2', { S1: S1.address });
     await S2.links.tried();
     former.close();
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo(['S2']);
     expect(S2.events.filter(({ kind }) => kind === 'link-refused')).toEqual([]);
   });
 
@@ -161,10 +161,10 @@ describe('a second process under the name of a running peer', () => {
     const S1 = await start('S1');
     const first = await start('S2', { S1: S1.address }, { since: 5, disk: 'a' });
     S1.list({ S2: first.address });
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo(['S2']);
     const second = await start('S2', { S1: S1.address }, { since: 9, disk: 'b' });
     expect(await first.replaced).toContain(`S2 is already running at ${second.address}`);
-    await second.station.linkedTo(['S1']);
+    await second.endpoint.linkedTo(['S1']);
   });
 });
 
@@ -172,24 +172,24 @@ describe('a replacement', () => {
   test('shuts out the former disk until it is forgotten', async () => {
     const S1 = await start('S1', { S2: nowhere });
     const former = await start('S2', { S1: S1.address }, { disk: 'a' });
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo(['S2']);
     S1.links.setMember('S2', { address: nowhere, disk: 'b', since: 3 });
     expect(await former.replaced).toContain('S2 was replaced by disk b');
     await former.stop();
     S1.links.forgetMember('S2');
     await start('S2', { S1: S1.address }, { disk: 'c' });
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo(['S2']);
     expect(S1.links.diskOf('S2')).toBe('c');
   });
 
   test('from long ago, when replayed, does not end a later disk', async () => {
     const S1 = await start('S1', { S2: nowhere });
     const S2 = await start('S2', { S1: S1.address }, { disk: 'c' });
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo(['S2']);
     S2.links.setDisk({ identity: 'c', since: 9, waits: false });
     S1.links.setMember('S2', { address: nowhere, disk: 'b', since: 3 });
-    await S1.station.linkedTo([]);
-    await S1.station.linkedTo(['S2']);
+    await S1.endpoint.linkedTo([]);
+    await S1.endpoint.linkedTo(['S2']);
     expect(S2.events.filter(({ kind }) => kind === 'link-refused')).toEqual([]);
   });
 });
@@ -204,7 +204,7 @@ test('later peers are linked unless the operator has named the only ones', async
   expect(S1.links.allowed).toEqual(['S2']);
   S1.links.setLinks('all');
   await start('S5', { S1: S1.address });
-  await S1.station.linkedTo(['S5']);
+  await S1.endpoint.linkedTo(['S5']);
 });
 
 test('the application words the refusal of another fingerprint', async () => {

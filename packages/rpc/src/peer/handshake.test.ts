@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { standingOf, Station } from '@synod/kernel/testing';
+import { standingOf, TestEndpoint } from '@synod/kernel/testing';
 import { PeerNetwork } from './testing/peer-network.js';
 import type { PeerLinksOptions } from './peer-links.js';
 import { helloTo, whyNot, type LinkIdentity } from './handshake.js';
@@ -32,7 +32,7 @@ afterEach(() => network?.close());
 /** Starts S1 and S2, where S1 differs; returns what S1 hears from S2. */
 async function refusal(difference: (addressOfS2: string) => Partial<PeerLinksOptions<string>>): Promise<string> {
   network = await PeerNetwork.of(['S1', 'S2'], (node) => (node === 'S1' ? difference(network!.address('S2')) : {}));
-  for (const node of ['S1', 'S2']) new Station(node, await network.transport(node));
+  for (const node of ['S1', 'S2']) new TestEndpoint(node, await network.transport(node));
   const { message } = await network.reported('S1', 'link-refused');
   expect(network.links('S1').connected).toEqual([]);
   expect(network.links('S2').connected).toEqual([]);

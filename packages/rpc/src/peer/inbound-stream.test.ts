@@ -1,19 +1,19 @@
 import { credentials, Metadata, status, type ClientDuplexStream, type StatusObject } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { standingOf, Station } from '@synod/kernel/testing';
+import { standingOf, TestEndpoint } from '@synod/kernel/testing';
 import { PeerServiceClient, type LinkRequest, type LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import { helloTo } from './handshake.js';
 import { PeerNetwork } from './testing/peer-network.js';
 
 /** S1 is the node under test; S2 is this test itself, which speaks to S1 by hand. */
 let network: PeerNetwork;
-let station: Station;
+let endpoint: TestEndpoint;
 let client: PeerServiceClient;
 
 beforeEach(async () => {
   const limits = { messageBytes: 1000, handshakeMs: 200 };
   network = await PeerNetwork.of(['S1', 'S2'], () => ({ limits }));
-  station = new Station('S1', await network.transport('S1'));
+  endpoint = new TestEndpoint('S1', await network.transport('S1'));
   client = new PeerServiceClient(network.address('S1'), credentials.createInsecure());
 });
 
@@ -81,7 +81,7 @@ describe('after Hello', () => {
     expect(await ending(say(hello, ...requests))).toMatchObject({ code: status.INVALID_ARGUMENT, details: problem });
     expect(await network.reported('S1', 'link-failed')).toMatchObject({ level: 'error', peer: 'S2', message: problem });
     say(hello, frame('still alive'));
-    expect(await station.receivedFrom('S2', 1)).toEqual(['still alive']);
+    expect(await endpoint.receivedFrom('S2', 1)).toEqual(['still alive']);
   });
 
   test('bytes that are no protobuf end the stream, and harm nothing else', async () => {
@@ -96,21 +96,21 @@ describe('after Hello', () => {
     raw.write(Buffer.from([0x0a, 0xff, 0xff]));
     expect((await ended).code).toBe(status.INTERNAL);
     say(hello, frame('still alive'));
-    expect(await station.receivedFrom('S2', 1)).toEqual(['still alive']);
+    expect(await endpoint.receivedFrom('S2', 1)).toEqual(['still alive']);
   });
 
   test('fragments make one message, and frames may follow', async () => {
     say(hello, fragment(500, false), fragment(500, true), frame('a', 'b'));
-    expect(await station.receivedFrom('S2', 3)).toEqual(['x'.repeat(1000), 'a', 'b']);
+    expect(await endpoint.receivedFrom('S2', 3)).toEqual(['x'.repeat(1000), 'a', 'b']);
   });
 
   test('a newer stream of the same peer takes the place of the older', async () => {
     const older = say(hello, frame('a'));
-    await station.receivedFrom('S2', 1);
+    await endpoint.receivedFrom('S2', 1);
     const newer = say(hello, frame('b'));
     expect(await ending(older)).toMatchObject({ code: status.ABORTED, details: 'replaced by a newer stream' });
     newer.write(frame('c'));
-    expect(await station.receivedFrom('S2', 3)).toEqual(['a', 'b', 'c']);
+    expect(await endpoint.receivedFrom('S2', 3)).toEqual(['a', 'b', 'c']);
   });
 
   test('a fault makes what the peer sends vanish, and its stream goes on', async () => {
@@ -120,6 +120,6 @@ describe('after Hello', () => {
     expect((await ending(silenced)).code).toBe(status.OK);
     network.links('S1').setFaults({ dropTo: [], dropFrom: [] });
     say(hello, frame('c'));
-    expect(await station.receivedFrom('S2', 1)).toEqual(['c']);
+    expect(await endpoint.receivedFrom('S2', 1)).toEqual(['c']);
   });
 });

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { credentials } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { standingOf, Station, until } from '@synod/kernel/testing';
+import { standingOf, TestEndpoint, until } from '@synod/kernel/testing';
 import { PeerServiceClient } from '../gen/synod/peer/v1/peer.js';
 import { helloTo } from './handshake.js';
 import { HandMadePeer } from './testing/hand-made-peer.js';
@@ -16,7 +16,7 @@ let network: PeerNetwork;
 afterEach(() => network.close());
 
 /** Nodes whose links stand. */
-async function start(nodes: readonly string[]): Promise<Station[]> {
+async function start(nodes: readonly string[]): Promise<TestEndpoint[]> {
   network = await PeerNetwork.of(nodes, () => ({ limits: neverAgain }));
   return Object.values(await network.start());
 }
@@ -90,12 +90,12 @@ test('a node that was replaced says where it is to one that knows only where it 
     const peers = ['S1', 'S2', 'S3'].map((peer) => [peer, peer === 'S1' ? moved : network.address(peer)] as const);
     return node === 'S2' ? { peers: new Map(peers), limits: neverAgain } : {};
   });
-  const [S2] = ['S2', 'S3'].map(async (node) => new Station(node, await network.transport(node)));
+  const [S2] = ['S2', 'S3'].map(async (node) => new TestEndpoint(node, await network.transport(node)));
   const links = await network.transport('S1');
   const disk = '00000000000000c1';
   network.links('S1').setDisk({ identity: disk, since: 1, waits: false });
   network.links('S1').setMember('S1', { address: network.address('S1'), disk, since: 1 });
-  const S1 = new Station('S1', links);
+  const S1 = new TestEndpoint('S1', links);
   await Promise.all([S1.linkedTo(['S2', 'S3']), (await S2!).linkedTo(['S1', 'S3'])]);
   S1.send([{ to: 'S2', message: 'hello' }]);
   (await S2!).send([{ to: 'S1', message: 'welcome' }]);
@@ -105,12 +105,12 @@ test('a node that was replaced says where it is to one that knows only where it 
 describe('a link is up only when both streams lead to the same life of the peer', () => {
   let peer: HandMadePeer;
   let client: PeerServiceClient;
-  let S1: Station;
+  let S1: TestEndpoint;
 
   beforeEach(async () => {
     peer = await HandMadePeer.listen();
     network = await PeerNetwork.of(['S1'], () => ({ peers: new Map([['S2', peer.address]]), limits: neverAgain }));
-    S1 = new Station('S1', await network.transport('S1'));
+    S1 = new TestEndpoint('S1', await network.transport('S1'));
     client = new PeerServiceClient(network.address('S1'), credentials.createInsecure());
   });
 

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import type { Station } from '@synod/kernel/testing';
+import type { TestEndpoint } from '@synod/kernel/testing';
 import type { PeerLinksOptions } from './peer-links.js';
 import { PeerNetwork, textCodec } from './testing/peer-network.js';
 
@@ -7,7 +7,10 @@ let network: PeerNetwork;
 afterEach(() => network.close());
 
 /** Nodes whose links stand. */
-async function start(nodes: readonly string[], options: Partial<PeerLinksOptions<string>> = {}): Promise<Station[]> {
+async function start(
+  nodes: readonly string[],
+  options: Partial<PeerLinksOptions<string>> = {},
+): Promise<TestEndpoint[]> {
   network = await PeerNetwork.of(nodes, () => options);
   return Object.values(await network.start());
 }

@@ -2,7 +2,7 @@ import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { Station, until } from '@synod/kernel/testing';
+import { TestEndpoint, until } from '@synod/kernel/testing';
 import { cleanup } from '../testing/cleanup.js';
 import type { PeerLinksOptions } from './peer-links.js';
 import { PeerNetwork } from './testing/peer-network.js';
@@ -16,7 +16,7 @@ const outages = ({ reports }: PeerNetwork) =>
 
 async function dialling(address: string, limits: PeerLinksOptions<string>['limits'] = quick) {
   const network = keep(await PeerNetwork.of(['S1'], () => ({ peers: new Map([['S2', address]]), limits })));
-  new Station('S1', await network.transport('S1'));
+  new TestEndpoint('S1', await network.transport('S1'));
   return network;
 }
 
@@ -48,14 +48,14 @@ test('every outage is reported once, and the peer is missing while it lasts', as
     await until(() => links.missing[0]?.reason === 'connection refused');
     expect(links.missing).toMatchObject([{ peer: 'S2', address: network.address('S2') }]);
     expect(outages(network)).toHaveLength(before + outage);
-    new Station('S2', await network.transport('S2'));
+    new TestEndpoint('S2', await network.transport('S2'));
     await until(() => links.connected.length === 1);
   }
 });
 
 test('a peer of another cluster is reported with its address', async () => {
   const network = keep(await PeerNetwork.of(['S1', 'S2'], (node) => ({ cluster: node, limits: quick })));
-  for (const node of ['S1', 'S2']) new Station(node, await network.transport(node));
+  for (const node of ['S1', 'S2']) new TestEndpoint(node, await network.transport(node));
   const missing = { peer: 'S2', address: network.address('S2'), reason: "S2 belongs to cluster 'S2', not to 'S1'" };
   expect(await network.reported('S1', 'link-refused')).toMatchObject(missing);
   expect(network.links('S1').missing).toEqual([missing]);

@@ -36,7 +36,7 @@ export interface Waiting {
  */
 export class Backlog {
   readonly limits: BacklogLimits;
-  #underWay = 0;
+  #inFlight = 0;
   #unread = 0;
   #deferred = 0;
   readonly #waiting = new Set<Waiting>();
@@ -48,8 +48,13 @@ export class Backlog {
     this.limits = { ...defaultLimits, ...limits };
   }
 
+  get inFlight(): number {
+    return this.#inFlight;
+  }
+
+  /** @deprecated Use `inFlight`. */
   get underWay(): number {
-    return this.#underWay;
+    return this.inFlight;
   }
 
   get unread(): number {
@@ -65,7 +70,7 @@ export class Backlog {
   admits(bytes: number): boolean {
     const { underWayBytes } = this.limits;
     const times = this.#isTurnOfOthers ? 1 : timesFor(bytes);
-    const isAdmitted = this.#underWay < times * underWayBytes && this.takes(bytes);
+    const isAdmitted = this.#inFlight < times * underWayBytes && this.takes(bytes);
     if (bytes > light) this.#note(isAdmitted);
     return isAdmitted;
   }
@@ -76,12 +81,12 @@ export class Backlog {
   }
 
   begin(bytes: number): void {
-    this.#underWay += bytes;
+    this.#inFlight += bytes;
   }
 
   /** Records that an operation which held `bytes` has ended, with an answer of `unread` bytes. */
   answered(bytes: number, unread: number): void {
-    this.#underWay -= bytes;
+    this.#inFlight -= bytes;
     this.#unread += unread;
     this.#wakeSoon();
   }

@@ -1,5 +1,5 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
-import { PassingMap, SynodError, thisMoment, type CallObserver } from '@synod/kernel';
+import { ChurnMap, SynodError, cachedNow, type CallObserver } from '@synod/kernel';
 import { rightsOf, type Rights } from '../access/rights.js';
 import { inPages } from '../encoding/pages.js';
 import { fail } from '../host/handlers.js';
@@ -36,7 +36,7 @@ export class SessionServer<Request, Answer> {
   #results: { number: number; result: Answer }[] = [];
   #resultBytes = 0;
   /** The functions that stop operations in flight, by number. */
-  readonly #stops = new PassingMap<number, () => void>();
+  readonly #stops = new ChurnMap<number, () => void>();
   /** Nothing more is read; the stream ends with the last answer. */
   #closing = false;
   #gone = false;
@@ -109,7 +109,7 @@ export class SessionServer<Request, Answer> {
   }
 
   #begin({ number, request }: Item<Request>, weight: number): void {
-    const start = thisMoment();
+    const start = cachedNow();
     let open = true;
     this.#unanswered++;
     this.#held += weight;
@@ -118,7 +118,7 @@ export class SessionServer<Request, Answer> {
       open = false;
       this.#unanswered--;
       this.#stops.delete(number);
-      this.#calls?.called(this.#method, thisMoment() - start, ok);
+      this.#calls?.called(this.#method, cachedNow() - start, ok);
       this.#answer(number, answer, weight);
     });
     if (stop && open) this.#stops.set(number, stop);
@@ -133,11 +133,11 @@ export class SessionServer<Request, Answer> {
 
   /** `held`: what the operation held until now. */
   #answer(number: number, result: Answer | undefined, held: number): void {
-    const isTold = result !== undefined && !this.#gone;
-    const bytes = isTold ? this.#admission.sizeOf(result) : 0;
+    const isSent = result !== undefined && !this.#gone;
+    const bytes = isSent ? this.#admission.sizeOf(result) : 0;
     this.#held += bytes - held;
     this.#admission.backlog.answered(held, bytes);
-    if (!isTold) return this.#endWhenDone();
+    if (!isSent) return this.#endWhenDone();
     this.#resultBytes += bytes;
     this.#results.push({ number, result });
     // After the last outstanding answer there is nothing to batch, so flush without waiting for the next turn.

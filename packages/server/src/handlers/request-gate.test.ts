@@ -114,9 +114,9 @@ test('who watches the report hears of changes until the end of the watch', () =>
   const door = new RequestGate<CounterProtocol>(instruments);
   const heard: string[] = [];
   const stop = door.onChange((change) => heard.push(change));
-  door.changes.tell('state');
+  door.changes.notify('state');
   stop();
-  door.changes.tell('state');
+  door.changes.notify('state');
   expect(heard).toEqual(['state']);
   expect(door.changes.isEmpty).toBe(true);
 });

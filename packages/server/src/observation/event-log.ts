@@ -42,7 +42,7 @@ export class EventLog {
     const event = { sequence, timeMs: Date.now(), server: this.#server, level, kind, message, fields };
     this.#kept[sequence % capacity] = event;
     if (this.#log) write(event, this.#log, this.#logger);
-    this.#listeners.tell(event);
+    this.#listeners.notify(event);
   }
 
   onEvent(listener: (event: ServerEvent) => void): () => void {

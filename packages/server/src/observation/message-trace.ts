@@ -15,17 +15,17 @@ export class MessageTrace<P extends ServedProtocol> {
 
   sent({ send }: Output<P>): void {
     if (this.listeners.isEmpty) return;
-    for (const { to, message } of send) if (to !== this.#self) this.#tell(true, this.#self, to, message);
+    for (const { to, message } of send) if (to !== this.#self) this.#notify(true, this.#self, to, message);
   }
 
   received(from: NodeId, message: P['message']): void {
     if (this.listeners.isEmpty || from === this.#self) return;
-    this.#tell(false, from, this.#self, message);
+    this.#notify(false, from, this.#self, message);
   }
 
-  #tell(sent: boolean, from: NodeId, to: NodeId, message: P['message']): void {
+  #notify(sent: boolean, from: NodeId, to: NodeId, message: P['message']): void {
     // The monotonic clock on top of the moment the process began: finer than Date.now, and nearly the same.
     const timeUs = Math.round((performance.timeOrigin + performance.now()) * 1000);
-    this.listeners.tell({ timeUs, sent, from, to, type: message.type, subject: this.#subjectOf(message) });
+    this.listeners.notify({ timeUs, sent, from, to, type: message.type, subject: this.#subjectOf(message) });
   }
 }

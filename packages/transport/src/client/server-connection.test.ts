@@ -6,7 +6,7 @@ import { nodeService } from '@synod/rpc/internal/node/node-service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { ledgerService } from '../ledger/ledger-service.js';
 import { registerService } from '../register/register-service.js';
-import { Bank, RegisterStand } from '../testing/index.js';
+import { Bank, RegisterTestCluster } from '../testing/index.js';
 import { ServerConnection } from './server-connection.js';
 
 const opened = cleanup(afterEach);
@@ -14,8 +14,8 @@ const opened = cleanup(afterEach);
 test('calls, sessions and watches of all services of a server share one TCP connection', async () => {
   const bank = new Bank();
   const registers = [{ key: '*', writer: 'any', replicas: ['S1'] }];
-  const stand = opened(await RegisterStand.serve({ nodes: ['S1'], registers }));
-  const services = [nodeService(bank), ledgerService(bank), registerService(stand.nodes[0]!)];
+  const testCluster = opened(await RegisterTestCluster.serve({ nodes: ['S1'], registers }));
+  const services = [nodeService(bank), ledgerService(bank), registerService(testCluster.nodes[0]!)];
   const host = opened(await GrpcHost.listen({ address: '127.0.0.1:0', services }));
   const proxy = opened(await CountingProxy.to(host.port));
   const server = opened(new ServerConnection(proxy.address));
@@ -43,8 +43,8 @@ test('calls, sessions and watches of all services of a server share one TCP conn
 
 test('closing it ends the calls of all services', async () => {
   const registers = [{ key: '*', writer: 'any', replicas: ['S1'] }];
-  const stand = opened(await RegisterStand.serve({ nodes: ['S1'], registers }));
-  const server = opened(new ServerConnection(stand.addresses[0]!));
+  const testCluster = opened(await RegisterTestCluster.serve({ nodes: ['S1'], registers }));
+  const server = opened(new ServerConnection(testCluster.addresses[0]!));
   const watches = [server.registers.watch('a'), server.registers.watchStatus(), server.node.watchEvents()];
   await Promise.all(watches.slice(0, 2).map((watch) => watch.next()));
   const ends = watches.map((watch) => expect(watch.next()).rejects.toMatchObject({ code: 'cancelled' }));

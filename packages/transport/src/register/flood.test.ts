@@ -10,7 +10,7 @@ import {
 import { Backlog } from '@synod/rpc/internal/session/backlog';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { grpcMessage, RawStreams } from '@synod/rpc/internal/testing/raw-streams';
-import { RegisterStand, type StandNode } from '../testing/index.js';
+import { RegisterTestCluster, type TestNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { OperationOutcome, RegisterOperation } from './operation.js';
 import { RegisterConnection, type RegisterSession } from './register-connection.js';
@@ -23,15 +23,15 @@ const values = 20;
 const limits = { underWayBytes: 300 * KiB, unreadBytes: 1024 * KiB, waitingBytes: 1024 * KiB };
 
 let backlog: Backlog;
-let s1: StandNode;
+let s1: TestNode;
 let good: RegisterSession;
 beforeEach(() => serve({ watchPollMs: 20 }));
 
 async function serve(services: { readonly watchPollMs: number }): Promise<void> {
   backlog = new Backlog(limits);
   const registers = [{ key: '*', writer: 'any', replicas: nodes }];
-  const stand = opened(await RegisterStand.serve({ nodes, registers, services: { backlog, ...services } }));
-  s1 = stand.node('S1');
+  const testCluster = opened(await RegisterTestCluster.serve({ nodes, registers, services: { backlog, ...services } }));
+  s1 = testCluster.node('S1');
   good = opened(new RegisterConnection(s1.address)).session();
   const value = Buffer.alloc(valueBytes, 7);
   for (let i = 0; i < values; i++) await submit({ type: 'write', key: `big/${i}`, value });
@@ -45,7 +45,7 @@ const reads = (keys: readonly string[]): SessionRequest => ({
   items: keys.map((key, i) => ({ number: i + 1, request: { operation: { $case: 'read', value: { key } } } })),
 });
 const bigKeys = (count: number): string[] => Array.from({ length: count }, (_, i) => `big/${i % values}`);
-const isFree = (): boolean => backlog.underWay === 0 && backlog.unread === 0;
+const isFree = (): boolean => backlog.inFlight === 0 && backlog.unread === 0;
 
 function hostile(): ClientDuplexStream<SessionRequest, SessionResponse> {
   return opened(new RawCalls(s1.address)).duplex(methods.session);
@@ -64,7 +64,7 @@ test('of one frame with many reads of large values few run at a time, and all ar
   expect(s1.commands.length - before).toBe(3);
   s1.release();
   await until(() => {
-    most = Math.max(most, backlog.underWay);
+    most = Math.max(most, backlog.inFlight);
     return answers === 400;
   });
   expect(most).toBeLessThan(limits.underWayBytes + valueBytes + 1024);
@@ -79,7 +79,7 @@ test('clients that read no answers cost a bounded number of bytes; others are se
     expect(await submit({ type: 'read', key: 'good' })).toMatchObject({ value: Buffer.from(`${i}`) });
   }
   await until(() => backlog.isUnread);
-  expect(backlog.unread + backlog.underWay).toBeLessThan(limits.unreadBytes + limits.underWayBytes + 2 * valueBytes);
+  expect(backlog.unread + backlog.inFlight).toBeLessThan(limits.unreadBytes + limits.underWayBytes + 2 * valueBytes);
   for (const raw of raws) raw.cancel();
   await until(isFree);
   expect(await submit({ type: 'read', key: 'big/1' })).toMatchObject({ type: 'value' });
@@ -152,7 +152,7 @@ test('writes that find no majority hold a bounded number of bytes, and those tha
   }
   await until(() => refused.length === 60 - 3 - 10);
   expect(new Set(refused)).toEqual(new Set(['resource_exhausted']));
-  expect(backlog.underWay).toBeLessThan(limits.underWayBytes + valueBytes + 2048);
+  expect(backlog.inFlight).toBeLessThan(limits.underWayBytes + valueBytes + 2048);
   for (const raw of raws) raw.cancel();
   s1.release();
   await until(isFree);

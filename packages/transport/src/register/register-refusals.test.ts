@@ -7,7 +7,7 @@ import {
   type SessionResponse,
 } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { RegisterStand } from '../testing/index.js';
+import { RegisterTestCluster } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { RegisterConnection } from './register-connection.js';
 
@@ -15,14 +15,14 @@ const opened = cleanup(afterEach);
 const mebibyte = 1024 * 1024;
 const longest = 'x'.repeat(512);
 
-let stand: RegisterStand;
+let testCluster: RegisterTestCluster;
 let raw: RawCalls;
 let calls: RegisterConnection;
 beforeEach(async () => {
   const registers = [{ key: '*', writer: 'any', replicas: ['S1'] }];
-  stand = opened(await RegisterStand.serve({ nodes: ['S1'], registers }));
-  raw = opened(new RawCalls(stand.addresses[0]!));
-  calls = opened(new RegisterConnection(stand.addresses[0]!));
+  testCluster = opened(await RegisterTestCluster.serve({ nodes: ['S1'], registers }));
+  raw = opened(new RawCalls(testCluster.addresses[0]!));
+  calls = opened(new RegisterConnection(testCluster.addresses[0]!));
 });
 
 describe('a key that none can be is refused by every method, and never reaches the machine:', () => {
@@ -42,7 +42,7 @@ describe('a key that none can be is refused by every method, and never reaches t
     expect(await raw.failure(methods.inspect, { key })).toEqual(refused);
     const watch = raw.pages(methods.watch, { key });
     await expect(watch.toArray()).rejects.toMatchObject({ code: status.INVALID_ARGUMENT, details });
-    expect(stand.nodes[0]!.commands).toEqual([]);
+    expect(testCluster.nodes[0]!.commands).toEqual([]);
   });
 
   test.each(cases)('%s (%#), by the connection itself', async (message, key) => {
@@ -52,7 +52,7 @@ describe('a key that none can be is refused by every method, and never reaches t
     await expect(calls.delete(key)).rejects.toMatchObject(refused);
     await expect(calls.inspect(key)).rejects.toMatchObject(refused);
     await expect(calls.watch(key).next()).rejects.toMatchObject(refused);
-    expect(stand.nodes[0]!.commands).toEqual([]);
+    expect(testCluster.nodes[0]!.commands).toEqual([]);
   });
 
   test('bytes that are no UTF-8', async () => {
@@ -60,7 +60,7 @@ describe('a key that none can be is refused by every method, and never reaches t
     const requestSerialize = (): Buffer => Buffer.from([0x0a, 2, 0xff, 0xfe]);
     const failure = await raw.failure({ path, requestSerialize, responseDeserialize }, {});
     expect(failure).toMatchObject({ details: 'key is not valid Unicode', code: 'invalid_argument' });
-    expect(stand.nodes[0]!.commands).toEqual([]);
+    expect(testCluster.nodes[0]!.commands).toEqual([]);
   });
 });
 
@@ -102,7 +102,7 @@ describe('a value', () => {
     session.send({ $case: 'write', value: { key: 'a', value: tooLong } });
     const refused = { code: 'invalid_argument', message: details, definite: true };
     expect(await session.next()).toEqual({ $case: 'failure', value: refused });
-    expect(stand.nodes[0]!.commands).toEqual([]);
+    expect(testCluster.nodes[0]!.commands).toEqual([]);
     session.send({ $case: 'read', value: { key: 'a' } });
     expect(await session.next()).toEqual({ $case: 'read', value: { value: undefined, tag: undefined } });
   });
@@ -118,7 +118,7 @@ describe('a value', () => {
     const session = calls.session();
     const answer = new Promise((resolve) => session.submit({ type: 'write', key: 'a', value: tooLong }, resolve));
     expect(await answer).toMatchObject(refused);
-    expect(stand.nodes[0]!.commands).toEqual([]);
+    expect(testCluster.nodes[0]!.commands).toEqual([]);
     const next = new Promise((resolve) => session.submit({ type: 'read', key: 'a' }, resolve));
     expect(await next).toEqual({ type: 'value', value: undefined, tag: undefined });
   });
@@ -138,7 +138,7 @@ describe('on a session each item that makes no sense is refused by itself:', () 
       $case: 'failure',
       value: { code: 'invalid_argument', message, definite: true },
     });
-    expect(stand.nodes[0]!.commands).toEqual([]);
+    expect(testCluster.nodes[0]!.commands).toEqual([]);
     session.send({ $case: 'read', value: { key: 'a' } });
     expect(await session.next()).toMatchObject({ $case: 'read' });
   });

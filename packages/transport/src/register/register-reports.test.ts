@@ -4,7 +4,7 @@ import type { KeyedCell } from '@synod/register';
 import { RegisterServiceService as methods } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { NodeConnection } from '@synod/rpc/internal/node/node-connection';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { RegisterStand, type StandNode } from '../testing/index.js';
+import { RegisterTestCluster, type TestNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { RegisterConnection } from './register-connection.js';
 import type { RegisterReport } from './register-report.js';
@@ -14,12 +14,12 @@ const nodes = ['S1', 'S2', 'S10'];
 const registers = [{ key: '*', writer: 'any', replicas: ['S1', 'S2'] }];
 const token = { id: '007', writer: 'S2', replicas: ['S1', 'S2'], initial: undefined };
 
-let stand: RegisterStand;
-let s1: StandNode;
+let testCluster: RegisterTestCluster;
+let s1: TestNode;
 let calls: RegisterConnection;
 beforeEach(async () => {
-  stand = opened(await RegisterStand.serve({ nodes, registers, tokens: { tokens: [token], nodes } }));
-  s1 = stand.node('S1');
+  testCluster = opened(await RegisterTestCluster.serve({ nodes, registers, tokens: { tokens: [token], nodes } }));
+  s1 = testCluster.node('S1');
   calls = opened(new RegisterConnection(s1.address));
 });
 
@@ -27,18 +27,18 @@ test('the layout names nodes, registers and tokens, as every node does', async (
   const { id, writer, replicas } = token;
   const layout = await calls.layout();
   expect(layout).toEqual({
-    nodes: nodes.map((node) => ({ id: node, address: stand.node(node).address })),
+    nodes: nodes.map((node) => ({ id: node, address: testCluster.node(node).address })),
     registers,
     tokens: [{ id, writer, replicas }],
   });
-  expect(await opened(new RegisterConnection(stand.node('S10').address)).layout()).toEqual(layout);
+  expect(await opened(new RegisterConnection(testCluster.node('S10').address)).layout()).toEqual(layout);
 });
 
 test('a node says who it is, and what it serves', async () => {
   expect(await opened(new NodeConnection(s1.address)).describe()).toEqual({
     cluster: 'stand',
     server: 'S1',
-    servers: nodes.map((id) => ({ id, address: stand.node(id).address })),
+    servers: nodes.map((id) => ({ id, address: testCluster.node(id).address })),
     services: ['synod.register.v1.RegisterService', 'synod.token.v1.TokenService'],
     disk: '',
     waits: false,
@@ -78,7 +78,7 @@ describe('cells', () => {
       value: undefined,
     });
     expect(s1.commands.filter(({ type }) => type === 'cells').length).toBeGreaterThan(2);
-    expect(await collect(opened(new RegisterConnection(stand.node('S10').address)).cells())).toEqual([]);
+    expect(await collect(opened(new RegisterConnection(testCluster.node('S10').address)).cells())).toEqual([]);
   });
 
   test('no page is longer than 256 KiB, but for one that holds a single longer cell', async () => {

@@ -5,7 +5,7 @@ import { until } from '@synod/kernel/testing';
 import type { RegisterResult } from '@synod/register';
 import { RegisterServiceService as methods } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { RegisterStand, type StandNode } from '../testing/index.js';
+import { RegisterTestCluster, type TestNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { RegisterConnection } from './register-connection.js';
 
@@ -17,11 +17,11 @@ const registers = [
 ];
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 
-let stand: RegisterStand;
+let testCluster: RegisterTestCluster;
 beforeEach(async () => {
-  stand = opened(await RegisterStand.serve({ nodes, registers, services: { maxOperationsInFlight: 2 } }));
+  testCluster = opened(await RegisterTestCluster.serve({ nodes, registers, services: { maxOperationsInFlight: 2 } }));
 });
-const connect = (id: string): RegisterConnection => opened(new RegisterConnection(stand.node(id).address));
+const connect = (id: string): RegisterConnection => opened(new RegisterConnection(testCluster.node(id).address));
 
 describe('every call reaches the machine whole, and its answer comes back whole', () => {
   test('write and read', async () => {
@@ -29,8 +29,10 @@ describe('every call reaches the machine whole, and its answer comes back whole'
     const value = Uint8Array.from({ length: 256 }, (_, i) => i);
     expect(await s1.write('free/ünïcode 🗝', value)).toEqual([1, 'S1']);
     expect(await connect('S10').read('free/ünïcode 🗝')).toEqual({ value: Buffer.from(value), tag: [1, 'S1'] });
-    expect(stand.node('S1').commands).toEqual([{ type: 'write', key: 'free/ünïcode 🗝', value: Buffer.from(value) }]);
-    expect(stand.node('S10').commands).toEqual([{ type: 'read', key: 'free/ünïcode 🗝' }]);
+    expect(testCluster.node('S1').commands).toEqual([
+      { type: 'write', key: 'free/ünïcode 🗝', value: Buffer.from(value) },
+    ]);
+    expect(testCluster.node('S10').commands).toEqual([{ type: 'read', key: 'free/ünïcode 🗝' }]);
   });
 
   test('never written, empty and deleted are three things', async () => {
@@ -40,7 +42,7 @@ describe('every call reaches the machine whole, and its answer comes back whole'
     expect(await s1.read('free/x')).toEqual({ value: Buffer.alloc(0), tag: [1, 'S1'] });
     expect(await s1.delete('free/x')).toEqual([2, 'S1']);
     expect(await s1.read('free/x')).toEqual({ value: undefined, tag: [2, 'S1'] });
-    expect(stand.node('S1').commands.at(-2)).toEqual({ type: 'delete', key: 'free/x' });
+    expect(testCluster.node('S1').commands.at(-2)).toEqual({ type: 'delete', key: 'free/x' });
   });
 
   test('inspect tells what this very node holds', async () => {
@@ -103,7 +105,7 @@ describe('what the machine refuses comes back with its code, its words and its c
   );
 
   test('for a client that knows only gRPC, as a status and two texts', async () => {
-    const raw = opened(new RawCalls(stand.node('S2').address));
+    const raw = opened(new RawCalls(testCluster.node('S2').address));
     const failure = await raw.failure(methods.write, { key: 'owned', value: Buffer.from('v') });
     expect(failure).toEqual({
       status: status.PERMISSION_DENIED,
@@ -114,7 +116,7 @@ describe('what the machine refuses comes back with its code, its words and its c
   });
 
   test('a server that stops', async () => {
-    const s1 = stand.node('S1');
+    const s1 = testCluster.node('S1');
     s1.invoke = () => {
       throw new SynodError('unavailable', 'S1 is stopping');
     };
@@ -129,7 +131,7 @@ describe('what the machine refuses comes back with its code, its words and its c
 });
 
 test('above the limit of operations under way new ones are refused, below it they enter again', async () => {
-  const [s1, calls] = [stand.node('S1'), connect('S1')];
+  const [s1, calls] = [testCluster.node('S1'), connect('S1')];
   s1.hold();
   const under = [calls.read('owned'), calls.write('owned', bytes('v'))];
   await until(() => s1.commands.length === 2);
@@ -142,7 +144,7 @@ test('above the limit of operations under way new ones are refused, below it the
 
 describe('giving up', () => {
   test('at the deadline a write may have happened, a reading did not', async () => {
-    const [s1, calls] = [stand.node('S1'), connect('S1')];
+    const [s1, calls] = [testCluster.node('S1'), connect('S1')];
     await calls.layout(); // connects
     s1.hold();
     await expect(calls.write('owned', bytes('v'), { timeoutMs: 50 })).rejects.toMatchObject({
@@ -154,7 +156,7 @@ describe('giving up', () => {
   });
 
   test('what was given up still counts as under way until the machine has answered it', async () => {
-    const s1 = stand.node('S1');
+    const s1 = testCluster.node('S1');
     s1.hold();
     const given = new AbortController();
     const calls = connect('S1');
@@ -170,6 +172,6 @@ describe('giving up', () => {
 
 /** From now on a node answers everything with this. */
 function answerWith(id: string, result: RegisterResult): void {
-  const node: StandNode = stand.node(id);
+  const node: TestNode = testCluster.node(id);
   node.invoke = (_command, done) => void setImmediate(done, result);
 }

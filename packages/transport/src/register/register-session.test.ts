@@ -7,7 +7,7 @@ import {
   type SessionResponse,
 } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { RegisterStand, type StandNode } from '../testing/index.js';
+import { RegisterTestCluster, type TestNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { OperationOutcome, RegisterOperation } from './operation.js';
 import { RegisterConnection, type RegisterSession } from './register-connection.js';
@@ -19,12 +19,12 @@ const registers = [
   { key: 'owned', writer: 'S2', replicas: nodes },
 ];
 
-let stand: RegisterStand;
-let s1: StandNode;
+let testCluster: RegisterTestCluster;
+let s1: TestNode;
 let session: RegisterSession;
 beforeEach(async () => {
-  stand = opened(await RegisterStand.serve({ nodes, registers }));
-  s1 = stand.node('S1');
+  testCluster = opened(await RegisterTestCluster.serve({ nodes, registers }));
+  s1 = testCluster.node('S1');
   session = opened(new RegisterConnection(s1.address)).session();
 });
 

@@ -91,7 +91,7 @@ export class ValueWatch implements Waiting {
   #ended(found: ReadResult | SynodError, asking: readonly ValueWatcher[]): void {
     this.#reading = false;
     if (!this.#isMuted) {
-      for (const watcher of asking) this.#tell(watcher, found);
+      for (const watcher of asking) this.#notify(watcher, found);
     }
     if (this.#readAgain) this.#read();
   }
@@ -99,7 +99,7 @@ export class ValueWatch implements Waiting {
   /**
    * An error fails a watcher that has no value yet. The others wait for the next read, unless the server is going away.
    */
-  #tell(watcher: ValueWatcher, found: ReadResult | SynodError): void {
+  #notify(watcher: ValueWatcher, found: ReadResult | SynodError): void {
     if (!this.#watchers.has(watcher)) return;
     if (!(found instanceof SynodError)) watcher.offer(found);
     else if (!watcher.hasBegun || found.code === 'unavailable') watcher.fail(found);

@@ -8,7 +8,7 @@ import {
   type WatchResponse,
 } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { RegisterStand, type StandNode } from '../testing/index.js';
+import { RegisterTestCluster, type TestNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { RegisterConnection } from './register-connection.js';
 
@@ -18,19 +18,21 @@ const never = 2 ** 30;
 const bytes = (text: string): Buffer => Buffer.from(text);
 
 /** Of three nodes the first one and a connection to it. */
-async function setUp(watchPollMs = never): Promise<{ stand: RegisterStand; s1: StandNode; calls: RegisterConnection }> {
+async function setUp(
+  watchPollMs = never,
+): Promise<{ testCluster: RegisterTestCluster; s1: TestNode; calls: RegisterConnection }> {
   const registers = [{ key: '*', writer: 'any', replicas: nodes }];
-  const stand = opened(await RegisterStand.serve({ nodes, registers, services: { watchPollMs } }));
-  const s1 = stand.node('S1');
-  return { stand, s1, calls: opened(new RegisterConnection(s1.address)) };
+  const testCluster = opened(await RegisterTestCluster.serve({ nodes, registers, services: { watchPollMs } }));
+  const s1 = testCluster.node('S1');
+  return { testCluster, s1, calls: opened(new RegisterConnection(s1.address)) };
 }
 
-function readsOf(node: StandNode): number {
+function readsOf(node: TestNode): number {
   return node.commands.filter(({ type }) => type === 'read').length;
 }
 
 /** Lets a test answer in place of the machine: undefined leaves it to the machine. */
-function answering(node: StandNode, answer: (command: RegisterCommand) => RegisterResult | undefined): void {
+function answering(node: TestNode, answer: (command: RegisterCommand) => RegisterResult | undefined): void {
   const invoke = node.invoke.bind(node);
   node.invoke = (command, done) => {
     const result = answer(command);
@@ -41,10 +43,10 @@ function answering(node: StandNode, answer: (command: RegisterCommand) => Regist
 
 describe('a watch begins with the current value', () => {
   test('of a register that was never written, then its first value, then its tombstone', async () => {
-    const { stand, calls, s1 } = await setUp();
+    const { testCluster, calls, s1 } = await setUp();
     const values = calls.watch('a');
     expect((await values.next()).value).toEqual({ value: undefined, tag: undefined });
-    const s2 = opened(new RegisterConnection(stand.node('S2').address));
+    const s2 = opened(new RegisterConnection(testCluster.node('S2').address));
     await s2.write('a', bytes('v'));
     expect((await values.next()).value).toEqual({ value: bytes('v'), tag: [1, 'S2'] });
     await calls.delete('a');
@@ -60,16 +62,16 @@ describe('a watch begins with the current value', () => {
   });
 
   test('read anew for who comes later, not remembered for those before', async () => {
-    const { calls, s1, stand } = await setUp();
+    const { calls, s1, testCluster } = await setUp();
     s1.onAdopted = () => () => undefined; // no hint: the first watch shows an old value
     await calls.watch('a').next();
-    await opened(new RegisterConnection(stand.node('S3').address)).write('a', bytes('v'));
+    await opened(new RegisterConnection(testCluster.node('S3').address)).write('a', bytes('v'));
     expect((await calls.watch('a').next()).value).toEqual({ value: bytes('v'), tag: [1, 'S3'] });
   });
 });
 
 test('tags rise, whoever writes, and the last value comes', async () => {
-  const { stand, calls } = await setUp();
+  const { testCluster, calls } = await setUp();
   const tags: (readonly [number, string])[] = [];
   const watching = (async () => {
     for await (const { tag, value } of calls.watch('a')) {
@@ -77,7 +79,7 @@ test('tags rise, whoever writes, and the last value comes', async () => {
       if (value?.toString() === 'last') return;
     }
   })();
-  const writers = stand.addresses.map((address) => opened(new RegisterConnection(address)));
+  const writers = testCluster.addresses.map((address) => opened(new RegisterConnection(address)));
   await Promise.all(
     writers.map(async (writer) => {
       for (let i = 0; i < 30; i++) await writer.write('a', bytes(String(i)));
@@ -174,19 +176,19 @@ describe('when reading fails', () => {
 
   test('a node that may not, or does not, hold the register says so', async () => {
     const registers = [{ key: 'a', writer: 'S2', replicas: ['S2', 'S3'] }];
-    const stand = opened(await RegisterStand.serve({ nodes, registers }));
-    const calls = opened(new RegisterConnection(stand.node('S1').address));
+    const testCluster = opened(await RegisterTestCluster.serve({ nodes, registers }));
+    const calls = opened(new RegisterConnection(testCluster.node('S1').address));
     await expect(calls.watch('a').next()).rejects.toMatchObject({ code: 'unauthorised', definite: true });
     await expect(calls.watch('b').next()).rejects.toMatchObject({ code: 'unknown_key', definite: true });
   });
 });
 
 test('a value of which no message reached this node is found by reading now and then', async () => {
-  const { stand, calls, s1 } = await setUp(1);
+  const { testCluster, calls, s1 } = await setUp(1);
   s1.onAdopted = () => () => undefined;
   const values = calls.watch('a');
   await values.next();
-  await opened(new RegisterConnection(stand.node('S2').address)).write('a', bytes('v'));
+  await opened(new RegisterConnection(testCluster.node('S2').address)).write('a', bytes('v'));
   expect((await values.next()).value).toMatchObject({ tag: [1, 'S2'] });
 });
 

@@ -6,7 +6,7 @@ import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
 import { ServerConnection } from '../client/server-connection.js';
 import { ledgerService } from '../ledger/ledger-service.js';
-import { Bank, RegisterStand, type StandNode } from '../testing/index.js';
+import { Bank, RegisterTestCluster, type TestNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { SilentAbout } from '../testing/silent-about.js';
 
@@ -24,13 +24,15 @@ const soon = { timeoutMs: 50 };
 const silence = { code: 'deadline' };
 
 let silent: SilentAbout;
-let node: StandNode;
+let node: TestNode;
 let server: ServerConnection;
 beforeEach(async () => {
   silent = new SilentAbout();
   const services = { silence: silent, maxOperationsInFlight: 2, watchPollMs: 1 };
-  const stand = opened(await RegisterStand.serve({ nodes, registers, tokens: { tokens, nodes }, services }));
-  node = stand.nodes[0]!;
+  const testCluster = opened(
+    await RegisterTestCluster.serve({ nodes, registers, tokens: { tokens, nodes }, services }),
+  );
+  node = testCluster.nodes[0]!;
   server = opened(new ServerConnection(node.address));
   await server.registers.write('x', value);
 });

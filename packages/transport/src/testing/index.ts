@@ -7,6 +7,9 @@ export { grpcMessage, RawStreams } from '@synod/rpc/internal/testing/raw-streams
  */
 export { Bank, type BankOptions } from './bank.js';
 export { cleanup } from '@synod/rpc/internal/testing/cleanup';
-export { RegisterStand, StandNode, type RegisterStandOptions } from './register-stand.js';
+export { RegisterTestCluster, TestNode, type RegisterTestClusterOptions } from './register-test-cluster.js';
 export { Relay } from './relay.js';
 export { serveBank } from './serve-bank.js';
+
+// Deprecated names.
+export { RegisterStand, StandNode, type RegisterStandOptions } from './deprecated.js';

@@ -7,7 +7,7 @@ import {
   type SessionResponse,
 } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { RegisterStand } from '../testing/index.js';
+import { RegisterTestCluster } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { TokenConnection } from './token-connection.js';
 
@@ -16,15 +16,15 @@ const nodes = ['S1'];
 const tokens = [{ id: 'a', writer: 'S1', replicas: nodes, initial: undefined }];
 const domain = { low: 1n, mid: 5n, high: 25n };
 
-let stand: RegisterStand;
+let testCluster: RegisterTestCluster;
 let raw: RawCalls;
 let calls: TokenConnection;
 beforeEach(async () => {
-  stand = opened(await RegisterStand.serve({ nodes, tokens: { tokens, nodes } }));
-  raw = opened(new RawCalls(stand.addresses[0]!));
-  calls = opened(new TokenConnection(stand.addresses[0]!));
+  testCluster = opened(await RegisterTestCluster.serve({ nodes, tokens: { tokens, nodes } }));
+  raw = opened(new RawCalls(testCluster.addresses[0]!));
+  calls = opened(new TokenConnection(testCluster.addresses[0]!));
 });
-afterEach(() => expect(stand.nodes[0]!.commands).toEqual([]));
+afterEach(() => expect(testCluster.nodes[0]!.commands).toEqual([]));
 
 const invalid = (details: string): object => ({
   status: status.INVALID_ARGUMENT,

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { TokenServiceService as methods } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { RegisterStand } from '../testing/index.js';
+import { RegisterTestCluster } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import { TokenConnection } from './token-connection.js';
@@ -19,18 +19,18 @@ const partial = { x: 4n, hash: 2207634929195471568n };
 const final = { x: 15n, hash: 902613196918738813n };
 const maxUint64 = 2n ** 64n - 1n;
 
-let stand: RegisterStand;
+let testCluster: RegisterTestCluster;
 let writer: TokenConnection;
 let reader: TokenConnection;
 beforeEach(async () => {
-  stand = opened(await RegisterStand.serve({ nodes, tokens: { tokens, nodes } }));
+  testCluster = opened(await RegisterTestCluster.serve({ nodes, tokens: { tokens, nodes } }));
   writer = connect('S1');
   reader = connect('S2');
 });
-const connect = (id: string): TokenConnection => opened(new TokenConnection(stand.node(id).address));
+const connect = (id: string): TokenConnection => opened(new TokenConnection(testCluster.node(id).address));
 
 /** The same operations, by methods of their own and on a session. */
-const doors: Record<string, (calls: TokenConnection) => (operation: TokenOperation) => Promise<TokenOutcome>> = {
+const methods: Record<string, (calls: TokenConnection) => (operation: TokenOperation) => Promise<TokenOutcome>> = {
   'a unary call': (calls) => async (operation) => {
     switch (operation.type) {
       case 'create':
@@ -52,7 +52,7 @@ const doors: Record<string, (calls: TokenConnection) => (operation: TokenOperati
   },
 };
 
-describe.each(Object.entries(doors))('by %s', (_admission, via) => {
+describe.each(Object.entries(methods))('by %s', (_admission, via) => {
   test('the life of a token', async () => {
     const [atWriter, atReader] = [via(writer), via(reader)];
     const write: TokenOperation = { type: 'write', id: '10', name: 'abc', domain };
@@ -110,7 +110,7 @@ describe.each(Object.entries(doors))('by %s', (_admission, via) => {
       message: 'token "9" is written, created and dropped at S1, not at S2',
       definite: true,
     });
-    expect(stand.node('S2').commands).toEqual([]);
+    expect(testCluster.node('S2').commands).toEqual([]);
   });
 
   test('only writer and readers may read; another node names them', async () => {
@@ -140,14 +140,14 @@ test.each<[ErrorCode, status, (raw: RawCalls) => ReturnType<RawCalls['failure']>
   ['never_written', status.FAILED_PRECONDITION, (raw) => raw.failure(methods.read, { id: '9' })],
   ['exists', status.ALREADY_EXISTS, (raw) => raw.failure(methods.create, { id: '9' })],
 ])('a client that knows only gRPC sees %s as a status and two texts', async (code, expected, call) => {
-  const raw = opened(new RawCalls(stand.node('S1').address));
+  const raw = opened(new RawCalls(testCluster.node('S1').address));
   expect(await call(raw)).toMatchObject({ status: expected, code, definite: 'true' });
 });
 
 test('a change of unknown outcome says so, a read is definite', async () => {
   const error = new SynodError('no_quorum', 'only S1 answered', { definite: false });
   await writer.write({ id: '9', name: 'abc', domain });
-  stand.node('S1').invoke = (_command, done) => void setImmediate(done, { type: 'error', error });
+  testCluster.node('S1').invoke = (_command, done) => void setImmediate(done, { type: 'error', error });
   const unknown = { code: 'no_quorum', message: 'only S1 answered', definite: false };
   await expect(writer.write({ id: '9', name: 'xyz', domain })).rejects.toMatchObject(unknown);
   await expect(writer.drop('9')).rejects.toMatchObject(unknown);

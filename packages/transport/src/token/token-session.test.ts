@@ -8,7 +8,7 @@ import {
 } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
 import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
-import { RegisterStand } from '../testing/index.js';
+import { RegisterTestCluster } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { TokenOperation, TokenOutcome } from './operation.js';
 import type { TokenBackend, TokenCallOptions, TokenChanged } from './token-backend.js';
@@ -186,14 +186,14 @@ test('what was given up makes room for others', async () => {
 test('a real search that is withdrawn ends long before its time, and stores nothing', async () => {
   const nodes = ['S1'];
   const tokens = [{ id: 'a', writer: 'S1', replicas: nodes, initial: undefined }];
-  const stand = opened(await RegisterStand.serve({ nodes, tokens: { tokens, nodes } }));
-  const call = opened(new RawCalls(stand.addresses[0]!)).duplex(methods.session);
+  const testCluster = opened(await RegisterTestCluster.serve({ nodes, tokens: { tokens, nodes } }));
+  const call = opened(new RawCalls(testCluster.addresses[0]!)).duplex(methods.session);
   const domain = { low: 0n, mid: 9_999_999n, high: 10_000_000n };
   const write = { $case: 'write', value: { id: 'a', name: 'abc', domain } } as const;
   call.write({ items: [{ number: 1, request: { operation: write } }], withdrawn: [] });
-  await until(() => stand.nodes[0]!.commands.length === 1);
+  await until(() => testCluster.nodes[0]!.commands.length === 1);
   call.write({ items: [], withdrawn: [1n] });
   const [frame] = (await call.take(1).toArray()) as SessionResponse[];
   expect(frame!.results).toMatchObject([{ number: 1, result: { result: { value: { code: 'cancelled' } } } }]);
-  expect(stand.nodes[0]!.commands).toEqual([{ type: 'read', key: 'token/a' }]);
+  expect(testCluster.nodes[0]!.commands).toEqual([{ type: 'read', key: 'token/a' }]);
 });

@@ -1,6 +1,6 @@
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Transport } from '@synod/kernel';
-import { Station, type TransportNetwork } from '@synod/kernel/testing';
+import { TestEndpoint, type TransportNetwork } from '@synod/kernel/testing';
 import type { MessageCodec } from '../../encoding/message-codec.js';
 import { channelOptions, defaultLimits } from '../../host/limits.js';
 import type { LinkEvent } from '../link-event.js';
@@ -66,12 +66,12 @@ export class PeerNetwork implements TransportNetwork {
   }
 
   /** Starts every node and waits until all are linked. */
-  async start(): Promise<Record<string, Station>> {
+  async start(): Promise<Record<string, TestEndpoint>> {
     const nodes = [...this.#members.keys()];
-    const stations: Record<string, Station> = {};
-    for (const node of nodes) stations[node] = new Station(node, await this.transport(node));
-    await Promise.all(Object.values(stations).map((station) => station.linkedTo(nodes)));
-    return stations;
+    const endpoints: Record<string, TestEndpoint> = {};
+    for (const node of nodes) endpoints[node] = new TestEndpoint(node, await this.transport(node));
+    await Promise.all(Object.values(endpoints).map((endpoint) => endpoint.linkedTo(nodes)));
+    return endpoints;
   }
 
   setLink(a: string, b: string, up: boolean): void {

@@ -7,7 +7,7 @@ const longest = 64;
  * Reads texts that come again and again, keys and names of nodes above all: each as one string as long as it is remembered,
  * which every table finds by what it knows of that string already. Each has two slots, where a third takes the place of the older one.
  */
-export class Texts {
+export class StringInterner {
   readonly #known = new Array<string>(slots).fill('');
 
   /** UTF-8 of `bytes` from `start` to `end`; what is none becomes U+FFFD. */
@@ -23,9 +23,9 @@ export class Texts {
     if (all > 0x7f) return bytes.toString('utf8', start, end);
     const slot = (hash ^ (hash >>> 15)) & (slots - 2);
     const newer = this.#known[slot]!;
-    if (standsAt(newer, bytes, start, end)) return newer;
+    if (matches(newer, bytes, start, end)) return newer;
     const older = this.#known[slot + 1]!;
-    if (standsAt(older, bytes, start, end)) return older;
+    if (matches(older, bytes, start, end)) return older;
     this.#known[slot + 1] = newer;
     return (this.#known[slot] = bytes.toString('latin1', start, end));
   }
@@ -38,9 +38,9 @@ export class Texts {
 }
 
 /** One for all who read: a name is the same string whether it came from a client, a peer or the disk. */
-export const texts = new Texts();
+export const stringInterner = new StringInterner();
 
-function standsAt(text: string, bytes: Buffer, start: number, end: number): boolean {
+function matches(text: string, bytes: Buffer, start: number, end: number): boolean {
   if (text.length !== end - start) return false;
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;
   return true;

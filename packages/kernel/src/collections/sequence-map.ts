@@ -8,7 +8,7 @@ const most = 8192;
  * What is under way, by numbers that are given in rising order: requests that wait for their answers. The latest lie in a ring,
  * where nothing is hashed, and no table grows and shrinks with each burst. Who stays while the ring goes round moves to a `Map`.
  */
-export class NumberedMap<V extends object> {
+export class SequenceMap<V extends object> {
   #ring = ringOf<V>(fewest);
   readonly #older = new Map<number, V>();
   /** The ring holds those from `first` to `last`. */

@@ -1,11 +1,11 @@
-import { RegisterStand, type RegisterStandOptions, type StandNode } from '@synod/transport/testing';
+import { RegisterTestCluster, type RegisterTestClusterOptions, type TestNode } from '@synod/transport/testing';
 import { connect, type ConnectOptions, type SynodClient } from '../src/index.js';
 
 /** Registers on three nodes, and clients of them. `one/*` is written by S1, `any/*` by all. */
-export interface TestStand {
-  readonly stand: RegisterStand;
+export interface TestCluster {
+  readonly testCluster: RegisterTestCluster;
   readonly client: (options?: Partial<ConnectOptions>) => SynodClient;
-  readonly node: (id: string) => StandNode;
+  readonly node: (id: string) => TestNode;
 }
 
 export const three = ['S1', 'S2', 'S3'];
@@ -16,24 +16,24 @@ const registers = [
   { key: 'pair', writer: 'S2', replicas: ['S2', 'S3'] },
 ];
 
-/** Makes stands for tests; `afterEach` closes what a test opened, however it ended. */
-export function stands(
+/** Starts test clusters; `afterEach` closes what a test opened, however it ended. */
+export function testClusters(
   afterEach: (close: () => Promise<void>) => void,
-): (options?: Partial<RegisterStandOptions>) => Promise<TestStand> {
-  const open: RegisterStand[] = [];
+): (options?: Partial<RegisterTestClusterOptions>) => Promise<TestCluster> {
+  const open: RegisterTestCluster[] = [];
   const clients: SynodClient[] = [];
   afterEach(async () => {
     for (const client of clients.splice(0)) client.close();
-    for (const stand of open.splice(0)) await stand.close();
+    for (const testCluster of open.splice(0)) await testCluster.close();
   });
   return async (options) => {
-    const stand = await RegisterStand.serve({ nodes: three, registers, ...options });
-    open.push(stand);
+    const testCluster = await RegisterTestCluster.serve({ nodes: three, registers, ...options });
+    open.push(testCluster);
     return {
-      stand,
-      node: (id) => stand.node(id),
+      testCluster,
+      node: (id) => testCluster.node(id),
       client(given) {
-        const client = connect({ servers: stand.addresses, ...given });
+        const client = connect({ servers: testCluster.addresses, ...given });
         clients.push(client);
         return client;
       },
@@ -42,7 +42,7 @@ export function stands(
 }
 
 /** Operations of one type that a node was asked for. */
-export function asked(node: StandNode, type: string): number {
+export function asked(node: TestNode, type: string): number {
   return node.commands.filter((command) => command.type === type).length;
 }
 

@@ -7,7 +7,7 @@ const fewest = 512;
  * it leads to is taken for alive, table after table, until the whole heap is marked: of short requests a third outlived
  * the young generation so. This one begins a new `Map` before, to which nothing points.
  */
-export class PassingMap<K, V> {
+export class ChurnMap<K, V> {
   #map = new Map<K, V>();
   #came = 0;
 

@@ -11,7 +11,7 @@ import type { Timed } from '../calls/timer-wheel.js';
  * Whether a replica that is watched still tells what there is: one that is silent looks like one that has nothing new.
  * From time to time the register is read; what a read found must have been told by the next time.
  */
-export class Doubt implements Timed {
+export class WatchWatchdog implements Timed {
   due = 0;
   before: Timed | undefined;
   after: Timed | undefined;
@@ -21,7 +21,7 @@ export class Doubt implements Timed {
   readonly #given: AbortSignal | undefined;
   readonly #over = new AbortController();
   readonly #abort = (): void => this.giveUp();
-  #told: { readonly tag: Tag | undefined } | undefined;
+  #received: { readonly tag: Tag | undefined } | undefined;
   #found: Tag | undefined;
 
   /** `given` ends it too. */
@@ -41,12 +41,12 @@ export class Doubt implements Timed {
   }
 
   /** The replica has told this value. */
-  told(value: { readonly tag: Tag | undefined }): void {
-    this.#told = value;
+  received(value: { readonly tag: Tag | undefined }): void {
+    this.#received = value;
   }
 
   onDue(): void {
-    if (!this.#told || isLaterTag(this.#found, this.#told.tag)) return this.giveUp();
+    if (!this.#received || isLaterTag(this.#found, this.#received.tag)) return this.giveUp();
     const command = { type: 'read', key: this.#key } as const;
     ask(this.#core, registerTraffic, command, { signal: this.signal }, tagOf).then(
       (tag) => (this.#found = tag),

@@ -32,7 +32,7 @@ type LedgerEffects = Effects<LedgerProtocol>;
  * complete in one call and one durable write: check and append are one step, leaving the queue and entering the log
  * are one write.
  */
-export class Books {
+export class LedgerState {
   readonly accounts: Accounts;
   readonly queues = new Queues();
   readonly outcomes: Outcomes;

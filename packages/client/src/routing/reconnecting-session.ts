@@ -4,7 +4,7 @@ import { Backoff } from '../calls/backoff.js';
 import type { ServerHealth } from './server-health.js';
 
 /** A session to one server that opens on first use, and reopens with backoff after it has ended. */
-export class LastingSession<Command, Result> {
+export class ReconnectingSession<Command, Result> {
   readonly #open: (options: SessionOptions) => Session<Command, Result>;
   readonly #health: ServerHealth;
   readonly #backoff = new Backoff();

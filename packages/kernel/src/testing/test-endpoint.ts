@@ -5,8 +5,8 @@ import type { DiskState } from '../disk/disk-state.js';
 /** Longest wait for something that must happen, milliseconds. */
 const timeoutMs = 10_000;
 
-/** What a station says of its disk, and thinks of those of others. */
-export interface StationDisk {
+/** What an endpoint says of its disk, and thinks of those of others. */
+export interface TestEndpointDisk {
   readonly standing?: DiskState;
   /** Why a peer is refused. */
   readonly refuses?: (peer: NodeId) => string | undefined;
@@ -20,7 +20,7 @@ export function standingOf(node: NodeId): DiskState {
 }
 
 /** One end of a transport under test: starts it and remembers what it told. Waits fail after ten seconds. */
-export class Station {
+export class TestEndpoint {
   readonly node: NodeId;
   readonly received: { readonly from: NodeId; readonly message: string }[] = [];
   /** `S2 up`, `S2 down`, in order. */
@@ -37,7 +37,7 @@ export class Station {
   constructor(
     node: NodeId,
     transport: Transport<string>,
-    { standing = standingOf(node), refuses = () => undefined }: StationDisk = {},
+    { standing = standingOf(node), refuses = () => undefined }: TestEndpointDisk = {},
   ) {
     this.node = node;
     this.#transport = transport;
@@ -68,7 +68,7 @@ export class Station {
     });
   }
 
-  /** `number`: how many writes the station claims to hold. */
+  /** `number`: how many writes the endpoint claims to hold. */
   send(messages: readonly Outgoing<string>[], number = 0): void {
     this.#transport.send(messages, number);
   }
@@ -93,7 +93,7 @@ export class Station {
     );
   }
 
-  /** Waits until exactly the links to these nodes are up; the station's own name does not count. */
+  /** Waits until exactly the links to these nodes are up; the endpoint's own name does not count. */
   async linkedTo(nodes: readonly NodeId[]): Promise<void> {
     const wanted = nodes.filter((node) => node !== this.node);
     await this.#until(

@@ -1,5 +1,5 @@
 /** A copy so many times as long, the rest zeros. Memory costs when it is first written to: so copies do, and room does not. */
-export function grown<Numbers extends Uint8Array | Int32Array | Uint32Array | Float64Array>(
+export function growArray<Numbers extends Uint8Array | Int32Array | Uint32Array | Float64Array>(
   numbers: Numbers,
   times = 4,
 ): Numbers {

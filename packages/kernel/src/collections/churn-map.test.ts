@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { expect, test } from '@jest/globals';
-import { PassingMap } from './passing-map.js';
+import { ChurnMap } from './churn-map.js';
 
 test('is a map, whatever comes and goes, in order of arrival', () => {
-  const passing = new PassingMap<number, string>();
+  const passing = new ChurnMap<number, string>();
   const map = new Map<number, string>();
   for (let i = 0; i < 10_000; i++) {
     const key = (i * 7919) % 1500;
@@ -24,7 +24,7 @@ test('is a map, whatever comes and goes, in order of arrival', () => {
 });
 
 test('what leaves while all are looked at is not shown any more, also after the rest has moved', () => {
-  const passing = new PassingMap<number, number>();
+  const passing = new ChurnMap<number, number>();
   for (let i = 0; i < 2000; i++) passing.set(i, i);
   const seen: number[] = [];
   for (const value of passing.values()) {

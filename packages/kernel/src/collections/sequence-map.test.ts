@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { NumberedMap } from './numbered-map.js';
+import { SequenceMap } from './sequence-map.js';
 
 test('holds what a Map would, in the same order, however far numbers leap and however long one stays', () => {
   const leap = fc.constantFrom(1, 1, 1, 2, 15, 16, 17, 8191, 8192, 2 ** 32);
   const move = fc.tuple(fc.constantFrom('add', 'add', 'add', 'take', 'take', 'clear'), leap, fc.nat());
   fc.assert(
     fc.property(fc.array(move, { minLength: 30, maxLength: 60 }), (moves) => {
-      const map = new NumberedMap<object>();
+      const map = new SequenceMap<object>();
       const model = new Map<number, object>();
       const numbers = [0];
       for (const [kind, by, which] of moves) {
@@ -33,7 +33,7 @@ test('holds what a Map would, in the same order, however far numbers leap and ho
 });
 
 test('a number is not given twice, even if nothing stands under it any more', () => {
-  const map = new NumberedMap<object>();
+  const map = new SequenceMap<object>();
   map.add(3, {});
   map.take(3);
   expect(() => map.add(3, {})).toThrow('rising order');

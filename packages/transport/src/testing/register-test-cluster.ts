@@ -29,7 +29,7 @@ import type { RegisterReport } from '../register/register-report.js';
 import { registerService, type RegisterServiceOptions } from '../register/register-service.js';
 import { tokenService, type TokenServiceOptions } from '../token/token-service.js';
 
-export interface RegisterStandOptions {
+export interface RegisterTestClusterOptions {
   /** Ids of the nodes. */
   readonly nodes: readonly NodeId[];
   readonly registers?: readonly KeyPattern[];
@@ -43,28 +43,28 @@ export interface RegisterStandOptions {
  * Runs the real registers and tokens of a few nodes in one process, with disks and links in memory. Each node is served
  * over gRPC on its own port. It is for testing clients: nodes can be cut off, and made to hold their answers back.
  */
-export class RegisterStand {
-  readonly nodes: readonly StandNode[];
+export class RegisterTestCluster {
+  readonly nodes: readonly TestNode[];
   readonly #network: MemoryNetwork<RegisterMessage>;
   readonly #pool: SearchPool;
 
-  private constructor(nodes: readonly StandNode[], network: MemoryNetwork<RegisterMessage>, pool: SearchPool) {
+  private constructor(nodes: readonly TestNode[], network: MemoryNetwork<RegisterMessage>, pool: SearchPool) {
     this.nodes = nodes;
     this.#network = network;
     this.#pool = pool;
   }
 
-  static async serve(options: RegisterStandOptions): Promise<RegisterStand> {
+  static async serve(options: RegisterTestClusterOptions): Promise<RegisterTestCluster> {
     const network = new MemoryNetwork<RegisterMessage>();
     const pool = new SearchPool({ threads: 1 });
-    const nodes = options.nodes.map((id) => new StandNode(id, options, network, pool, () => addresses()));
+    const nodes = options.nodes.map((id) => new TestNode(id, options, network, pool, () => addresses()));
     const addresses = (): RegisterLayout['nodes'] => nodes.map(({ id, address }) => ({ id, address }));
-    const stand = new RegisterStand(nodes, network, pool);
+    const testCluster = new RegisterTestCluster(nodes, network, pool);
     await Promise.all(nodes.map((node) => node.serve()));
-    return stand;
+    return testCluster;
   }
 
-  node(id: NodeId): StandNode {
+  node(id: NodeId): TestNode {
     return this.nodes.find((node) => node.id === id)!;
   }
 
@@ -91,11 +91,11 @@ const noStats: Omit<PerformanceReport, 'server'> = {
 };
 
 /** One node of a `RegisterTestCluster`. */
-export class StandNode implements RegisterBackend, NodeBackend {
+export class TestNode implements RegisterBackend, NodeBackend {
   readonly id: NodeId;
   /** Every command of clients and tokens, in order of arrival. */
   readonly commands: RegisterCommand[] = [];
-  readonly #options: RegisterStandOptions;
+  readonly #options: RegisterTestClusterOptions;
   readonly #addresses: () => RegisterLayout['nodes'];
   readonly #loop: NodeLoop<RegisterProtocol>;
   readonly #tokens: TokenManager | undefined;
@@ -109,7 +109,7 @@ export class StandNode implements RegisterBackend, NodeBackend {
 
   constructor(
     id: NodeId,
-    options: RegisterStandOptions,
+    options: RegisterTestClusterOptions,
     network: MemoryNetwork<RegisterMessage>,
     pool: SearchPool,
     addresses: () => RegisterLayout['nodes'],
@@ -131,7 +131,7 @@ export class StandNode implements RegisterBackend, NodeBackend {
       released: ({ persist }: Output<RegisterProtocol>) => {
         this.#writes += persist.length;
         this.#sizes.released({ persist });
-        for (const { key } of persist) this.#tell(decodeURIComponent(key.slice(key.lastIndexOf('/') + 1)));
+        for (const { key } of persist) this.#notify(decodeURIComponent(key.slice(key.lastIndexOf('/') + 1)));
       },
     };
     const onFatal = (error: Error): void => {
@@ -263,7 +263,7 @@ export class StandNode implements RegisterBackend, NodeBackend {
     return [];
   }
 
-  #tell(key: string): void {
+  #notify(key: string): void {
     for (const listener of this.#adopted.get(key) ?? []) listener();
   }
 }
