@@ -605,7 +605,7 @@ export const mutants = [
     name: 'a peer that has not heard of the replacement yet stops it',
     rule: 'a disk that a block names is judged by those that have that block',
     file: registrationSource,
-    find: 'if (height < this.since) return; // it has not heard yet',
+    find: 'if (height < this.since) return; // the peer does not know of the replacement yet',
     replace: '',
     killedBy: { file: scenarios, test: '19-replacement' },
   },

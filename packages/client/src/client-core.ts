@@ -14,7 +14,7 @@ export class ClientCore {
   readonly servers: Servers;
   readonly layout: Layout;
   readonly hedging: Hedging;
-  /** Everything that is under way waits in it for something: an answer, its deadline, its next try. */
+  /** The timers of all operations in flight: for an answer, a deadline or the next try. */
   readonly wheel = new TimerWheel();
   readonly batches: QuorumReadBatches;
   /** Reads of registers ask a majority of the replicas, not one server. */
@@ -80,7 +80,7 @@ export class ClientCore {
     return this.#watches++;
   }
 
-  /** Ends every call under way with `cancelled`. */
+  /** Ends every call in flight with `cancelled`. */
   close(): void {
     this.#isClosed = true;
     this.#closed.abort();

@@ -1,5 +1,5 @@
 /**
- * `cluster.yaml`: who the servers of a cluster are, and what they start with.
+ * `cluster.yaml`: the servers of a cluster, and what they start with.
  *
  * @packageDocumentation
  */

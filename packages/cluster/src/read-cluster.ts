@@ -11,7 +11,7 @@ export function readCluster(text: string, { file }: { readonly file: string }): 
   return checkCluster(document, file);
 }
 
-/** Reads a `cluster.yaml` from disk; like `readCluster`, and `config` too if it can not be read. */
+/** Reads a `cluster.yaml` from disk. Fails like `readCluster`, and also with `config` if the file cannot be read. */
 export async function loadCluster(path: string): Promise<Cluster> {
   return readCluster(await loadText(path), { file: path });
 }

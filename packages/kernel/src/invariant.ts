@@ -4,8 +4,8 @@ export class InvariantError extends Error {
 }
 
 /**
- * States what must hold; always on, in production too. `message` says what was expected: a function where that runs for
- * every operation, for a text that nobody reads costs more than to look.
+ * Asserts an invariant, in production too. `message` says what was expected. Pass a function on hot paths, where
+ * building the text would cost more than the check.
  */
 export function invariant(condition: unknown, message: string | (() => string)): asserts condition {
   if (condition) return;

@@ -20,9 +20,9 @@ import { PeerDisks } from './disk/peer-disks.js';
 import { fromNothing, Recovery } from './recovery.js';
 import { RollbackDetector, rollbackDetectorKey } from './disk/rollback-detector.js';
 
-/** While a write takes longer than this, peers wait, milliseconds. */
+/** A write that takes longer than this many milliseconds applies back pressure to the peers. */
 const timeoutMs = 500;
-/** A peer that no message goes to hears of a write after this time. */
+/** The delay before a write is announced to peers that got no message with its number. */
 const announceMs = 100;
 
 /** The machine that a {@link NodeLoop} runs, and the ports that it runs on. */
@@ -100,7 +100,9 @@ export class NodeLoop<P extends Protocol> {
   readonly #unwritten: ChurnMap<string, P['record'] | undefined>;
   readonly #waiting = new SequenceMap<(result: P['result']) => void>();
   readonly #wake: Alarm;
-  /** What a peer has not heard of it can not miss. One alarm tells all that changes before it rings. */
+  /**
+   * Batches announcements of the last durable write number. Peers can only detect the loss of writes announced to them.
+   */
   readonly #announcement: Alarm;
   readonly #peerDisks: PeerDisks;
   readonly #history: History | undefined;
@@ -112,7 +114,7 @@ export class NodeLoop<P extends Protocol> {
   #number: number;
   #inputs: Input<P>[] = [];
   #group: Stepped<P>[] = [];
-  /** It holds invocations alone, none of which has anything to tell yet. */
+  /** Whether the group holds only invocations that have no message or result yet. */
   #groupIsQuiet = true;
   #nextOperation: OperationId = 1;
   #turnScheduled = false;
@@ -120,9 +122,9 @@ export class NodeLoop<P extends Protocol> {
   #wakeDue = false;
   /** One group is being written or released; the next one gathers meanwhile. */
   #writeInFlight = false;
-  /** Since when. */
+  /** When the write in flight began. */
   #writingSince: Time = 0;
-  /** Peers wait until it is over. */
+  /** Whether the transport is applying back pressure. */
   #held = false;
   #state: 'running' | 'stopping' | 'stopped' = 'running';
   readonly #stopped: (() => void)[] = [];
@@ -235,7 +237,7 @@ export class NodeLoop<P extends Protocol> {
     if (this.#state === 'running') {
       this.#state = 'stopping';
       this.#cancelAlarms();
-      if (this.#group.length > 0 && !this.#writeInFlight) this.#scheduleTurn(); // for a group that is quiet
+      if (this.#group.length > 0 && !this.#writeInFlight) this.#scheduleTurn(); // a quiet group has no write yet
     }
     return new Promise((resolve) => {
       this.#stopped.push(resolve);
@@ -267,7 +269,7 @@ export class NodeLoop<P extends Protocol> {
     if (this.#state === 'stopped') return;
     const inputs = this.#inputs;
     this.#inputs = [];
-    // After a stall an alarm rings before what arrived meanwhile is read: it must not judge without it.
+    // The wake comes last: after a stall, the machine must see what has arrived before it judges timeouts.
     if (this.#wakeDue) inputs.push({ kind: 'wake' });
     this.#wakeDue = false;
     const now = this.#clock.now();

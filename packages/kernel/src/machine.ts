@@ -156,7 +156,7 @@ export interface Machine<P extends Protocol> {
   clusterView?(): ClusterView & { readonly admittedBy: readonly NodeId[] };
 }
 
-/** Of all outputs that have no effects of a kind; nothing is ever added to it. Frozen, it would be slower to go through. */
+/** The shared empty list, which is never modified. It is not frozen, because that would slow down iteration. */
 const none: readonly never[] = [];
 
 /**

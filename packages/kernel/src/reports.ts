@@ -1,9 +1,6 @@
 import type { NodeId } from './machine.js';
 
-/**
- * What a node tells about itself beside its protocol: plain data that metrics produce, transports carry and
- * interfaces show.
- */
+/** A node's reports about itself: plain data that metrics produce, transports carry and interfaces show. */
 
 /** Figures of one RPC method. Times in milliseconds; all 0 when `count` is 0. */
 export interface MethodStats {

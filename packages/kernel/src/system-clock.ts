@@ -28,8 +28,8 @@ const pass = (): void => {
 };
 
 /**
- * The time of `systemClock`, looked at once for all that is done in one go, with nothing awaited in between: thousands of
- * operations may arrive, or end, in one frame.
+ * The time of `systemClock`, read once and cached until the next microtask. Thousands of operations may arrive, or end,
+ * in one frame.
  */
 export function cachedNow(): Time {
   if (moment === undefined) {

@@ -61,7 +61,7 @@ export function tooManyPending(self: NodeId, most: number): SynodError {
   );
 }
 
-/** Why a server that takes no part decides nothing. */
+/** The error of a server that is not ready. */
 export function notReady(
   self: NodeId,
   members: readonly NodeId[],

@@ -20,9 +20,8 @@ export interface Holdings {
 }
 
 /**
- * Judges a ledger from outside, while it runs or from a dump: is told what servers commit and hold and what clients
- * were answered, in any order but for heights, and finds whatever breaks what is always true. Trusts nobody: balances
- * it counts itself.
+ * Checks a ledger's invariants from outside, while it runs or from a dump. It receives what servers commit and hold,
+ * and the answers that clients got, in any order except that heights must rise. It computes all balances itself.
  */
 export class LedgerAudit {
   /** What is wrong, in the order in which it came to light. */
@@ -98,13 +97,13 @@ export class LedgerAudit {
     this.#places.set(transferKey(value), number);
   }
 
-  /** A client was told that this was executed. */
+  /** Records that a client got the answer that this transfer was executed. */
   acknowledged(entry: LoggedTransfer): void {
     this.logged(entry);
     this.#acknowledged.push(entry);
   }
 
-  /** A client was told that this never will be executed. */
+  /** Records that a client got the answer that this transfer will never be executed. */
   refused(transfer: Transfer): void {
     this.#refused.set(transferKey(transfer), transfer.from);
     const place = this.#places.get(transferKey(transfer));

@@ -34,11 +34,11 @@ export interface LedgerOptions {
   readonly pendingEntries?: number;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
-  /** Waits, with an empty disk, until a block names it as the disk of `self`. Of a disk that takes part it changes nothing. */
+  /** Makes an empty disk wait until a block names it as the disk of `self`. It has no effect on an admitted disk. */
   readonly replacement?: boolean;
-  /** Told of every server that was replaced: at the start, and when a block says so, before that is durable. */
+  /** Called for every replaced server: at the start, and when a block replaces it, before that block is durable. */
   readonly onMember?: (server: NodeId, member: Member) => void;
-  /** Told of the own disk: at the start, and when a block names it. */
+  /** Called with this server's disk: at the start, and when a block names it. */
   readonly onDisk?: (disk: OwnDisk) => void;
 }
 

@@ -54,7 +54,7 @@ export interface AttemptQueueCommand {
   readonly gather: GatherFrom;
 }
 
-/** The answer to a command; `error` replaces it when the command can not be done. */
+/** The answer to a command, or `error` if the command failed. */
 export type LedgerResult =
   | { readonly type: 'outcome'; readonly outcome: TransferOutcome }
   | { readonly type: 'queue'; readonly executed: readonly string[]; readonly height: number }
@@ -127,7 +127,7 @@ export interface LedgerStatus {
   readonly undecided: number;
   /** Peers whose links are up, in natural order. */
   readonly connected: readonly NodeId[];
-  /** Takes part: durable, known to its peers. */
+  /** Whether it may vote, because its peers have admitted its disk. */
   readonly ready: boolean;
   /** The identity of its disk: 16 hexadecimal digits. */
   readonly disk: string;

@@ -6,7 +6,7 @@ import type { Transfer } from './transfer.js';
 
 type LedgerEffects = Effects<LedgerProtocol>;
 
-/** Tells those who asked what became of their transfer. */
+/** Sends callers the outcomes of their transfers. */
 export class Replies {
   readonly #consensus: Consensus<Transfer>;
 

@@ -52,7 +52,7 @@ function smallestConflict(groups: readonly ValueGroup[], initial: Value): Counte
   throw new InvariantError('whole values conflict, so some six of their operations do');
 }
 
-/** The zones that a write tells of by itself, with each of its reads, and with the two reads that matter most. */
+/** The zones of a write alone, with each of its reads, and with the two reads that matter most. */
 function witnesses({ value, writes, reads }: ValueGroup, initial: boolean): Zone[] {
   const zone = (...some: Operation[]) => makeZone(value, [...writes, ...some], initial);
   const [first, ...more] = reads;

@@ -2,7 +2,7 @@ import type { PackedEvent } from './event.js';
 import { emptyHash, hashWith, type SpelledWords } from './spelled-words.js';
 import { noWord, type Word } from './words.js';
 
-/** So many digits are always an exact number. */
+/** A number of at most this many digits is always exact. */
 const exactDigits = 15;
 
 const lineFeed = 0x0a;
@@ -16,8 +16,8 @@ const closingBrace = 0x7d;
 const tilde = 0x7e;
 
 /**
- * Bytes that are expected: eight at least, for they are compared eight at a time, as doubles. Printable ASCII is never NaN or a zero, so equal
- * doubles are equal bytes. The last eight may overlap the others.
+ * Expected bytes. There are at least eight, because they are compared eight at a time, as doubles. Printable ASCII is
+ * never NaN or a zero, so equal doubles are equal bytes. The last eight may overlap the others.
  */
 interface Literal {
   readonly length: number;

@@ -49,7 +49,7 @@ export class FastCheck {
       const row = rows[i]!;
       const kind = numbers[row + field.kind]!;
       if (kind >= kinds.cas) return false;
-      if (kind & kinds.fail || kind === kinds.info) continue; // it did not happen, or is a read that tells nothing
+      if (kind & kinds.fail || kind === kinds.info) continue; // it did not happen, or is a read without a result
       const value = numbers[row + field.value]! | 0;
       const start = numbers[row + field.start]!;
       const end = numbers[row + field.end]!;

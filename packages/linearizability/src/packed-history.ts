@@ -3,7 +3,7 @@ import type { History, Instant, Operation, Outcome, Value } from './operation.js
 import { demandValid, vouchFor } from './valid-history.js';
 import { noWord, Words, type Word } from './words.js';
 
-/** An `Operation` with words for its texts and values. `writer`: of its tag, `noWord` if it has none. */
+/** An `Operation` with words for its texts and values. `writer` is its tag's, or `noWord` without a tag. */
 export interface PackedOperation extends Pick<Operation, 'process' | 'f' | 'outcome' | 'start' | 'end' | 'mismatch'> {
   readonly key: Word;
   readonly value: Word;
@@ -39,8 +39,8 @@ export class PackedHistory {
   readonly #byKey = new Map<Word, KeyRows>();
 
   /**
-   * Of a list, what `matters`; one that is packed stays as it is. Throws `SynodError` `invalid_argument` if an operation is not what
-   * `Operation` says.
+   * Packs the operations of a list that satisfy `matters`, and returns a packed history unchanged. Throws `SynodError`
+   * `invalid_argument` for an invalid operation.
    *
    * @internal
    */
@@ -199,7 +199,7 @@ export class PackedHistory {
 export interface KeyRows {
   readonly key: string;
   readonly rows: Row[];
-  /** Those of them that carry a tag. */
+  /** The rows that carry a tag. */
   readonly tagged: Row[];
 }
 

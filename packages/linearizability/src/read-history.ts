@@ -217,7 +217,7 @@ export class HistoryReader {
 
 interface Process {
   open: PackedEvent | undefined;
-  /** Of its last invocation. */
+  /** The line of its last invocation. */
   line: number;
   last: Instant;
   /** The line of its unknown outcome. */

@@ -12,8 +12,8 @@ export function vouchFor(history: History): History {
 }
 
 /**
- * Operations made in memory must keep to what lines of a history must: of others any verdict could come, and none would
- * mean anything. Throws `SynodError` `invalid_argument` that names the operation.
+ * Checks operations that were built in memory by the same rules as the lines of a history, because a verdict on invalid
+ * ones would be meaningless. Throws `SynodError` `invalid_argument`, naming the operation.
  */
 export function demandValid(history: History): void {
   if (read.has(history)) return;

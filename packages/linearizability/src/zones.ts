@@ -2,9 +2,9 @@ import { endOf, type Instant, type Operation } from './operation.js';
 import type { ValueGroup } from './value-groups.js';
 
 /**
- * When a value must have been in the register, as far as some of its operations tell: after the first of them ended
- * and until the last of them began (Gibbons and Korach 1997: a *forward* zone; if nothing ended before all had begun,
- * a *backward* one, which can be squeezed to an instant between `lastStart` and `firstEnd`).
+ * When a value must have been in the register, judging by some of its operations: after the first of them ended and
+ * until the last of them began (Gibbons and Korach 1997: a *forward* zone; if nothing ended before all had begun, a
+ * *backward* one, which can be squeezed to an instant between `lastStart` and `firstEnd`).
  */
 export interface Zone {
   readonly value: ValueGroup['value'];
@@ -50,7 +50,10 @@ export function findConflict(left: readonly Zone[], right: readonly Zone[]): [Zo
   return undefined;
 }
 
-/** Of some zones that of least `firstEnd`, and the least one of another value, since no zone rivals itself. */
+/**
+ * The zone with the least `firstEnd`, and the least among those of other values, because a value cannot conflict with
+ * itself.
+ */
 interface Earliest {
   readonly first: Zone;
   readonly second: Zone | undefined;

@@ -29,8 +29,8 @@ interface Calls {
 }
 
 /**
- * Counts what a server does: give it to the node loop as its observer, to the services as their call observer, and
- * tell it of every decided request. Recording costs well below a microsecond and, once a method is known, no memory.
+ * Counts what a server does. Pass it to the node loop as its observer and to the services as their call observer, and
+ * report every decided request to it. Recording takes well below a microsecond, and no memory once a method is known.
  */
 export class Metrics implements Pick<Required<Observer>, 'written'>, CallObserver {
   readonly #server: NodeId;

@@ -9,7 +9,7 @@ export interface MetricFamily {
   readonly name: string;
   readonly help: string;
   readonly type: 'counter' | 'gauge' | 'summary' | 'histogram';
-  /** `metricName`: of a sample whose name has a suffix, such as `_sum`. */
+  /** `metricName` is set for a sample whose name has a suffix, such as `_sum`. */
   readonly values: readonly { readonly value: number; readonly labels?: Labels; readonly metricName?: string }[];
 }
 

@@ -39,7 +39,7 @@ export interface LogProtocol<T> {
     | { readonly type: 'blocks'; readonly height: number; readonly blocks: readonly Block<T>[] }
     /** Nothing above this height was committed when it was asked for. */
     | { readonly type: 'synced'; readonly height: number }
-    /** `ready`: it takes part, for enough others know its disk. `linked`: peers whose links are up. */
+    /** `ready`: enough peers know its disk for it to vote. `linked`: peers whose links are up. */
     | { readonly type: 'status'; readonly height: number; readonly ready: boolean; readonly linked: readonly NodeId[] }
     | ReplaceResult;
   message: PaxosMessage<T>;
@@ -48,8 +48,8 @@ export interface LogProtocol<T> {
 
 export interface ReplicatedLogOptions<T> extends Omit<ConsensusOptions<T>, 'application'> {
   /**
-   * Gets every block once, when it is committed, in order. Not again after a restart: what earlier incarnations committed, `read`
-   * tells (the package's README shows how).
+   * Receives every block once, in order, when it is committed. Blocks from before a restart are not repeated: get them
+   * with `read` (the package's README shows how).
    */
   readonly onBlock?: (block: Block<T>) => void;
   /** With it a server that is far behind skips blocks and gets their sum instead. Default: it gets all blocks. */
@@ -238,7 +238,7 @@ class ReplicatedLog<T> implements Machine<LogProtocol<T>>, Application<T> {
     this.#waiting.clear();
   }
 
-  /** Nobody decides anything here any more. What only this log holds is lost. */
+  /** Fails all waiting callers, because this server has stopped deciding. What only its log holds is lost. */
   #fail(error: SynodError): void {
     this.#refuse([...this.#unlogged.splice(0).map(({ id }) => id), ...this.#syncs.giveUp()], error);
     this.#refuse(this.#waiting.values(), error);

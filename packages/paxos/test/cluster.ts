@@ -16,7 +16,7 @@ export interface ClusterOptions extends Pick<
   readonly servers: number;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
-  /** Who is in reach while everybody gets to know everybody; by default everybody. */
+  /** The servers that are reachable during the introductions. Default: all. */
   readonly reach?: readonly NodeId[];
   /** Hears every message that is sent. */
   readonly sent?: (message: LogProtocol<string>['message']) => void;
@@ -31,7 +31,7 @@ export class Cluster {
   readonly acknowledged: string[] = [];
   /** How many syncs were answered. */
   synced = 0;
-  /** Of the blocks that hold them, the last. */
+  /** The height of the last block with an acknowledged entry. */
   #acknowledgedHeight = 0;
   #appends = 0;
 
@@ -70,8 +70,9 @@ export class Cluster {
         }),
       observer: (server) => ({
         // Nobody may count the votes of a backup: a block that rests on one is a block that no quorum chose.
-        released: (output, input) =>
-          this.simulation.disk(server).cut || observers.get(server)!.released!(output, input),
+        released: (output, input) => {
+          if (!this.simulation.disk(server).cut) observers.get(server)!.released!(output, input);
+        },
       }),
     });
     if (reach) this.simulation.partition([reach]);
@@ -127,7 +128,7 @@ export class Cluster {
     return answer!;
   }
 
-  /** The committed chain as a server tells it. */
+  /** The committed chain as one server returns it. */
   chain(server: NodeId): readonly Block<string>[] {
     const blocks: Block<string>[] = [];
     for (;;) {

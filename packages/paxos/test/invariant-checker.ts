@@ -40,7 +40,7 @@ export class InvariantChecker {
     invariant(chosen.hash === block.hash, `${server} commits another block at height ${block.height}`);
   }
 
-  /** A server skipped the blocks up to this height, and was told what they amount to. */
+  /** A server skipped the blocks up to this height with a snapshot. */
   skipped(server: NodeId, height: number, hash: string): void {
     const chosen = this.chosen.get(height);
     invariant(chosen?.hash === hash, `${server} goes on from a block at height ${height} that was not chosen`);

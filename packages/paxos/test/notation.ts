@@ -142,7 +142,7 @@ export class Notation {
     }
   }
 
-  /** Of the log: which entries leave the disk by it, and which come. */
+  /** Shows a write. For the log, it shows which entries it removes from the disk and which it adds. */
   showPut(key: string, record: PaxosRecord<string> | undefined): string[] {
     if (record?.kind !== 'entry' && !this.#runs.has(key)) return [this.#showRecord(key, record)];
     const before = this.#runs.get(key) ?? [];

@@ -7,7 +7,7 @@ import type { ReplicaSet } from './replica-set.js';
 /** In UTF-16 code units: keys name records on disk, three bytes a character at worst. */
 const longestKey = 512;
 
-/** Why a caller can not have what it asks of this node; undefined: it can. */
+/** Returns an error if the key is invalid. */
 export function validateKey(key: string): SynodError | undefined {
   if (key.length > 0 && key.length <= longestKey && isText(key)) return undefined;
   return new SynodError('invalid_argument', `key: must be 1 to ${longestKey} characters of well-formed Unicode`);
@@ -22,7 +22,7 @@ export function validatePage(from: number, limit: number): SynodError | undefine
   );
 }
 
-/** Of an operation on a register that is configured. */
+/** Validates an operation on a register that is configured. */
 export function validateOperation(
   self: NodeId,
   command: KeyCommand,

@@ -11,7 +11,7 @@ export class Lists<I> {
     this.#limits = limits;
   }
 
-  /** `bytes`: of the item's value. A list has at least one item, whatever its size. */
+  /** `bytes` is the size of the item's value. A list has at least one item, whatever its size. */
   add(item: I, bytes: number): void {
     const { pageCells, pageBytes } = this.#limits;
     this.#bytes += bytes;

@@ -310,7 +310,7 @@ function recordOfNode(records: readonly StoredRecord[]): NodeRecord | undefined 
   return undefined;
 }
 
-/** A disk that has never taken part is what its options say. */
+/** The options decide the state of a disk that was never admitted. */
 function stateAtStart(records: readonly StoredRecord[], hasCells: boolean, isReplacement = false): MemberState {
   const stored = recordOfNode(records)?.standing;
   if (stored && records.some(([, { kind }]) => kind === 'known' || kind === 'replacement')) return stored;

@@ -63,7 +63,7 @@ export interface WriteCommand {
   readonly alone?: boolean;
 }
 
-/** The answer to a command; `error` replaces it when the command can not be done, or its outcome is unknown. */
+/** The answer to a command; `error` replaces it when the command cannot be done, or its outcome is unknown. */
 export type RegisterResult =
   | ReadResult
   /**

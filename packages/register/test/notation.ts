@@ -204,7 +204,7 @@ class Words {
     return peers;
   }
 
-  /** `tail`: of an item, behind its key. */
+  /** `tail` reads the part of an item after its key. */
   list<T extends object>(tail: () => T): { readonly incarnation: Incarnation; readonly items: (Item & T)[] } {
     const { mark, ...list } = this.questions(tail);
     invariant(mark === initialConfigId, 'a reply has no mark');

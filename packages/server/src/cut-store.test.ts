@@ -39,7 +39,7 @@ const reason = (): unknown =>
     ),
   });
 
-/** S1 was stopped, copied, started, and told S2 of more; now it is stopped, and its store is the copy. */
+/** S1 was stopped, copied, started, and sent S2 more; now it is stopped, and its store is the copy. */
 async function setBack(): Promise<{ two: CounterServer }> {
   const { started: two, delivered } = await listening('S2');
   const one = await counters.start('S1');

@@ -71,7 +71,7 @@ test('a damaged store is refused, with what to do about it', async () => {
   );
 });
 
-test('a record that the machine can not read is told like any other damage', async () => {
+test('a record that the machine cannot read is reported like any other damage', async () => {
   await used();
   const identity = { cluster: 'test', node: 'S1', format: 'counter-1' };
   const storage = await LevelStorage.open({ directory: join(counters.dataOf('S1'), 'store'), identity });

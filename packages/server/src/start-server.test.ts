@@ -72,7 +72,7 @@ test('an address that is in use is refused before the data directory is touched,
   await counters.start('S1', { cluster }); // its address is free again
 });
 
-test('the first event tells what was recovered; a stop closes what the application runs, and is told', async () => {
+test('the first event reports what was recovered; a stop closes what the application runs, and is logged', async () => {
   let closed = 0;
   const { server, counter } = await counters.start('S1', {}, (it) => {
     it.close = () => void closed++;

@@ -102,7 +102,7 @@ export class SimulatedDisk implements DiskFaults {
   /** Called in the middle of the next write. */
   midWrite: (() => void) | undefined;
 
-  /** `owner`: whose disk it is, to name it after. */
+  /** The disk is named after `owner`. */
   constructor(owner: string, timeline: Timeline, random: Random, conditions: DiskConditions) {
     this.#owner = owner;
     this.#name = `${owner}/0`;

@@ -57,7 +57,7 @@ interface Sender {
 /** One way between two nodes. */
 interface Direction {
   cut: boolean;
-  /** How often a connection over it broke: tells one connection from the next. */
+  /** How often a connection over it broke, which identifies the current connection. */
   breaks: number;
   lastArrival: Time;
   /** Until then it carries what was sent before. */
@@ -71,7 +71,7 @@ interface Direction {
 interface Endpoint<M> {
   readonly process: Process;
   readonly events: TransportEvents<M>;
-  /** The connection to each peer that this process was last told of. */
+  /** The connection to each peer that was last reported to this process. */
   readonly reported: Map<NodeId, number>;
   /** The incarnation of each peer that this process welcomed. */
   readonly welcomed: Map<NodeId, bigint>;
@@ -153,7 +153,7 @@ export class SimulatedNetwork<M> {
     }
   }
 
-  /** Tells the number to those who are connected and were sent none as high. It may be lost, as messages are. */
+  /** Sends the write number to each connected peer that was sent none as high. Like a message, it may be lost. */
   announce(from: NodeId, number: number): void {
     const { events, reported, numbers } = this.#endpoint(from);
     const sender = { standing: events.standing, claim: events.history?.claim, number };
@@ -238,7 +238,7 @@ export class SimulatedNetwork<M> {
     return reason === undefined;
   }
 
-  /** The receiver judges an incarnation of the sender; one that is refused is told so. */
+  /** The receiver judges an incarnation of the sender, and notifies it of a refusal. */
   #welcomes(node: NodeId, peer: NodeId, standing: DiskState): boolean {
     const { events, welcomed } = this.#endpoint(node);
     const direction = this.#direction(peer, node);

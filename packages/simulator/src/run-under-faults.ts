@@ -47,7 +47,7 @@ export function scheduleFaults(
 class Injector {
   readonly #simulation: SimulationControls;
   readonly #allows: AllowFault;
-  /** What is under way, in order of begin, and what ends it. */
+  /** The active faults in order of their start, each with the function that ends it. */
   readonly #active = new Map<Timed<Fault>, () => void>();
   readonly #swaps = new Map<Fault, DiskSwap>();
   #ended = false;
@@ -193,7 +193,7 @@ class Injector {
     if (this.#simulation.isCrashed(node)) this.#simulation.restart(node);
   }
 
-  /** A direction is open if no fault that is under way cuts it. */
+  /** A direction is open unless an active fault cuts it. */
   #cutLinks(): void {
     const { nodes } = this.#simulation;
     for (const from of nodes) {

@@ -25,7 +25,7 @@ export interface TraceEvent {
   readonly time: Time;
   readonly node: NodeId;
   readonly kind: TraceKind;
-  /** The other node: who sent what is delivered, who is sent to. */
+  /** The other node: the sender of a delivered message, or the recipient of a sent one. */
   readonly peer: NodeId | undefined;
   /** The message, command, result or number that the event is about. */
   readonly what: unknown;

@@ -4,7 +4,7 @@ import type { System } from '../src/index.js';
 
 type Peaks = { command: number; result: 'kept'; message: { type: 'tell'; peak: number }; record: number };
 
-/** Every node keeps the highest number that it was given or told, and tells the others what it was given. */
+/** Every node keeps the highest number that it has seen, and sends those that it is given to the others. */
 const definePeaks = (nodes: readonly string[]): MachineDefinition<Peaks> => ({
   codec: { encode: (_, peak, writer) => writer.number(peak), decode: (_, bytes) => new ByteReader(bytes).number() },
   live: { from: 'peak', to: 'peak~' },

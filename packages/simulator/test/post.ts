@@ -8,7 +8,7 @@ import {
 } from '@synod/kernel';
 import { Simulation, type SimulationOptions } from '../src/simulation.js';
 
-/** A machine that does what it is told: it posts letters, keeps notes, sets an alarm or breaks. */
+/** A machine that follows commands: it posts letters, keeps notes, sets an alarm or breaks. */
 export interface Post {
   command:
     | { readonly post: NodeId; readonly text: string }
@@ -60,7 +60,7 @@ export function delivered(simulation: Simulation<Post>, node: NodeId): unknown[]
     .map((event) => event.what);
 }
 
-/** What `node` was told of its links: `S2 up`. */
+/** The link events that `node` received, such as `S2 up`. */
 export function links(simulation: Simulation<Post>, node: NodeId): string[] {
   return simulation.trace.events
     .filter((event) => event.kind === 'link' && event.node === node)

@@ -66,7 +66,7 @@ export class CommitQueue {
     return new Promise((resolve) => this.append([], 0, () => resolve()));
   }
 
-  /** The disk did not take something else of this store. Returns the failure that whoever writes is told from now on. */
+  /** Fails the queue because another write of this store failed. Returns the error that all later writes get. */
   fail(cause: unknown): SynodError {
     const message = `writing to the store in ${this.#place} failed: ${(cause as Error).message}`;
     this.#failure ??= new SynodError('storage_failed', message, { cause, definite: false });

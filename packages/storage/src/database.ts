@@ -61,7 +61,7 @@ function absent(directory: string): SynodError {
   return new SynodError('config', `there is no store in ${directory}`);
 }
 
-/** What it means that a store can not be opened. */
+/** Converts a failure to open a store into a `SynodError`. */
 export function openError(directory: string, error: unknown): SynodError {
   const cause = rootOf(error);
   if (cause.code === 'LEVEL_LOCKED') return locked(directory, cause);

@@ -104,7 +104,7 @@ test('what is acknowledged while a checkpoint is under way that fails in the end
   await store.remove();
 });
 
-/** Registers a test of a disk, or says why it can not run here. */
+/** Registers a test of a disk, or says why it cannot run here. */
 function testOn(make: () => MountedDisk, name: string, body: (disk: MountedDisk) => Promise<void>): void {
   const refusal = MountedDisk.refusal(make);
   if (refusal !== undefined) return test.skip(`${name} (no such disk to be had here: ${refusal})`, () => {});

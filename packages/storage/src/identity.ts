@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, SynodError, type NodeId } from '@synod/kernel';
 import { IDENTITY_KEY, LAYOUT } from './layout.js';
 import { seal, unseal } from './seal.js';
 
-/** Whose store it is. Fixed when the store is made; whoever opens it later must be the same. */
+/** The owner of a store. It is fixed when the store is created, and checked at every later open. */
 export interface StoreIdentity {
   readonly cluster: string;
   readonly node: NodeId;
@@ -12,7 +12,7 @@ export interface StoreIdentity {
 
 /** What a store says of itself. */
 export interface ClaimedIdentity extends StoreIdentity {
-  /** Random, 64 bits in hexadecimal digits: tells this store from any other that its owner had or will have. */
+  /** 64 random bits in hexadecimal digits, which distinguish this store from any other of the same owner. */
   readonly disk: string;
 }
 

@@ -51,7 +51,7 @@ export type DiskIo = (typeof diskIoModes)[number];
 
 export interface LevelStorageOptions extends CheckpointLimits {
   readonly directory: string;
-  /** Whose store it is: written into a new store, demanded of an existing one. */
+  /** The owner of the store. It is written into a new store, and checked against an existing one. */
   readonly identity: StoreIdentity;
   /** Formats that an existing store may have instead of that of `identity`. The caller migrates it, see `setFormat`. */
   readonly olderFormats?: readonly string[];
@@ -70,8 +70,8 @@ type Tuning = CheckpointLimits & Pick<LevelStorageOptions, 'sequential'>;
 
 /**
  * Durable storage in a LevelDB directory. A group of writes is one synced write of one journal entry; what arrives
- * while it is under way is the next group. Values that changed since the last checkpoint are held in memory, the
- * others are read from the table that checkpoints write.
+ * while it is in flight is the next group. Values that changed since the last checkpoint are held in memory, the others
+ * are read from the table that checkpoints write.
  */
 export class LevelStorage implements Storage {
   /** The store held nothing when it was opened. */
@@ -90,7 +90,7 @@ export class LevelStorage implements Storage {
   #changes: Changes = new Map();
   /** The size of those writes, counted in a sequential store. */
   #changedBytes = 0;
-  /** What the checkpoint under way moves into the table. Nothing touches it any more. */
+  /** The changes that the running checkpoint moves into the table. They are no longer modified. */
   #frozen: Changes | undefined;
   /** With `diskIo: 'async'`: all that the table holds. */
   #tableCopy: Map<string, Uint8Array> | undefined;
@@ -243,7 +243,7 @@ export class LevelStorage implements Storage {
   }
 
   async #finish(): Promise<void> {
-    // A failed store closes all the same: who wrote to it knows.
+    // A failed store closes too. Its writers have already received the error.
     clearTimeout(this.#reclaimTimer);
     await this.#checkpointing?.catch(() => {});
     await this.#reclaimer?.settled();

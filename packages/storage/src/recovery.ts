@@ -66,9 +66,9 @@ async function make(database: Database, wanted: StoreIdentity, open?: OpenFile):
 }
 
 /**
- * Moves what the journal holds behind the checkpoint into the table, so that all of it is durable for certain: of a write
- * that failed to sync, what a process reads may stand in memory alone. Throws `SynodError` `corrupt` if the journal does
- * not continue the checkpoint, or itself.
+ * Moves the journal's entries after the checkpoint into the table, so that they are certainly durable: after a failed
+ * sync, what a process reads may exist only in memory. Throws `SynodError` `corrupt` if the journal has a gap, or does
+ * not continue the checkpoint.
  */
 export async function replay(database: Database, directory: string, open?: OpenFile): Promise<Journal> {
   return opening(directory, async () => {

@@ -49,7 +49,7 @@ export class FinalStates {
         throw error;
       },
     );
-    result.catch(() => {}); // whoever waits is told; when all have gone, nobody is left to tell
+    result.catch(() => {}); // callers that wait get the error; once all have left, it must not be an unhandled rejection
     const search: Search = { subject, abort, result, waiting: 0, done: false };
     this.#searches.set(subject.id, search);
     return search;

@@ -37,7 +37,7 @@ export function checkScheme(documents: readonly unknown[], file: string): TokenS
   return { tokens, nodes, notes: [`${file}: ignored, because the servers derive it: ${[...ignored].join(', ')}`] };
 }
 
-/** Reads a replication scheme from disk; like `readScheme`, and `config` too if it can not be read. */
+/** Reads a replication scheme from disk. Fails like `readScheme`, and also with `config` if the file cannot be read. */
 export async function loadScheme(path: string): Promise<TokenScheme> {
   return readScheme(await loadText(path), { file: path });
 }

@@ -132,8 +132,8 @@ export class TokenManager {
   }
 
   /**
-   * Writes the initial name and domain of the tokens that this node writes and nobody has written: of all it can, then
-   * rejects with why it could not write one of them. It can be called again.
+   * Writes the initial name and domain of each unwritten token of which this node is the writer. It tries all of them,
+   * and then rejects if any failed. It can be called again.
    */
   async writeInitial({ signal }: SearchOptions = {}): Promise<void> {
     const writes = await Promise.allSettled(

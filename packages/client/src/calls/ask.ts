@@ -82,7 +82,7 @@ class SingleCall<Command, Outcome, Result> extends Call<Command, Outcome> {
   }
 }
 
-/** Several, each told by itself. */
+/** Several operations, whose results are reported one by one. */
 class ManyCalls<Command, Outcome, Result> extends Call<Command, Outcome> {
   readonly #view: View<Outcome, Result>;
   readonly #onResult: (number: number, result: Result | SynodError) => void;

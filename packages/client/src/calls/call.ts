@@ -6,8 +6,8 @@ import type { ChangeOptions } from '../options.js';
 import type { Circumstances, Running, Traffic } from './traffic.js';
 
 /**
- * Operations that are asked for together: they share deadline and signal. Thousands may be under way, and the collector
- * copies what each of them keeps: so that is little.
+ * Operations that are requested together, and share a deadline and a signal. Thousands may be in flight, so each keeps
+ * little for the garbage collector to copy.
  */
 export abstract class Call<Command, Outcome> implements Circumstances<Command, Outcome> {
   readonly core: ClientCore;

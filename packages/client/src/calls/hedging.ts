@@ -5,7 +5,10 @@ const tryMs = 3_000;
 /** Where servers are slow rather than silent, more second tries than this would only add to the load. */
 const maxInFlight = 100;
 
-/** Whether a server that was asked then is taken for silent: who waits for it goes to another one, hedged or not. */
+/**
+ * Whether a server that was asked at `askedAt` counts as silent. Reads that wait for it then move on, whatever the
+ * hedging limit.
+ */
 export function isSilent(server: ServerHealth, askedAt: number, now: number): boolean {
   return now - askedAt >= tryMs && server.neglects(askedAt, now, tryMs);
 }
@@ -28,8 +31,9 @@ export class Hedging {
   }
 
   /**
-   * Whether a read that has waited long enough at one server, since `askedAt`, may now be sent to another: any number from one
-   * that answers nothing to one that does; none from one that is busy with what came before, for it would be done twice.
+   * Whether a read that has waited at one server since `askedAt` may also be sent to another. There is no limit from a
+   * silent server to a healthy one. From a server that is busy with earlier work it may not, because the read would run
+   * twice.
    */
   allows(from: ServerHealth, askedAt: number, to: ServerHealth, now: number): boolean {
     if (!from.neglects(askedAt, now, this.delayMs)) return false;

@@ -16,9 +16,9 @@ export function isMisdirected({ code }: SynodError): boolean {
 }
 
 /**
- * Whether an operation of a register or token may be sent once more after this error: reads, and what the caller calls
- * `repeatable`, after all that may pass, everything else only if it certainly did not happen. A read also where one server
- * has too much under way: another one may have room.
+ * Whether a register or token operation may be retried after this error. Reads and `repeatable` operations are retried
+ * after any transient error, all others only if they certainly did not happen. A read is also retried after
+ * `resource_exhausted`, because another server may have room.
  */
 export function mayTryAgain(
   error: SynodError,

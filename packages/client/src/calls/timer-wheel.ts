@@ -73,7 +73,7 @@ export class TimerWheel {
     while (this.#tick < now) {
       this.#tick++;
       for (const timed of this.#inSlot(this.#tick % slotCount)) {
-        // Those before it may have cleared it, or set it anew.
+        // An earlier callback may have cleared or reset it.
         if (timed.due === 0 || timed.due > now) continue;
         this.clear(timed);
         timed.onDue();

@@ -5,7 +5,7 @@ export interface Late {
   /** `the write of register "a"` */
   readonly what: string;
   readonly timeoutMs: number;
-  /** A try was still under way, and may have reached its server. */
+  /** A try was still in flight, and may have reached its server. */
   readonly sent: boolean;
   /** It certainly did not happen. */
   readonly isDefinite: boolean;
@@ -22,7 +22,7 @@ export function tooLate({ what, timeoutMs, sent, isDefinite, problem }: Late): S
     const message = `${unanswered}, its outcome is unknown${before}`;
     return new SynodError('deadline', message, { definite: false, cause: problem });
   }
-  // Servers did answer, and what they said tells more than that the time is up.
+  // An error that a server returned is more informative than a timeout.
   if (problem && problem.code !== 'unavailable') return problem;
   if (sent) return new SynodError('deadline', unanswered + because, { cause: problem });
   return new SynodError('unavailable', `${what} could not be sent in ${timeoutMs} ms${because}`, { cause: problem });

@@ -41,6 +41,6 @@ export interface Circumstances<Command, Outcome> {
   readonly deadline: Deadline;
   /** A change is also sent again after a try whose outcome is unknown. */
   readonly retryIndefinite: boolean;
-  /** The operation of this number has ended; told once for each. */
+  /** Called once for each operation, when it has ended. */
   settled(number: number, result: Outcome | SynodError): void;
 }

@@ -7,14 +7,14 @@ export interface Try {
   readonly link: ServerLink;
   /** As `performance.now()` counts. */
   readonly sentAt: number;
-  /** It went out while another one of the same operation was under way. */
+  /** It was sent while another try of the same operation was in flight. */
   readonly isHedge: boolean;
   /** It is a read sent ahead of a change, to see whether the server has a majority again. */
   isCheck: boolean;
   submission: Submission | undefined;
 }
 
-/** The tries of one operation that are under way, oldest first: one, but for reads that are hedged. */
+/** The tries of one operation that are in flight, oldest first. Only a hedged read has more than one. */
 export type Tries = readonly Try[];
 
 export const noTries: Tries = [];

@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import type { ServerConnection } from '@synod/transport/client';
 import type { ClientCore } from '../client-core.js';
 
-/** What one server tells, for as long as somebody listens. Throws when the server goes away, also if it was stopped in order. */
+/** Streams from one server until the signal is aborted. Throws when the server goes away, even in a graceful stop. */
 export function watchServer<T>(
   core: ClientCore,
   server: string,
@@ -35,7 +35,7 @@ export function whileListening<T>(
   return stream;
 }
 
-/** That it was given up is how it is meant to end, whatever was under way. */
+/** Ignores errors after the abort, because that is the normal end of a watch. */
 async function* untilAborted<T>(values: AsyncIterable<T>, until: AbortSignal): AsyncGenerator<T> {
   try {
     yield* values;

@@ -7,7 +7,7 @@ import type { ServerLink } from '../routing/server-link.js';
 import type { Servers } from '../routing/servers.js';
 import { LookupTimeout } from '../calls/lookup-timeout.js';
 
-/** How long a server that has refused may take to tell who executes which account. */
+/** How long a server that has refused a transfer may take to return the homes of the accounts. */
 const waitLimitMs = 2_000;
 
 /** Which server executes which account: learned when first needed. */

@@ -40,7 +40,10 @@ import { watchServer } from '../calls/watching.js';
 export class LedgerClient {
   readonly #core: ClientCore;
   readonly #homes: Homes;
-  /** Of nobody else in the world. Ids count on from it: their homes keep them for ever, and find them sooner in order. */
+  /**
+   * A globally unique prefix for transfer ids. They count up, because homes keep ids for ever and find ordered ones
+   * faster.
+   */
   readonly #name = randomBytes(12).toString('base64url');
   #transfers = 0;
 

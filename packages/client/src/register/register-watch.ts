@@ -12,7 +12,7 @@ import type { ServerLink } from '../routing/server-link.js';
 
 /** How often in a row a watch is sent on by servers that do not agree on the layout. */
 const maxRedirects = 3;
-/** How long one server may take to tell the layout. */
+/** How long one server may take to return the layout. */
 const waitLimitMs = 2_000;
 
 /** After these another replica, or the same one later, may go on. */
@@ -27,7 +27,7 @@ const passing: ReadonlySet<ErrorCode> = new Set([
 
 export interface WatchOptions {
   readonly signal?: AbortSignal;
-  /** How often it is doubted that the replica tells all it should, milliseconds. Default 3,000. */
+  /** How often the watchdog checks that the replica sends all updates, in milliseconds. Default 3,000. */
   readonly watchdogMs?: number;
 }
 
@@ -58,7 +58,7 @@ export async function* watchRegister(
   }
 }
 
-/** What one replica tells. Ends when it goes away, or is found silent, or with the signal. */
+/** The values from one replica. Ends when it goes away or is found silent, or with the signal. */
 async function* watchAt(
   link: ServerLink,
   core: ClientCore,

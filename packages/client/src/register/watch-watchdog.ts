@@ -8,8 +8,8 @@ import { registerTraffic } from './register-traffic.js';
 import type { Timed } from '../calls/timer-wheel.js';
 
 /**
- * Whether a replica that is watched still tells what there is: one that is silent looks like one that has nothing new.
- * From time to time the register is read; what a read found must have been told by the next time.
+ * Detects a watched replica that has gone silent, which looks the same as one that has nothing new. It reads the
+ * register periodically, and the replica must have sent what one read found before the next is due.
  */
 export class WatchWatchdog implements Timed {
   due = 0;
@@ -24,7 +24,7 @@ export class WatchWatchdog implements Timed {
   #received: { readonly tag: Tag | undefined } | undefined;
   #found: Tag | undefined;
 
-  /** `given` ends it too. */
+  /** Aborting `given` stops the watchdog. */
   constructor(core: ClientCore, key: string, everyMs: number, given: AbortSignal | undefined) {
     this.#core = core;
     this.#key = key;
@@ -40,7 +40,7 @@ export class WatchWatchdog implements Timed {
     return this.#over.signal;
   }
 
-  /** The replica has told this value. */
+  /** Records a value that the replica has sent. */
   received(value: { readonly tag: Tag | undefined }): void {
     this.#received = value;
   }
@@ -50,13 +50,13 @@ export class WatchWatchdog implements Timed {
     const command = { type: 'read', key: this.#key } as const;
     ask(this.#core, registerTraffic, command, { signal: this.signal }, tagOf).then(
       (tag) => (this.#found = tag),
-      // Where reads fail there is nothing that the replica keeps to itself.
+      // A failed read is no evidence that the replica withholds anything.
       () => undefined,
     );
     this.#core.wheel.set(this, performance.now() + this.#everyMs);
   }
 
-  /** Ends it. */
+  /** Stops the watchdog, and aborts `signal`. */
   giveUp(): void {
     this.#core.wheel.clear(this);
     this.#given?.removeEventListener('abort', this.#abort);

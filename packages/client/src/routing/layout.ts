@@ -22,8 +22,8 @@ export class Layout {
   }
 
   /**
-   * Makes `routes` another than `outdated`: at once if it is so already. Many may ask at once; the servers are asked
-   * once. `done` gets the problem if no server tells. Who refused knows best: it is asked first.
+   * Fetches new `routes`, unless they already differ from `outdated`. Concurrent callers share one request. `done` gets
+   * the error if no server answers. The server that refused the operation is asked first, because it knows best.
    */
   renew(outdated: Routes | undefined, done: (problem?: Error) => void, refusedBy?: ServerLink): void {
     if (this.#routes !== outdated) return done();
@@ -44,7 +44,7 @@ export class Layout {
     return this.#routes;
   }
 
-  /** As the first server that answers tells it. */
+  /** Returns the layout from the first server that answers. */
   ask(options: CallOptions, first?: ServerLink): Promise<RegisterLayout> {
     const { all } = this.#servers;
     const order = first ? [first, ...all.filter((link) => link !== first)] : all;

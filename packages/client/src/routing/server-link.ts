@@ -32,7 +32,7 @@ export class ServerLink {
     this.tokens = new ReconnectingSession((options) => calls.tokens.session(options), this.health);
   }
 
-  /** Unknown until the server was asked, if nobody has told. */
+  /** Undefined until the caller, the cluster or the server itself has given the id. */
   get id(): NodeId | undefined {
     return this.#id;
   }
@@ -48,7 +48,7 @@ export class ServerLink {
     this.calls.close();
   }
 
-  /** The server is somewhere else: what is under way here fails, and may be sent there. */
+  /** The server has moved. Calls in flight here fail, and may be retried at its new address. */
   leave(): void {
     this.calls.leave();
   }

@@ -1,11 +1,11 @@
-/** So many entries may have come before what is left of them moves on. */
+/** The least number of insertions before the entries move to a fresh `Map`. */
 const fewest = 512;
 
 /**
- * A map whose entries come and go: what waits for an answer, what is under way. A `Map` of V8 that is full moves to another
- * table, and the former one keeps pointing at it, with all that it held then. Once such a table is old, everything that
- * it leads to is taken for alive, table after table, until the whole heap is marked: of short requests a third outlived
- * the young generation so. This one begins a new `Map` before, to which nothing points.
+ * A map for short-lived entries, such as requests in flight. When a V8 `Map` is full it moves to a new table, and the
+ * old table keeps its entries and a pointer to the new one. Once such a table is in the old generation, it keeps all
+ * later tables and their entries alive until a full garbage collection: a third of short requests were promoted that
+ * way. This map avoids that by regularly switching to a fresh `Map`, to which no old table points.
  */
 export class ChurnMap<K, V> {
   #map = new Map<K, V>();

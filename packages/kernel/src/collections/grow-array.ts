@@ -1,4 +1,7 @@
-/** A copy so many times as long, the rest zeros. Memory costs when it is first written to: so copies do, and room does not. */
+/**
+ * Returns a copy that is `times` as long, padded with zeros. Untouched memory costs nothing, so it grows in large
+ * steps.
+ */
 export function growArray<Numbers extends Uint8Array | Int32Array | Uint32Array | Float64Array>(
   numbers: Numbers,
   times = 4,

@@ -1,12 +1,12 @@
 import { invariant } from '../invariant.js';
 
-/** Places of the ring at first and at most: powers of two. */
+/** The initial and the largest size of the ring, both powers of two. */
 const fewest = 16;
 const most = 8192;
 
 /**
- * What is under way, by numbers that are given in rising order: requests that wait for their answers. The latest lie in a ring,
- * where nothing is hashed, and no table grows and shrinks with each burst. Who stays while the ring goes round moves to a `Map`.
+ * A map with increasing numbers as keys, such as requests in flight. Recent entries are in a ring buffer, which needs
+ * no hashing and is not resized with each burst. An entry that outlasts a full turn of the ring moves to a `Map`.
  */
 export class SequenceMap<V extends object> {
   #ring = ringOf<V>(fewest);
@@ -26,7 +26,7 @@ export class SequenceMap<V extends object> {
     return this.#older.size === 0 ? undefined : this.#older.get(number);
   }
 
-  /** `number`: whole, from 1, and above all that were added before. */
+  /** `number` must be a whole number from 1, and above all earlier ones. */
   add(number: number, value: V): void {
     invariant(number > this.#last, 'numbers are given in rising order');
     while (number - this.#first >= this.#ring.length) this.#makeRoom(number);
@@ -35,7 +35,7 @@ export class SequenceMap<V extends object> {
     this.#size++;
   }
 
-  /** Removes it, and returns it; undefined: it was not there. */
+  /** Removes and returns an entry; undefined if there is none. */
   take(number: number): V | undefined {
     const value = this.get(number);
     if (value === undefined) return undefined;

@@ -19,7 +19,7 @@ export interface EarlierDiskEpoch {
 
 /** What a node says of its disk to a peer before anything else. */
 export interface DiskState extends DiskEpoch {
-  /** The epochs before this one that wrote, oldest first; of many the last. */
+  /** The earlier epochs that wrote, oldest first. If there are many, only the latest are kept. */
   readonly earlier: readonly EarlierDiskEpoch[];
   /** Only where the protocol lets a new disk take over by itself: see `Machine.admission`. */
   readonly admission?: Admission;

@@ -43,9 +43,9 @@ interface HistoryOptions {
 }
 
 /**
- * Keeps the histories of a cluster name apart (docs/concepts/disks.md). A founding is named by the disks that took part
- * in it. Two founders of one cluster name a common disk, because each was admitted by a majority, so they need no round
- * of agreement. Every later disk copies the name from the peer that first gives it data.
+ * Keeps the histories of a cluster name apart (docs/concepts/disks.md). A founding is named by the disks that founded
+ * it. Two founders of one cluster name a common disk, because each was admitted by a majority, so they need no round of
+ * agreement. Every later disk copies the name from the peer that first gives it data.
  */
 export class History implements HistoryGate {
   readonly #options: HistoryOptions;

@@ -45,7 +45,7 @@ export class RollbackDetector {
     this.standing = { ...opening, earlier: earlier.filter(({ incarnation }) => incarnation !== opening.incarnation) };
   }
 
-  /** Why this node's own disk must not be used any more; undefined: nobody has said so. */
+  /** Why a peer has refused this node's disk; undefined if none has. */
   get cut(): string | undefined {
     return this.#cut;
   }

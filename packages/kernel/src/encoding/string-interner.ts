@@ -1,16 +1,16 @@
-/** How many are remembered: a power of two. */
+/** The size of the cache, a power of two. */
 const slots = 8192;
-/** Bytes. Node is asked to read what is longer: here it would take longer. */
+/** Texts of more bytes are not interned, because Node decodes them faster. */
 const longest = 64;
 
 /**
- * Reads texts that come again and again, keys and names of nodes above all: each as one string as long as it is remembered,
- * which every table finds by what it knows of that string already. Each has two slots, where a third takes the place of the older one.
+ * Decodes recurring texts, such as keys and node names, to the same string object while they are cached. Maps then find
+ * them by their cached hash. Each hash has two slots, and a third text evicts the older one.
  */
 export class StringInterner {
   readonly #known = new Array<string>(slots).fill('');
 
-  /** UTF-8 of `bytes` from `start` to `end`; what is none becomes U+FFFD. */
+  /** Decodes `bytes` from `start` to `end` as UTF-8. Invalid sequences become U+FFFD. */
   read(bytes: Buffer, start: number, end: number): string {
     if (end - start > longest) return bytes.toString('utf8', start, end);
     let hash = 0x811c9dc5 | 0; // FNV-1a
@@ -30,14 +30,14 @@ export class StringInterner {
     return (this.#known[slot] = bytes.toString('latin1', start, end));
   }
 
-  /** Well-formed text as the string that `read` gives for it: for the keys of a table in which such texts are looked up. */
+  /** Interns a well-formed text. Use it for the keys of a map in which results of `read` are looked up. */
   of(text: string): string {
     const bytes = Buffer.from(text);
     return this.read(bytes, 0, bytes.length);
   }
 }
 
-/** One for all who read: a name is the same string whether it came from a client, a peer or the disk. */
+/** Shared by all decoders, so that a name is the same string whether it came from a client, a peer or the disk. */
 export const stringInterner = new StringInterner();
 
 function matches(text: string, bytes: Buffer, start: number, end: number): boolean {

@@ -13,7 +13,7 @@ export interface Scripted {
   record: string;
 }
 
-/** A clock that stands still until it is told to move; turns run when they are told to. */
+/** A clock whose time and turns advance only when the test says so. */
 class ManualClock implements Clock {
   #now: Time = 0;
   #soon: (() => void)[] = [];
@@ -50,7 +50,7 @@ class ManualClock implements Clock {
   }
 }
 
-/** Storage whose writes end when they are told to. */
+/** Storage whose writes complete only when the test says so. */
 class ManualStorage implements Storage {
   opening: DiskEpoch = { disk: 'disk of S1', incarnation: 1n, recovered: 0 };
   lastNumber = 0;
@@ -98,7 +98,7 @@ class ManualStorage implements Storage {
   async close(): Promise<void> {}
 }
 
-/** One node `S1` on ports that move only when told. `log` is what the world saw, in order. */
+/** One node `S1` on ports that the test drives by hand. `log` lists its visible effects, in order. */
 export class ScriptedNode {
   readonly log: string[] = [];
   readonly clock = new ManualClock();

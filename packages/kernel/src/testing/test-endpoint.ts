@@ -5,7 +5,7 @@ import type { DiskState } from '../disk/disk-state.js';
 /** Longest wait for something that must happen, milliseconds. */
 const timeoutMs = 10_000;
 
-/** What an endpoint says of its disk, and thinks of those of others. */
+/** The disk that an endpoint claims to have, and how it judges those of its peers. */
 export interface TestEndpointDisk {
   readonly standing?: DiskState;
   /** Why a peer is refused. */
@@ -14,12 +14,12 @@ export interface TestEndpointDisk {
 
 let epochs = 0n;
 
-/** Of a disk that is named after its node, opened once more. */
+/** The state of a disk that is named after its node. Each call returns a new incarnation. */
 export function standingOf(node: NodeId): DiskState {
   return { disk: `disk of ${node}`, incarnation: ++epochs, recovered: 0, earlier: [] };
 }
 
-/** One end of a transport under test: starts it and remembers what it told. Waits fail after ten seconds. */
+/** One end of a transport under test. It starts the transport and records its events. Waits fail after ten seconds. */
 export class TestEndpoint {
   readonly node: NodeId;
   readonly received: { readonly from: NodeId; readonly message: string }[] = [];
@@ -27,7 +27,7 @@ export class TestEndpoint {
   readonly linkEvents: string[] = [];
   /** What peers said of their disks as they asked for a link. */
   readonly greetings: { readonly peer: NodeId; readonly standing: DiskState }[] = [];
-  /** Why peers will not have this one. */
+  /** The reasons with which peers refused this endpoint. */
   readonly refusals: string[] = [];
   readonly #transport: Transport<string>;
   readonly #linked = new Set<NodeId>();

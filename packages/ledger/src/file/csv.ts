@@ -80,7 +80,7 @@ function separatorOf(text: string): string {
   return afterSet ?? separators.reduce((best, one) => (count(one) > count(best) ? one : best));
 }
 
-/** Appends rows to `records`; returns the line of the first that can not be split, or undefined at the end. */
+/** Appends rows to `records`; returns the line of the first that cannot be split, or undefined at the end. */
 function readUntilBad(text: string, delimiter: string, firstLine: number, records: CsvRecord[]): number | undefined {
   let line = firstLine;
   try {

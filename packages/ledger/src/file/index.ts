@@ -21,7 +21,7 @@
  * - A command row belongs to the set whose rows stand before it, also if more rows of that set follow.
  *   A command without its argument means `all`, where `all` is allowed.
  * - A row with set and live list but without transaction is a set that moves no money.
- * - Names that hold commas, parentheses, brackets or quotes can not be written in a file.
+ * - Names that hold commas, parentheses, brackets or quotes cannot be written in a file.
  *
  * @packageDocumentation
  */

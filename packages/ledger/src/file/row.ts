@@ -22,11 +22,11 @@ export interface SetRow {
 const shape = 'write 1,"(S1, S3, 45)","[S1, S2, S3]" or 1,S1,S3,45,S1,S2,S3';
 
 /**
- * Reads one row that is neither blank, header nor command. What can not be read is added to `problems`; what can be is
- * returned, so that it is checked too, or undefined if the row looks like nothing.
+ * Reads one row that is not blank, a header or a command. Adds what cannot be read to `problems`. Returns the readable
+ * parts, so that they are checked too, or undefined if there are none.
  *
- * The cells are looked at as one text, joined by commas: then `1,(S1,S3,45),[S1,S2]`, which CSV splits at every comma,
- * is the same row as its quoted form, because parentheses and brackets alone tell where its parts end.
+ * The cells are parsed as one text, joined by commas. CSV splits `1,(S1,S3,45),[S1,S2]` at every comma, but it then
+ * equals its quoted form, because only parentheses and brackets delimit its parts.
  */
 export function readSetRow({ line, cells }: CsvRecord, problems: Problems): SetRow | undefined {
   const text = cells.join(',');

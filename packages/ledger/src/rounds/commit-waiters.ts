@@ -8,7 +8,7 @@ export interface CommitWaiter {
   readonly askers: OperationId[];
 }
 
-/** Those who asked for `durability: committed`, by the sequence of their transfer. */
+/** The callers that asked for `durability: committed`, by the sequence of their transfer. */
 export class CommitWaiters {
   readonly #bySequence = new ChurnMap<number, CommitWaiter>();
 

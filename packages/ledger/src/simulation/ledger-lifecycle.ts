@@ -70,7 +70,7 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
   },
 });
 
-/** Whether a disk takes part, and the others know of no other one under its name. */
+/** Whether a disk is admitted, and no other server knows a different one under its name. */
 function isPresent(id: NodeId, disks: ReadonlyMap<NodeId, Records>): boolean {
   const own = stored(disks.get(id)!, paxosKeys.identity, 'identity');
   return [...disks.values()].every((records) => {

@@ -5,7 +5,7 @@ import type { LedgerState } from './ledger-state.js';
 import type { AccountBalance, BalanceMap, LedgerStatus, LocalLog } from '../protocol.js';
 import type { Transfer } from '../transfer.js';
 
-/** What a server can tell about itself. Released like any other answer, so it shows only what is durable. */
+/** A server's reports about itself. They are released like any other answer, so they show only what is durable. */
 export class Inspection {
   readonly #self: NodeId;
   readonly #state: LedgerState;

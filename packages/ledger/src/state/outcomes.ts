@@ -3,7 +3,7 @@ import type { LedgerProtocol } from '../protocol.js';
 import type { LedgerRecord, Outcome, OutcomeRecord } from '../encoding/records.js';
 import type { AccountId } from '../transfer.js';
 
-/** So many ids of a client that counts share a bucket, and so many outcomes it holds: each write of it has them all. */
+/** Consecutive ids per bucket, and the most outcomes in one. Every write of a bucket rewrites all of them. */
 const bucketSize = 25;
 /** Records that stay in memory from step to step. */
 const mostRecent = 256;
@@ -15,14 +15,14 @@ const mostRecent = 256;
  */
 export class Outcomes {
   readonly #reader: RecordReader<LedgerRecord>;
-  /** By key; null: there is none. The reader shows what earlier steps have put, this also what the running one has. */
+  /** Cached records by key; null if there is none. Unlike the reader, it includes the current step's writes. */
   #recent = new Map<string, OutcomeRecord | null>();
 
   constructor(reader: RecordReader<LedgerRecord>) {
     this.#reader = reader;
   }
 
-  /** A step begins: only now may something be forgotten. */
+  /** Called when a step begins, which is the only safe time to clear the cache. */
   begin(): void {
     if (this.#recent.size > mostRecent) this.#recent = new Map();
   }
@@ -35,7 +35,7 @@ export class Outcomes {
     return isFull(bucket) ? this.#read(overflowKey(account, id)) : undefined;
   }
 
-  /** Of a transfer that has none yet. */
+  /** Stores the outcome of a transfer that has none yet. */
   add(outcome: Outcome, effects: Effects<LedgerProtocol>): Outcome {
     const { from, id } = outcome.transfer;
     const key = bucketKey(id);

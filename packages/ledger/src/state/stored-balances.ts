@@ -15,7 +15,7 @@ const mostListed = 16_384;
 export class StoredBalances {
   readonly #accounts: Accounts;
   readonly #mostListed: number;
-  /** Whom the lists name, as often as they do. */
+  /** The accounts in the stored lists, once for each occurrence. */
   #listed: AccountId[] = [];
   #lists = 0;
 

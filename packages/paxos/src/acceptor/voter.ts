@@ -11,7 +11,7 @@ interface VoterContext<T> extends DurableState<T> {
   readonly catchUp: CatchUp<T>;
 }
 
-/** So much later than what follows it a Commit may arrive. */
+/** How long a Commit may lag behind the next round's message. */
 const commitLateMs = 20;
 
 /** How a server votes: as its acceptor says, for the one height that is open, with its local log in each promise. */
@@ -57,7 +57,7 @@ export class Voter<T> {
     else this.accept(from, message, effects, now);
   }
 
-  /** A peer is out of reach: it needs no answer, and can not be asked for a block. */
+  /** Drops the early message of a peer whose link is down. It needs no answer, and cannot be asked for a block. */
   linkDown(peer: NodeId): void {
     if (this.#early?.from === peer) this.#early = undefined;
   }
@@ -79,8 +79,8 @@ export class Voter<T> {
     const { acceptor, chain, catchUp, proposer } = this.#context;
     const { ballot, height } = message;
     if (height > chain.height + 1) {
-      // A server whose turn it is begins at once, and may be quicker than the Commit that gave it the turn. Who has not accepted that
-      // block lacks more than its Commit.
+      // A server whose turn it is begins at once, and may overtake the Commit that gave it the turn. If this server has
+      // not accepted that block, it lacks more than the Commit and must fetch.
       const isNext = height === chain.height + 2 && acceptor.accepted !== undefined;
       if (!isNext) catchUp.fetch(from, height - 1, ballot, effects, now);
       // Or what it fetches would make it begin a round of its own, which beats this one.

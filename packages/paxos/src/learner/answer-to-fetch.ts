@@ -13,8 +13,8 @@ interface Sources<T> {
 }
 
 /**
- * A page of blocks; a snapshot instead for who is far behind, or asks for blocks that this server does not hold. Who
- * needs every block gets blocks, or an empty page and another server to ask.
+ * Answers with a page of blocks, or with a snapshot if the sender is far behind or asks for blocks that this server
+ * lacks. A sender that needs every block gets blocks, or else an empty page, after which it asks another server.
  */
 export function answerToFetch<T>(
   fetch: Fetch,

@@ -47,7 +47,7 @@ export class CatchUp<T> {
     if (page.height > this.#chain.height) this.fetch(from, page.height, ballot, effects, now);
   }
 
-  /** A snapshot arrived and was adopted: what is above it is fetched when somebody tells. */
+  /** A snapshot was adopted. The blocks above it are fetched when a peer reports a greater height. */
   skipped(from: NodeId): void {
     if (this.#fetching?.from === from) this.#fetching = undefined;
   }

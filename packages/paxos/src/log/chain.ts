@@ -136,7 +136,7 @@ export class Chain<T> {
     return this.#page(limits, (i) => (first + i <= last && i < count ? this.#block(first + i) : undefined));
   }
 
-  /** Blocks from a height downwards, those included that may not be the chosen ones: `fill` tells. */
+  /** Blocks from a height downwards. It includes blocks that may not be the chosen ones, which `fill` checks. */
   pageDown(from: number, limits: PageLimits): readonly Block<T>[] {
     return this.#page(limits, (i) => {
       const block = this.#reader.get(paxosKeys.block(from - i)) ?? this.#reader.get(paxosKeys.overtaken(from - i));

@@ -126,7 +126,7 @@ export class LocalLog<T> {
   }
 }
 
-/** An entry is told to others once it is durable: if the chain has it and the log has not, the disk has lost it since. */
+/** An entry is sent only once it is durable, so if the chain has it and the log does not, the disk has lost it. */
 function lost(evidence: string): SynodError {
   return new SynodError('disk_cut', `${evidence}: this disk has lost acknowledged writes`);
 }

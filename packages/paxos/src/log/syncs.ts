@@ -2,10 +2,10 @@ import type { OperationId } from '@synod/kernel';
 import type { RoundEnd } from '../options.js';
 
 /**
- * Those who asked that this server hold all that was committed before they asked. A round of its own tells, if it began
- * after that: a majority promised, and if none of it had accepted a block or committed more, nothing more was chosen. Where the
- * round had to propose what somebody had accepted, a later one tells. (*Paxos Made Simple*, section 2.2: any two majorities
- * share a server.)
+ * The callers that wait until this server holds everything that was committed before their request. A round of this
+ * server that began after the request proves that: a majority promised, and if none of them had accepted or committed a
+ * further block, nothing more was chosen. If the round had to propose an accepted block, another round is needed.
+ * (*Paxos Made Simple*, section 2.2: any two majorities share a server.)
  */
 export class Syncs {
   #askers: readonly { readonly id: OperationId; readonly asked: number }[] = [];
@@ -19,7 +19,7 @@ export class Syncs {
     return this.#askers.length;
   }
 
-  /** A round ended: who knows enough now. */
+  /** Removes and returns the callers that a finished round has served. */
   settled(end: RoundEnd): OperationId[] {
     if (end.kind !== 'fresh' && end.kind !== 'empty') return [];
     const settled = this.#askers.filter(({ asked }) => end.asked >= asked);
@@ -27,7 +27,7 @@ export class Syncs {
     return settled.map(({ id }) => id);
   }
 
-  /** Nobody is waited for any more: who did. */
+  /** Removes and returns all waiting callers. */
   giveUp(): OperationId[] {
     const askers = this.#askers;
     this.#askers = [];

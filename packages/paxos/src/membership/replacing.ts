@@ -7,8 +7,8 @@ import type { PaxosEffects, RoundEnd } from '../options.js';
 /** What a machine around `Consensus` answers to a change that it is asked for. */
 export type ReplaceResult =
   /**
-   * The server is another from the block of this height on. Of the disk before it, blocks hold the entries up to
-   * `sequence`; what it held beyond is lost.
+   * The server is replaced by the block at this height. Blocks hold the former disk's entries up to `sequence`; its
+   * later ones are lost.
    */
   | { readonly type: 'replaced'; readonly height: number; readonly sequence: number }
   | { readonly type: 'error'; readonly error: SynodError };
@@ -18,7 +18,10 @@ interface Answer {
   readonly result: ReplaceResult;
 }
 
-/** Those who asked for a change, until a block holds it. For the machine that an application builds around `Consensus`. */
+/**
+ * The callers that wait for a block to hold their change. For the machine that an application builds around
+ * `Consensus`.
+ */
 export class Replacing {
   #askers: readonly { readonly id: OperationId; readonly change: Change; readonly before: number | undefined }[] = [];
 

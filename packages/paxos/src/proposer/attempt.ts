@@ -115,7 +115,7 @@ export class Attempt<T> {
     return reply.height === this.height && sameBallot(reply.ballot, this.ballot);
   }
 
-  /** Those of `nodes` that have not answered the running phase. */
+  /** The `nodes` that have not answered the current phase. */
   missing(nodes: Iterable<NodeId>): NodeId[] {
     return [...nodes].filter((node) => !this.heard.has(node));
   }

@@ -4,8 +4,8 @@ import type { PaxosEffects } from '../options.js';
 import { paxosKeys } from '../encoding/records.js';
 
 /**
- * So many round numbers are made durable at a time, ahead of their use: then few attempts wait for a write of their own
- * before they ask. A restart passes over those that were not used.
+ * Round numbers are reserved durably in batches of this size, so that few attempts wait for a write before they start.
+ * A restart skips the unused ones.
  */
 const roundsAhead = 100;
 
@@ -35,7 +35,7 @@ export class Ballots<T> {
     if (compareBallots(ballot, this.#highestSeen) > 0) this.#highestSeen = ballot;
   }
 
-  /** `ahead`: so many rounds are left out, for others may have begun them meanwhile. */
+  /** `ahead` is the number of rounds to skip, because rivals may have used them meanwhile. */
   next(effects: PaxosEffects<T>, ahead = 0): Ballot {
     this.#issued = Math.max(this.#issued, this.#highestSeen.round) + 1 + ahead;
     const ballot = { round: this.#issued, server: this.#self };

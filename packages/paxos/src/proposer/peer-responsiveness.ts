@@ -2,9 +2,9 @@ import { quorumSize, type NodeId, type Time } from '@synod/kernel';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { PaxosMessage } from '../messages.js';
 
-/** Late ones are waited for again after so many times what is in time, or what they take. */
+/** A late peer is waited for again after this many times its last delay, or else the in-time limit. */
 const forgivenAfter = 20;
-/** Nobody is waited for longer than so many times what is in time: this server itself may have been stopped meanwhile. */
+/** Caps a measured delay at this many times the in-time limit, because this server itself may have been paused. */
 const mostPatience = 10;
 
 /**
@@ -16,13 +16,13 @@ export class PeerResponsiveness {
   readonly #othersNeeded: number;
   readonly #inTimeMs: number;
   readonly #at = new Map<NodeId, Time>();
-  /** What each server was asked first, of all that it has not answered yet. */
+  /** Each server's oldest request that is still unanswered. */
   readonly #questions = new Map<NodeId, { readonly ballot: Ballot; readonly at: Time }>();
-  /** How long those took last who answered late: a log that is long, on a slow link, is late every time. */
+  /** The last delay of each peer that answered late. A long log on a slow link is late every time. */
   readonly #lateMs = new Map<NodeId, Time>();
-  /** When a round went on without them. */
+  /** When a round last went on without each peer. */
   readonly #missedAt = new Map<NodeId, Time>();
-  /** Worked out when somebody is heard: it is asked for far more often. */
+  /** Cached when an answer arrives, because it is read far more often. */
   #quorum: Time;
 
   /** `inTimeMs`: an answer that takes longer is late. */
@@ -48,12 +48,15 @@ export class PeerResponsiveness {
     if (!question || !sameBallot(question.ballot, ballot)) return;
     this.#questions.delete(from);
     const tookMs = now - question.at;
-    if (tookMs >= this.#inTimeMs) return void this.#lateMs.set(from, Math.min(tookMs, mostPatience * this.#inTimeMs));
+    if (tookMs >= this.#inTimeMs) {
+      this.#lateMs.set(from, Math.min(tookMs, mostPatience * this.#inTimeMs));
+      return;
+    }
     this.#missedAt.delete(from);
     this.#lateMs.delete(from);
   }
 
-  /** The link to a server is up anew: what it was asked before may be lost, and it may be as quick as any other. */
+  /** Forgets the delays of a peer that has reconnected. Earlier requests to it may be lost. */
   linked(node: NodeId): void {
     this.#questions.delete(node);
     this.#missedAt.delete(node);
@@ -77,15 +80,15 @@ export class PeerResponsiveness {
   }
 
   /**
-   * Whether it is likely to answer too late again: it has not answered in time since a round went on without it. After a while it
-   * gets another chance, for what it holds should be found.
+   * Whether a peer is likely to be late again: it has not answered in time since a round went on without it. After a
+   * while it gets another chance, so that its log is gathered eventually.
    */
   isLate(node: NodeId, now: Time): boolean {
     const at = this.#missedAt.get(node);
     return at !== undefined && now - at < forgivenAfter * (this.#lateMs.get(node) ?? this.#inTimeMs);
   }
 
-  /** How long the answers of those that were late last time should be waited for; 0 if none of these was. */
+  /** How long to wait for those of `nodes` that were late last time; 0 if none was. */
   timeoutMs(nodes: readonly NodeId[]): Time {
     return Math.max(0, ...nodes.map((node) => 2 * (this.#lateMs.get(node) ?? 0)));
   }
@@ -107,7 +110,7 @@ export class PeerResponsiveness {
   }
 }
 
-/** What a server sends only when it was asked something. */
+/** Whether a message is only ever sent in response to a request. */
 export function isAnswer({ type }: PaxosMessage<unknown>): boolean {
   return type === 'promise' || type === 'nack' || type === 'accepted' || type === 'fetch';
 }

@@ -37,8 +37,8 @@ export class ProposerBackoff {
   }
 
   /**
-   * How many rounds others may have begun since one duel after another was lost, one a millisecond. Who does not hear them, for one link is down, would
-   * always come too late with the next number.
+   * Ballot numbers to skip after repeated lost duels, assuming that rivals start one round per millisecond. Without the
+   * skip, a proposer that cannot hear a rival would always pick a ballot that is too low.
    */
   get missedRounds(): number {
     return this.#lostDuels < 2 ? 0 : Math.ceil(this.#longestMs);
@@ -55,14 +55,14 @@ export class ProposerBackoff {
     return now < until;
   }
 
-  /** Somebody else leads a round for the open height, or one that opens soon: it gets one round's time, once. */
+  /** Yields to another server's round for the open height or the next. Each ballot gets one round timeout. */
   yieldTo(ballot: Ballot, height: number, now: Time): void {
     if (ballot.server === this.#self) return;
     if (this.#foreign && compareBallots(ballot, this.#foreign.ballot) <= 0) return;
     this.#foreign = { ballot, height, until: now + this.#timing.roundTimeoutMs };
   }
 
-  /** Its link is down: nobody tells how its round ends. */
+  /** Stops waiting for a rival whose link is down, because it cannot report the end of its round. */
   unlinked(server: NodeId): void {
     if (this.#foreign?.ballot.server !== server) return;
     this.#foreign = undefined;
@@ -76,7 +76,10 @@ export class ProposerBackoff {
     return true;
   }
 
-  /** The block of `height` was committed. `message`: what told of it, if it may be another server's turn: that gets a short time to begin. */
+  /**
+   * The block at `height` was committed. If its Commit gives another server the turn, that server gets a short time to
+   * begin.
+   */
   advanced(height: number, now: Time, message?: Commit): void {
     if (this.#foreign && this.#foreign.height > height) return; // the next round has begun already
     this.#foreign = undefined;

@@ -5,7 +5,7 @@ import type { Timing } from '../options.js';
 
 type Answer = 'promise' | 'accepted';
 
-/** What all servers were asked, and who has answered it: also long after the round is over that asked it. */
+/** A request to all servers, and its answers so far. It may outlive its round. */
 interface Question {
   readonly answer: Answer;
   readonly ballot: Ballot;
@@ -13,19 +13,20 @@ interface Question {
   readonly heard: Quorum;
 }
 
-/** So many are kept that nobody may answer any more. */
+/** Bounds the remembered requests, because some are never answered. */
 const mostQuestions = 32;
-/** So long a block of half a million transfers takes to four servers at 50 Mbit/s. */
+/** The time that a block of half a million transfers takes to reach four servers at 50 Mbit/s. */
 const mostLateMs = 20_000;
 
 /**
- * How long the servers wait for one another. Logs and blocks can hold a hundred thousand transfers, which take seconds on a slow
- * link or a busy machine. Who gives a round up before they have come, or asks for them again, makes all of it later still, and no
- * round ends any more. So the waits grow by twice what a quorum took to answer, and shrink again by half with each answer. (Karn
- * and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*, 1987.)
+ * How long the servers wait for one another. Logs and blocks can hold a hundred thousand transfers, which take seconds
+ * on a slow link or a busy machine. Giving up a round before they arrive, or requesting them again, delays them
+ * further, until no round ends at all. So the waits grow by twice what a quorum took to answer, and shrink again by
+ * half with each answer. (Karn and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*,
+ * 1987.)
  */
 export class RoundTimeout {
-  /** As they are at any moment: always the same object. */
+  /** The current timeouts. The object is updated in place. */
   readonly timing: Timing;
   readonly #usual: Timing;
   readonly #members: readonly NodeId[];
@@ -55,7 +56,7 @@ export class RoundTimeout {
     this.#wait(Math.max(lateMs < this.#usual.resendMs ? 0 : lateMs, Math.floor(this.#lateMs / 2)));
   }
 
-  /** Too few servers are in reach: that is no reason to wait longer. */
+  /** Resets the timeouts when too few servers are reachable, because waiting longer would not help. */
   forget(): void {
     this.#questions.length = 0;
     this.#wait(0);

@@ -3,8 +3,8 @@ import type { Reach } from './reach.js';
 import type { ReplicaSet } from '../replica-set.js';
 
 /**
- * Whom a read phase asks: as many as make a quorum, this node and those after it, so that the nodes of a cluster ask
- * different ones. Who is not linked, or let a question wait, is passed over; if too few are left, all are asked.
+ * Chooses the replicas for a read phase: a quorum that starts with this node, so that different nodes ask different
+ * replicas. It skips those that are not linked or were slow to answer. If too few are left, it chooses all.
  */
 export class Consulted {
   readonly #self: NodeId;

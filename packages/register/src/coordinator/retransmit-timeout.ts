@@ -1,10 +1,9 @@
 import type { Timing } from '../options.js';
 
 /**
- * How long a phase waits before it asks again. A link that carries much answers late, and every question that is repeated
- * there makes the answers later still: so patience doubles whenever it was too short, and is found anew by the answers to
- * questions that were asked once. (Karn and Partridge, *Improving Round-Trip Time Estimates in Reliable Transport
- * Protocols*, 1987.)
+ * How long a phase waits before it resends. A loaded link answers late, and every resend makes that worse. So the
+ * timeout doubles whenever it expires, and is measured again only from requests that were sent once. (Karn and
+ * Partridge, *Improving Round-Trip Time Estimates in Reliable Transport Protocols*, 1987.)
  */
 export class RetransmitTimeout {
   readonly #least: number;
@@ -21,7 +20,7 @@ export class RetransmitTimeout {
     return this.#ms;
   }
 
-  /** Nobody may have heard a question that has waited for so long. */
+  /** Raises the timeout after a request has gone unanswered for `waitedMs`. */
   exceeded(waitedMs: number): void {
     this.#ms = Math.max(this.#ms, Math.min(2 * waitedMs, this.#most));
   }

@@ -6,8 +6,8 @@ import type { Round, WriteOperation } from './round.js';
 import { counterOf, type Timestamp } from '../timestamp.js';
 
 /**
- * Writes registers. A single writer knows the highest timestamp of its register, once it has asked for it in this incarnation;
- * of many writers each asks every time.
+ * Writes registers. A single writer knows the highest timestamp of its register, once it has asked for it in this
+ * incarnation; with many writers, each asks every time.
  */
 export class Writer extends Coordinator<WriteOperation> {
   protected readonly needsTimestampOnly = true;
@@ -50,8 +50,9 @@ export class Writer extends Coordinator<WriteOperation> {
   }
 
   /**
-   * A single writer's cell of this very life stands above all that a quorum could tell: unless the writer had another disk.
-   * Then a minority may hold what it issued there, or a message may still be on its way, and may show it at any time.
+   * A single writer can skip the read phase if its own cell is from this incarnation, because no replica holds a newer
+   * one. That fails if it had another disk, whose writes may still be on a minority or in flight, and can surface at
+   * any time.
    */
   #mustConsult({ set }: Round<WriteOperation>, own: Timestamp | undefined): boolean {
     if (set.writer === 'any' || this.parts.membership.hadAnother) return true;

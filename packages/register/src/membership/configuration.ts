@@ -10,7 +10,7 @@ export interface Replacement {
   readonly disk: Incarnation;
   /** Where the node is reached now: `host:port`. The protocol only carries it. */
   readonly address: string;
-  /** The new disk holds all that it must: the node takes part again. */
+  /** Whether the new disk has copied all that it must, so that the node is ready again. */
   readonly done: boolean;
 }
 
@@ -76,8 +76,8 @@ function compare(a: string, b: string): number {
 }
 
 /**
- * Disks are named by random numbers: sums of them tell sets of them apart as well as the numbers tell disks apart. A disk
- * that is given to its node again, after another one, is not the same.
+ * Disk identities are random, so their sum identifies a set of disks as reliably as each identifies a disk. The version
+ * makes a difference if a node gets an earlier disk again.
  */
 function configIdOf(replacements: Iterable<Replacement>): ConfigId {
   let sum = 0n;

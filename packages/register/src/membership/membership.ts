@@ -27,8 +27,8 @@ interface MembershipOptions extends Pick<
 }
 
 /**
- * Whether this node takes part, and what it must do before it does: be known to its peers, copy what it lost, or what
- * the disk held that it replaces.
+ * Tracks whether this node is ready, and what it must do first: become known to its peers, and copy what it lost or
+ * what the disk that it replaces held.
  */
 export class Membership {
   readonly #self: NodeId;
@@ -74,7 +74,7 @@ export class Membership {
     this.#isHealed = true;
   }
 
-  /** Everything is recovered: those who link the nodes must know where they are, before they do. */
+  /** Ends recovery, and reports the disk and the replacements, which the links need before they start. */
   recovered(): void {
     this.#reportDisk();
     this.#replacements.announce();
@@ -147,7 +147,7 @@ export class Membership {
     return node === this.#self ? this.#identity : this.registration.identityOf(node);
   }
 
-  /** What operations are told while it may not. */
+  /** The error for operations while this node may not serve the set. */
   validate(set: ReplicaSet): SynodError | undefined {
     if (this.mayServe(set)) return undefined;
     const why =
@@ -158,8 +158,8 @@ export class Membership {
   }
 
   /**
-   * Whether a question comes from the same configuration, so that the answer counts for what the sender takes it for.
-   * Otherwise one of the two is told what it does not know.
+   * Whether a request comes from the same configuration, so that the reply means what the sender expects. If not, it
+   * sends the known replacements to the sender, so that the node that is behind catches up.
    */
   agrees(from: NodeId, mark: ConfigId, effects: Effects<RegisterProtocol>): boolean {
     if (mark === this.#configuration.mark) return true;

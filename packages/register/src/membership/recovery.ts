@@ -27,8 +27,8 @@ interface Source {
 const maxTimeoutMs = 10_000;
 
 /**
- * Copies what the peers of a new disk hold. All that counts was given by nodes of one configuration: when it grows,
- * copying begins again. So it does after a restart, for the progress is not durable.
+ * Copies the peers' cells to a new disk. All pages must come from one configuration, so copying restarts when that
+ * changes. It also restarts with the node, because its progress is not durable.
  */
 export class Recovery {
   readonly #others: readonly NodeId[];

@@ -12,7 +12,7 @@ interface ReplacementsOptions extends Pick<RegisterOptions, 'self' | 'onReplacem
   readonly configuration: Configuration;
 }
 
-/** Somebody who asked for a replacement and is answered when it is done. */
+/** A caller that waits for a replacement to complete. */
 interface Waiting {
   readonly id: OperationId;
   readonly replacement: Replacement;
@@ -42,7 +42,7 @@ export class Replacements {
     this.#configuration.merge([replacement]);
   }
 
-  /** Those who must know where the nodes are, learn it. */
+  /** Passes the known replacements to `onReplacements`. */
   announce(): void {
     const { replacements } = this.#configuration;
     if (replacements.length > 0) this.#onReplacements?.(replacements);
@@ -52,7 +52,7 @@ export class Replacements {
     return this.#waiting.length === 0 && this.#configuration.replacements.every(({ done }) => done);
   }
 
-  /** Makes it durable, and tells everybody, those included who know it. Returns what is new. */
+  /** Stores new replacements and sends them to all peers, even those that know them. Returns the new ones. */
   take(replacements: readonly Replacement[], effects: Effects<RegisterProtocol>): readonly Replacement[] {
     const changed = this.#configuration.merge(replacements);
     if (changed.length === 0) return changed;

@@ -91,7 +91,7 @@ export class Cells {
     return this.#origins[this.#originNumbers[place]!]!;
   }
 
-  /** Of an origin. `former`: what it is likely to be. */
+  /** Returns the number of an origin. `former` is the likely one. */
   #numberOf(set: number, timestamp: Timestamp, former: number): number {
     if (isOrigin(this.#origins[former], set, timestamp)) return former;
     if (isOrigin(this.#origins[this.#lastOrigin], set, timestamp)) return this.#lastOrigin;

@@ -37,7 +37,7 @@ export class Registers {
     this.#cells.keep(key, cell.set, cell);
   }
 
-  /** Every set and cell was told. Throws `SynodError` `config` if a register was replicated otherwise before. */
+  /** Ends recovery. Throws `SynodError` `config` if a stored register has other replicas than are configured now. */
   recovered(): void {
     for (const [key, set] of this.#cells.sets()) this.#demandSet(key, this.#sets.numbered(set));
   }

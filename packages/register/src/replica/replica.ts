@@ -12,8 +12,8 @@ import type { ReplicaSet } from '../replica-set.js';
 import type { Timestamp } from '../timestamp.js';
 
 /**
- * So many bytes of values answer one message at most, and one more value. A node that has missed what it is asked for can not
- * know how much it asks for; it gets the rest when it asks again, where all at once would come too late, again and again.
+ * The most bytes of values in the reply to one message, plus one more value. A node that is behind cannot know how much
+ * it asks for, and a complete reply could arrive too late every time. It gets the rest when it asks again.
  */
 const maxReplyBytes = 4 * 1024 * 1024;
 

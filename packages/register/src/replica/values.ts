@@ -1,6 +1,6 @@
 import { growArray } from '@synod/kernel';
 
-/** Bytes of a slot: the first tells what it holds, and a short value lies in the others. */
+/** The bytes of a slot. The first describes its content, and the others hold a short value. */
 const slotBytes = 32;
 const longestShort = slotBytes - 1;
 /** In place of a length. */

@@ -38,7 +38,7 @@ export class InvariantChecker {
     };
   }
 
-  /** Another disk is at this place: nobody counts what the former one acknowledged. */
+  /** Forgets what the former disk at this place acknowledged, because it no longer counts. */
   forget(node: NodeId): void {
     for (const place of [...this.#vouched.keys()]) if (place.startsWith(`${node} `)) this.#vouched.delete(place);
   }

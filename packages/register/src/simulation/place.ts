@@ -16,7 +16,7 @@ export function nodeAt(place: Place): NodeId {
   return place.replace(/'$/, '');
 }
 
-/** What a transport is to a node: who is where, as the node's own configuration says, and who is in reach there. */
+/** Plays a node's transport: it knows each peer's place from the node's own configuration, and which are reachable. */
 export class Neighbourhood {
   readonly #place: Place;
   readonly #addresses = new Map<NodeId, Place>();
@@ -86,7 +86,7 @@ export class Neighbourhood {
     return this.#placeOf(node) === input.peer ? { ...input, peer: node } : { kind: 'wake' };
   }
 
-  /** What is known of replacements is told to the former disk as well: it is the answer to what that one asked. */
+  /** Replacements are sent to the former disk as well, because they answer its requests. */
   #addressed(output: Output<RegisterProtocol>): Output<RegisterProtocol> {
     const send = output.send.flatMap(({ to, message }) =>
       this.#placesFor(to, message).map((place) => ({ to: place, message })),

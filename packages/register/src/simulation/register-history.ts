@@ -13,7 +13,7 @@ export interface Recorded {
   tag: Tag | undefined;
 }
 
-/** What clients did and were told, in one total order of events. */
+/** The requests and answers of all clients, in one total order of events. */
 export class RegisterHistory {
   readonly #operations = new Set<Recorded>();
   readonly #highest = new Map<string, Tag>();

@@ -58,7 +58,7 @@ export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
   },
 });
 
-/** Whether a disk takes part, and the others know of no other one under its name. */
+/** Whether a disk is admitted, and no other node knows a different one under its name. */
 function isPresent(id: NodeId, disks: ReadonlyMap<NodeId, Records>, nodes: readonly NodeId[]): boolean {
   const records = disks.get(id)!;
   const own = decode(records, registerKeys.node);

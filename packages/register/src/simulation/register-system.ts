@@ -42,19 +42,22 @@ interface Replace {
 
 /** In 30 s. */
 const operations = 400;
-/** Of them, those that are asked together with another one. */
+/** The share of operations that start together with another one. */
 const togetherShare = 0.4;
-/** Of reads, those that ask the replicas; at most so many virtual ms between one question and the next. */
+/**
+ * The share of reads that ask the replicas directly, and the longest pause between two of their requests, in virtual
+ * ms.
+ */
 const consultingShare = 0.4;
 const longestPauseMs = 100;
 /** At most, in 30 s. */
 const replacements = 3;
-/** How often, in virtual ms, all that clients were told is judged while the run goes on. */
+/** How often the history is checked during the run, in virtual ms. */
 const judgeMs = 5000;
 
 /**
  * Registers of one writer and of many. In all runs: every register is linearizable; tags never go back; no node shows
- * less than it acknowledged to another; after healing every node takes part, and every write and read succeeds.
+ * less than it acknowledged to another; after healing every node is ready, and every write and read succeeds.
  */
 export const registerSystem: System<RegisterOperation> = {
   name: 'register',

@@ -11,35 +11,35 @@ import { adminService } from './admin-service.js';
 
 const opened = cleanup(afterEach);
 
-/** Writes down what it is told. */
+/** Records its calls. */
 class Recorder implements AdminBackend {
-  readonly told: unknown[] = [];
+  readonly calls: unknown[] = [];
   replaced: Replaced = { type: 'block', height: 7, sequence: 3 };
 
   setLinks(peers: readonly string[] | undefined): void {
-    this.told.push(['links', peers]);
+    this.calls.push(['links', peers]);
   }
 
   async connect(peers: readonly string[]): Promise<void> {
-    this.told.push(['connect', peers]);
+    this.calls.push(['connect', peers]);
   }
 
   disconnect(peers: readonly string[]): void {
     if (peers.includes('S9')) throw new SynodError('unknown_server', 'there is no server S9');
-    this.told.push(['disconnect', peers]);
+    this.calls.push(['disconnect', peers]);
   }
 
   async replace(replacement: Replacement): Promise<Replaced> {
-    this.told.push(['replace', replacement]);
+    this.calls.push(['replace', replacement]);
     return this.replaced;
   }
 
   setFaults(faults: unknown): void {
-    this.told.push(['faults', faults]);
+    this.calls.push(['faults', faults]);
   }
 
   setFailpoint(failpoint: unknown): void {
-    this.told.push(['failpoint', failpoint]);
+    this.calls.push(['failpoint', failpoint]);
   }
 
   failpoints(): readonly { name: string; reached: number; armed: number }[] {
@@ -48,15 +48,15 @@ class Recorder implements AdminBackend {
 
   async silence(silence: SilenceOrder): Promise<void> {
     if (silence.token === 'none') throw new SynodError('unknown_token', "there is no token 'none'");
-    this.told.push(['silence', silence]);
+    this.calls.push(['silence', silence]);
   }
 
   unsilence(subject: unknown): void {
-    this.told.push(['unsilence', subject]);
+    this.calls.push(['unsilence', subject]);
   }
 
   shutdown(): void {
-    this.told.push(['shutdown']);
+    this.calls.push(['shutdown']);
   }
 }
 
@@ -74,7 +74,7 @@ test('links are set, allowed and cut; all links is not the same as no links', as
   await admin.setLinks(undefined);
   await admin.connect(['S3']);
   await admin.disconnect(['S4', 'S5']);
-  expect(recorder.told).toEqual([
+  expect(recorder.calls).toEqual([
     ['links', ['S1', 'S2']],
     ['links', []],
     ['links', undefined],
@@ -93,7 +93,7 @@ test('errors of the server come back, and nonsense never reaches it', async () =
   await expect(admin.setFailpoint({ name: '\u0007', action: 'kill', hits: 1 })).rejects.toMatchObject({
     code: 'invalid_argument',
   });
-  expect(recorder.told).toEqual([]);
+  expect(recorder.calls).toEqual([]);
 });
 
 describe('faults', () => {
@@ -103,7 +103,7 @@ describe('faults', () => {
     await admin.setFaults(faults);
     await admin.setFailpoint({ name: 'before-write', action: 'kill', hits: 3 });
     await admin.setFailpoint({ name: 'before-write', action: 'off', hits: 0 });
-    expect(recorder.told).toEqual([
+    expect(recorder.calls).toEqual([
       ['faults', faults],
       ['failpoint', { name: 'before-write', action: 'kill', hits: 3 }],
       ['failpoint', { name: 'before-write', action: 'off', hits: 1 }],
@@ -117,7 +117,7 @@ describe('faults', () => {
     await expect(admin.setFaults({ dropTo: [], dropFrom: [] })).rejects.toMatchObject(refused);
     await expect(admin.setFailpoint({ name: 'x', action: 'kill', hits: 1 })).rejects.toMatchObject(refused);
     await expect(admin.failpoints()).rejects.toMatchObject(refused);
-    expect(recorder.told).toEqual([]);
+    expect(recorder.calls).toEqual([]);
   });
 });
 
@@ -132,7 +132,7 @@ describe('silences', () => {
     for (const order of orders) await admin.silence(order);
     const subjects = [{ key: 'config/a' }, { token: '007' }, {}];
     for (const subject of subjects) await admin.unsilence(subject);
-    expect(recorder.told).toEqual([
+    expect(recorder.calls).toEqual([
       ...orders.map((order) => ['silence', order]),
       ...subjects.map((subject) => ['unsilence', subject]),
     ]);
@@ -156,7 +156,7 @@ describe('silences', () => {
   ])('nonsense never reaches the server: %s', async (message, order) => {
     const { recorder, admin } = await setUp(true);
     await expect(admin.silence(order)).rejects.toMatchObject({ code: 'invalid_argument', definite: true, message });
-    expect(recorder.told).toEqual([]);
+    expect(recorder.calls).toEqual([]);
   });
 
   test.each<[string, Partial<SilenceRequest>]>([
@@ -170,7 +170,7 @@ describe('silences', () => {
     const request = { subject: undefined, phase: SilentPhase.READ, afterMs: 0, ...change };
     const call = connection.unary(AdminServiceService.silence, request, { readOnly: false });
     await expect(call).rejects.toMatchObject({ code: 'invalid_argument', definite: true, message });
-    expect(recorder.told).toEqual([]);
+    expect(recorder.calls).toEqual([]);
   });
 
   test('are refused with the reason where faults are not allowed', async () => {
@@ -178,13 +178,13 @@ describe('silences', () => {
     const refused = { code: 'refused', definite: true, message: 'this server was started without --allow-faults' };
     await expect(admin.silence({ phase: undefined, afterMs: 0 })).rejects.toMatchObject(refused);
     await expect(admin.unsilence({})).rejects.toMatchObject(refused);
-    expect(recorder.told).toEqual([]);
+    expect(recorder.calls).toEqual([]);
   });
 });
 
 test('a shutdown is answered before it begins', async () => {
   const { recorder, admin } = await setUp(false);
   await admin.shutdown();
-  await until(() => recorder.told.length > 0);
-  expect(recorder.told).toEqual([['shutdown']]);
+  await until(() => recorder.calls.length > 0);
+  expect(recorder.calls).toEqual([['shutdown']]);
 });

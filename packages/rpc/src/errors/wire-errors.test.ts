@@ -83,7 +83,7 @@ describe('an error that gRPC itself made', () => {
     expect(fromServiceError(plain(status.UNIMPLEMENTED), change)).toMatchObject({ code: 'refused', definite: true });
   });
 
-  test('who asks a server for what it does not serve is told so', () => {
+  test('a call to a service that the server lacks says so', () => {
     const details = 'The server does not implement the method /synod.register.v1.RegisterService/Read';
     const error = Object.assign(plain(status.UNIMPLEMENTED), { details });
     expect(fromServiceError(error, change).message).toBe(`this server does not serve registers: ${details}`);

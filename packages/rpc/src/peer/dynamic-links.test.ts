@@ -60,7 +60,7 @@ describe('a guest', () => {
     await until(() => S1.links.allowed.length === 0);
   });
 
-  test('that cannot be dialled back is told why', async () => {
+  test('that cannot be dialled back is sent the reason', async () => {
     const S1 = await start('S1', {}, { limits: { handshakeMs: 300 } });
     const S2 = await start('S2', { S1: S1.address }, { advertised: nowhere });
     expect(await S2.reported('link-refused')).toContain(`S1 cannot reach S2 at ${nowhere}`);

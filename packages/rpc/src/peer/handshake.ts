@@ -58,7 +58,7 @@ export function diskStateIn({ disk, incarnation, recovered, earlier, identity, a
   return admittedBy.length > 0 ? { ...standing, admission: { identity, by: admittedBy } } : standing;
 }
 
-/** Why the two nodes can not work together, in one sentence; undefined if they can. */
+/** Why the two nodes cannot work together, in one sentence; undefined if they can. */
 export function whyNot(hello: Hello, own: LinkIdentity, comparesGenerations = true): string | undefined {
   const { self, cluster, fingerprint } = own;
   if (agreedVersion(hello, own.versions) === undefined) {

@@ -43,7 +43,7 @@ describe('sending', () => {
     expect(after).toBe('after');
   });
 
-  test('a message above the limit is not sent, counted, and told once', async () => {
+  test('a message above the limit is not sent, but counted and reported once', async () => {
     const [S1, S2] = await start(['S1', 'S2'], { limits: { messageBytes: 1000 } });
     const tooLong = { to: 'S2', message: 'x'.repeat(1001) };
     S1!.send([tooLong, tooLong, { to: 'S2', message: 'fits' }]);
@@ -52,7 +52,7 @@ describe('sending', () => {
     expect(network.reports.filter(({ event }) => event.kind === 'message-dropped')).toHaveLength(1);
   });
 
-  test('a message that its codec can not write is lost alone, counted, and told', async () => {
+  test('a message that its codec cannot write is lost alone, counted, and reported', async () => {
     const encode = (message: string): Uint8Array => {
       if (message === 'bad') throw new Error('not that one');
       return textCodec.encode(message);

@@ -27,7 +27,7 @@ function agendaOf(count: number): { readonly agenda: Agenda<string>; readonly le
   };
 }
 
-test('what nobody waits for any more leaves it; the rest stays in order, and who was not here is told', () => {
+test('withdrawn operations leave it, the rest stays in order, and unknown numbers are left to the caller', () => {
   const { agenda, left } = agendaOf(6);
   agenda.removeFirst();
   const withdrawn = new Set([0, 2, 4, 99]);

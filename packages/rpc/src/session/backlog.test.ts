@@ -23,7 +23,7 @@ test('who holds much is not kept out for ever by many who hold little', async ()
   const backlog = new Backlog(limits);
   backlog.begin(150 * KiB);
   expect([backlog.admits(65 * KiB), backlog.admits(1)]).toEqual([false, true]);
-  // As one ends another would begin, and there would never be less under way.
+  // As one ends another would begin, so the bytes in flight would never fall.
   await until(() => {
     expect(backlog.admits(65 * KiB)).toBe(false);
     return !backlog.admits(1);
@@ -45,7 +45,7 @@ test('what is answered and not read counts too', () => {
   expect(backlog.admits(65 * KiB)).toBe(true);
 });
 
-test('what is there already may be told whatever is under way, as long as answers are read', () => {
+test('existing data may be sent whatever is in flight, as long as answers are read', () => {
   const backlog = new Backlog(limits);
   backlog.begin(200 * KiB);
   expect([backlog.admits(0), backlog.takes(1024 * KiB)]).toEqual([false, true]);

@@ -3,7 +3,7 @@ import type { Time } from '@synod/kernel';
 import { Silences } from './silences.js';
 import { wholeServer, type Topic } from './topic.js';
 
-/** A clock that stands still until it is told to move. */
+/** A clock that moves only when the test advances it. */
 class ManualClock {
   #now: Time = 1000;
   readonly alarms = new Set<{ readonly time: Time; readonly task: () => void }>();
@@ -115,7 +115,7 @@ describe('from a time on', () => {
     expect(silences.list()).toEqual([{ key: 'a', phase: undefined, active: true }]);
   });
 
-  test('who listens is told of every silence that is set, begins or is lifted', () => {
+  test('the listener is notified of every silence that is set, begins or is lifted', () => {
     silences.set({ key: 'a', phase: undefined, afterMs: 50 });
     expect(changes).toBe(1);
     clock.advance(50);

@@ -66,7 +66,7 @@ export class Silences implements Muting {
     this.#onChange();
   }
 
-  /** Those of the whole server first, then by key in natural order. */
+  /** Lists the silences of the whole server first, then the others by key in natural order. */
   list(): SilenceReport[] {
     const now = this.#clock.now();
     return [...this.#silences.values()]

@@ -83,7 +83,7 @@ describe('the fast path', () => {
     expect(writtenSlowly).not.toHaveBeenCalled();
   });
 
-  test('keeps the order of messages however they are cut or compressed, and tells none to a call that is paused', async () => {
+  test('keeps the order of messages however they are cut or compressed, and emits none to a call that is paused', async () => {
     const { server, heard, arrives } = await open();
     let whilePaused = 0;
     server.on('data', () => (whilePaused += Number(server.isPaused())));

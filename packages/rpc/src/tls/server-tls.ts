@@ -168,7 +168,7 @@ function pathOf(loaded: LoadedTls): X509Certificate[] {
   const known = paths.get(loaded);
   if (known) return known;
   const { chain, roots } = loaded;
-  // Of a CA that was renewed with the same key, the latest certificate counts.
+  // If a CA was renewed with the same key, its latest certificate counts.
   const issuers = [...roots, ...chain].sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   const path: X509Certificate[] = [];
   let next = chain[0];

@@ -18,7 +18,7 @@ afterEach(async () => {
 
 const everything: SilenceOrder = { phase: undefined, afterMs: 0 };
 
-/** S1 and S2, linked to one another. `delivered`: the totals that S2 is told. */
+/** S1 and S2, linked to one another. `delivered`: the totals that S2 receives. */
 async function linked(): Promise<{ one: Counter; delivered: EventEmitter }> {
   const delivered = new EventEmitter();
   await counters.start('S2', {}, (it) => {
@@ -40,15 +40,15 @@ async function linked(): Promise<{ one: Counter; delivered: EventEmitter }> {
   return { one, delivered };
 }
 
-test('a silent server tells its peers nothing, not even later; it goes on counting, and can be told to end it', async () => {
+test('a silent server sends its peers nothing, not even later; it goes on counting, and the silence can be lifted', async () => {
   const { one, delivered } = await linked();
-  const told = once(delivered, 'total');
+  const received = once(delivered, 'total');
   await admin.silence(everything);
   expect(await one.add(1)).toBe(1);
   expect(one.instruments.silence.list()).toEqual([{ key: undefined, phase: undefined, active: true }]);
   await admin.unsilence({});
   expect(await one.add(1)).toBe(2);
-  expect(await told).toEqual([2]);
+  expect(await received).toEqual([2]);
 });
 
 test('whoever watches the report hears of a silence', async () => {

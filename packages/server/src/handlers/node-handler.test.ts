@@ -26,7 +26,7 @@ test('a server says who it is, who the others are, and what it serves', async ()
   });
 });
 
-test('it tells what it measured of itself', async () => {
+test('it reports its own measurements', async () => {
   const { counter } = await counters.start('S1');
   await counter.add(1);
   counter.instruments.metrics.decided('first', 'added', 3);

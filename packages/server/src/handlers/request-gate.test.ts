@@ -36,30 +36,30 @@ afterEach(() => loop.stop());
 const add = { type: 'add', amount: 2 } as const;
 
 test('callers reach the machine from the opening to the closing; others are turned away, never synchronously', async () => {
-  const door = new RequestGate<CounterProtocol>(instruments);
+  const gate = new RequestGate<CounterProtocol>(instruments);
   let early = true;
-  const first = door.ask(add, 'total').finally(() => (early = false));
+  const first = gate.ask(add, 'total').finally(() => (early = false));
   expect(early).toBe(true);
   await expect(first).rejects.toMatchObject({ code: 'not_ready', message: 'S1 is starting; nothing was done' });
-  door.open(loop);
-  expect(await door.ask(add, 'total')).toEqual({ type: 'total', total: 2 });
-  door.close();
-  await expect(door.ask(add, 'total')).rejects.toMatchObject({
+  gate.open(loop);
+  expect(await gate.ask(add, 'total')).toEqual({ type: 'total', total: 2 });
+  gate.close();
+  await expect(gate.ask(add, 'total')).rejects.toMatchObject({
     code: 'unavailable',
     message: 'S1 is stopping; nothing was done',
   });
 });
 
 test('what entered before the closing is answered, and draining waits for it', async () => {
-  const door = new RequestGate<CounterProtocol>(instruments);
-  door.open(loop);
+  const gate = new RequestGate<CounterProtocol>(instruments);
+  gate.open(loop);
   let answered = false;
-  door.invoke(add, () => (answered = true));
-  door.close();
-  expect(door.underWay).toBe(1);
-  await door.drained(60_000);
+  gate.invoke(add, () => (answered = true));
+  gate.close();
+  expect(gate.underWay).toBe(1);
+  await gate.drained(60_000);
   expect(answered).toBe(true);
-  expect(door.underWay).toBe(0);
+  expect(gate.underWay).toBe(0);
 });
 
 test('what belongs to something that entered reaches the machine after the closing, until the loop has ended', async () => {
@@ -68,31 +68,31 @@ test('what belongs to something that entered reaches the machine after the closi
       return new Promise((resolve) => this.invokeWithin(add, resolve));
     }
   }
-  const door = new WideGate(instruments);
-  expect(door.refusal).toMatchObject({ code: 'not_ready' });
-  door.open(loop);
-  expect(door.refusal).toBeUndefined();
-  door.close();
-  expect(door.refusal).toMatchObject({ code: 'unavailable' });
-  expect(await door.within()).toEqual({ type: 'total', total: 2 });
+  const gate = new WideGate(instruments);
+  expect(gate.refusal).toMatchObject({ code: 'not_ready' });
+  gate.open(loop);
+  expect(gate.refusal).toBeUndefined();
+  gate.close();
+  expect(gate.refusal).toMatchObject({ code: 'unavailable' });
+  expect(await gate.within()).toEqual({ type: 'total', total: 2 });
   await loop.stop();
-  await expect(door.within()).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(gate.within()).rejects.toMatchObject({ code: 'unavailable' });
 });
 
-test('who still waits when the loop has ended is told why, and that the outcome is unknown', async () => {
+test('a request in flight when the loop ends fails with the cause and an unknown outcome', async () => {
   const mute = { wakeAt: undefined, step: () => new Effects<CounterProtocol>() };
   const ending = await open({ ...counter.definition, recover: () => ({ add: () => {}, build: () => mute }) });
-  const door = new RequestGate<CounterProtocol>(instruments);
-  door.open(ending);
-  const asked = door.ask(add, 'total');
+  const gate = new RequestGate<CounterProtocol>(instruments);
+  gate.open(ending);
+  const asked = gate.ask(add, 'total');
   await ending.stop();
   const cause = new Error('no disk');
-  door.close(cause);
-  door.abandon(cause);
+  gate.close(cause);
+  gate.abandon(cause);
   const message = 'S1 stopped before it answered (no disk); the outcome is unknown';
   await expect(asked).rejects.toMatchObject({ code: 'unavailable', definite: false, message, cause });
   const refusal = 'S1 has ended (no disk); nothing was done';
-  await expect(door.ask(add, 'total')).rejects.toMatchObject({ definite: true, message: refusal, cause });
+  await expect(gate.ask(add, 'total')).rejects.toMatchObject({ definite: true, message: refusal, cause });
 });
 
 test('draining waits for what an application does beside the machine, but not longer than it may', async () => {
@@ -102,21 +102,21 @@ test('draining waits for what an application does beside the machine, but not lo
       return super.underWay + this.searches;
     }
   }
-  const door = new BusyGate(instruments);
-  await door.drained(0);
-  expect(door.underWay).toBe(1);
-  const drained = door.drained(60_000);
-  door.searches = 0;
+  const gate = new BusyGate(instruments);
+  await gate.drained(0);
+  expect(gate.underWay).toBe(1);
+  const drained = gate.drained(60_000);
+  gate.searches = 0;
   await drained;
 });
 
 test('who watches the report hears of changes until the end of the watch', () => {
-  const door = new RequestGate<CounterProtocol>(instruments);
+  const gate = new RequestGate<CounterProtocol>(instruments);
   const heard: string[] = [];
-  const stop = door.onChange((change) => heard.push(change));
-  door.changes.notify('state');
+  const stop = gate.onChange((change) => heard.push(change));
+  gate.changes.notify('state');
   stop();
-  door.changes.notify('state');
+  gate.changes.notify('state');
   expect(heard).toEqual(['state']);
-  expect(door.changes.isEmpty).toBe(true);
+  expect(gate.changes.isEmpty).toBe(true);
 });

@@ -27,7 +27,7 @@ test('the admin address shows metrics to Prometheus, and nothing that is not ask
   expect((await get('/metrics', 'POST')).status).toBe(404);
 });
 
-test('the server is healthy when its application says that it takes part', async () => {
+test('the server is healthy when its application says that it is ready', async () => {
   let answer = (): Promise<boolean> => Promise.resolve(false);
   await counters.start('S1', {}, (counter) => (counter.ready = () => answer()));
   expect((await get('/health')).status).toBe(503);
@@ -60,15 +60,15 @@ test('the page and the log name the peer that the server waits for', async () =>
 });
 
 test("gRPC's health service says the same", async () => {
-  const told = jest.spyOn(GrpcHost.prototype, 'setServing');
-  const serving = () => told.mock.lastCall?.[0];
+  const setServing = jest.spyOn(GrpcHost.prototype, 'setServing');
+  const serving = () => setServing.mock.lastCall?.[0];
   let isReady = false;
   const { counter } = await counters.start('S1', {}, (it) => (it.ready = () => Promise.resolve(isReady)));
   await counter.add(1);
   expect(serving()).toBe(false);
   isReady = true;
   while (!serving()) await counter.add(1);
-  told.mockRestore();
+  setServing.mockRestore();
 });
 
 test('connections that ask for nothing are few: the store needs files, too', async () => {

@@ -4,7 +4,7 @@ import { runServer } from './run-server.js';
 
 afterEach(() => void jest.restoreAllMocks());
 
-/** Runs without the handlers of the process, which real processes of the servers test; returns what stderr was told. */
+/** Runs without the handlers of the process, which real processes of the servers test; returns what was printed on stderr. */
 async function run(start: Parameters<typeof runServer>[1]): Promise<{ code: number; said: string }> {
   let said = '';
   jest.spyOn(process, 'on').mockReturnValue(process);
@@ -15,7 +15,7 @@ async function run(start: Parameters<typeof runServer>[1]): Promise<{ code: numb
   return { code: await runServer('synod-counter', start), said };
 }
 
-test('a start that is refused is told in one line, after the name of the program', async () => {
+test('a start that is refused is reported in one line, after the name of the program', async () => {
   const refuse = () => Promise.reject(new SynodError('config', 'a file:\n  is wrong'));
   expect(await run(refuse)).toEqual({ code: 2, said: 'synod-counter: a file: is wrong\n' });
 });

@@ -10,13 +10,13 @@ import { checkTable } from './table-file.js';
 const OF_A_STORE = /^(\d+\.(ldb|log)|MANIFEST-(?!000001$)\d+)$/;
 
 /**
- * Reads every file of a LevelDB before LevelDB does. That drops without a word what follows a damaged byte in a block
- * of its log, the keys of a table's damaged block, and a log that is gone. Only a torn end of what was written last is
- * left to it: a crash may leave one, and it was never acknowledged.
+ * Checks every file of a LevelDB before LevelDB opens it. LevelDB silently drops the rest of a damaged log block, the
+ * keys of a damaged table block, and a missing log. Only a torn end of the last write is left to it: a crash may cause
+ * one, and it was never acknowledged.
  *
- * Changes nothing, and may read a database that a running process writes. Returns whether there is one. Throws
- * `SynodError`: `corrupt`, naming the file; `storage_failed` if the disk can not read one, `config` if this process
- * may not.
+ * Changes nothing, and may read a database that a running process writes. Returns whether a database exists. Throws
+ * `SynodError`: `corrupt`, naming the file; `storage_failed` if a file cannot be read; `config` if permission is
+ * denied.
  */
 export async function checkFiles(directory: string): Promise<boolean> {
   for (;;) {

@@ -13,10 +13,10 @@ export interface Chain {
 }
 
 /**
- * What the files hold behind a checkpoint: that of one, or of one and then of another, if a checkpoint was under way. A
- * file whose use began before the checkpoint is covered by it, whatever it holds.
+ * The entries after a checkpoint. They are in one file, or in two if a checkpoint was in progress. A file whose use
+ * began before the checkpoint is covered by it, whatever it holds.
  *
- * Throws `Damage` if anything is there that does not continue what is before it: what it continued is lost.
+ * Throws `Damage` if some entries do not continue the chain, because those in between are lost.
  */
 export function chainBehind(covered: JournalPosition, files: readonly NamedContent[]): Chain {
   const entries: Entry[] = [];

@@ -27,10 +27,10 @@ const stallFactor = 5;
 /** A slow disk is trusted with the event loop again after this many writes without a sign of slowness. */
 const probationWrites = 250;
 
-/** So often it is seen whether others get their turn, and so long writes may then still follow one another, milliseconds. */
+/** How often it checks that the event loop gets a turn, and how long writes may then still run back to back, in ms. */
 const turnMs = 5;
 
-/** So often, at most, a write first looks whether the file is still in its place, milliseconds. */
+/** The least interval between two checks that the file is still in its place, in milliseconds. */
 const lookMs = 100;
 
 const syncElsewhere = promisify(fdatasync);
@@ -139,7 +139,7 @@ export class SyncedFile {
     throw new Error(`${this.#path} was ${place ? 'replaced' : 'removed'} while it was in use`);
   }
 
-  /** Whoever writes again as soon as a write has ended would keep everybody else from their turn for ever. */
+  /** A caller that writes again as soon as a write has ended would starve the event loop. */
   #keepsOthersWaiting(now: number): boolean {
     if (now - this.#watchedAt < turnMs) return false;
     if (!this.#turnEnded) return true;

@@ -38,12 +38,12 @@ export class ServerConnection {
     this.#connection.means(server);
   }
 
-  /** Ends every call under way with `cancelled`. */
+  /** Ends every call in flight with `cancelled`. */
   close(): void {
     this.#connection.close();
   }
 
-  /** The server is somewhere else: ends every call under way with `unavailable`. */
+  /** Closes the connection because the server has moved. Calls in flight end with `unavailable`. */
   leave(): void {
     this.#connection.leave();
   }

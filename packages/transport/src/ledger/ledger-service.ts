@@ -40,7 +40,7 @@ export interface LedgerServiceOptions {
   readonly backlog?: Backlog;
 }
 
-/** Of a log or of blocks. */
+/** The size of a page of a log or of blocks. */
 const pageBytes = 192 * 1024;
 
 /** About what an answer holds for each entry of a log, for each transfer of a block and for each account, bytes. */

@@ -5,8 +5,8 @@ import * as wire from '@synod/rpc/internal/gen/synod/ledger/v1/reports';
 import { hashLength, readBallot, readBallotOrNone } from './ledger-types.js';
 
 /*
- * What servers tell about themselves. Types that look the same on both sides only need a check that they are there.
- * Readers throw `SynodError` `invalid_argument`.
+ * Converts the reports of ledger servers. Types that are the same on the wire only need a presence check. Readers throw
+ * `SynodError` `invalid_argument`.
  */
 
 export function writeReport({ status, own, performance }: ServerReport): wire.ServerReport {

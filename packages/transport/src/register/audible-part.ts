@@ -2,8 +2,8 @@ import { phaseOf, type RegisterMessage } from '@synod/register';
 import { wholeServer, type Topic } from '@synod/rpc/internal/silence/topic';
 
 /**
- * What a server still says of a message that it sends to another node: of a list what concerns no muted register; a page
- * whole or not at all, for without one of its cells it would not be true. Undefined: nothing.
+ * The part of a peer message that is still sent during a silence; undefined if none. A list loses the items of muted
+ * registers. A page is sent whole or not at all, because it would be wrong without one of its cells.
  */
 export function audiblePart(message: RegisterMessage, mutes: (topic: Topic) => boolean): RegisterMessage | undefined {
   const phase = phaseOf(message);

@@ -4,7 +4,7 @@ import { nameInKey, type RegisterProtocol, type RegisterRecord } from '@synod/re
 /** Values below this are not remembered one by one, bytes. */
 const large = 4 * 1024;
 
-/** How large the large values are that a node holds, told from what it persists. */
+/** Tracks the sizes of a node's large values, from the records that it persists. */
 export class CellSizes {
   readonly #bytes = new Map<string, number>();
 

@@ -8,7 +8,7 @@ import type { OperationAnswer, OperationOutcome, RegisterOperation } from './ope
 import type { RegisterBackend } from './register-backend.js';
 import { checkOperation } from './register-checks.js';
 
-/** About what an operation under way takes, beside its bytes. */
+/** The approximate memory of an operation in flight, in addition to its payload. */
 const operationBytes = 512;
 /** The same for one key of many, and for what is said of it. */
 const keyBytes = 128;
@@ -37,7 +37,7 @@ export class RegisterAdmission extends AdmissionController<RegisterOperation, Op
     return operation?.type === 'write' ? operation.value.length : 0;
   }
 
-  /** Of a read it is known what this node itself holds. */
+  /** A read's answer is estimated from the value that this node holds. */
   override weigh(operation: RegisterOperation | undefined): number {
     if (operation?.type === 'read') return operationBytes + this.#backend.sizeOf(operation.key);
     if (operation?.type === 'consult') return operationBytes + this.#weighReplies(operation);

@@ -10,6 +10,6 @@ export interface RegisterBackend extends ReportSource<RegisterReport> {
   invoke(command: RegisterCommand, done: (result: RegisterResult) => void): void;
   /** About the bytes of the value that this node holds: what a read takes before its answer is there. 0 if little. */
   sizeOf(key: string): number;
-  /** Tells that this node holds a newer cell of the register, until the returned function is called. */
+  /** Calls `listener` whenever this node stores a newer cell of the register, until the returned function is called. */
   onAdopted(key: string, listener: () => void): () => void;
 }

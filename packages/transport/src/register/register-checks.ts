@@ -4,7 +4,7 @@ import { reject } from '@synod/rpc/internal/encoding/wire-checks';
 import type { RegisterOperation } from './operation.js';
 
 const maxValueBytes = 1024 * 1024;
-/** Of which one message asks. */
+/** The most keys in one message. */
 export const maxConsultKeys = 1_000;
 
 /** Throws `SynodError` `invalid_argument`. */
@@ -22,7 +22,7 @@ export function checkOperation(operation: RegisterOperation): RegisterOperation 
   return operation;
 }
 
-/** Each key is for itself, nothing is said of one that can not be; but none may be long enough to be a burden. */
+/** An invalid key only gets no reply, but none may be excessively long. */
 function checkConsult(consult: ConsultCommand): ConsultCommand {
   const { length } = consult.keys;
   if (length < 1 || length > maxConsultKeys) reject('keys', `must number 1 to ${maxConsultKeys}, got ${length}`);

@@ -14,7 +14,10 @@ import { readIncarnation, readKeyedCell, writeIncarnation, writeKeyedCell } from
 
 type Content = NonNullable<wire.Message['content']>;
 
-/** The messages between nodes that hold registers: those of the algorithm packed, as synod/register/v1/messages.proto the rest. */
+/**
+ * The messages between register nodes. Those of the algorithm are packed; the rest follow
+ * synod/register/v1/messages.proto.
+ */
 export const registerMessageCodec: MessageCodec<RegisterMessage> = {
   encode(message) {
     switch (message.type) {

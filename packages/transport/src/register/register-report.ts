@@ -5,7 +5,7 @@ import type { NodeId, PerformanceReport } from '@synod/kernel';
 /** What a node that holds registers reports continuously. */
 export interface RegisterReport {
   readonly node: NodeId;
-  /** It takes part in all it should: its disk is known to its peers, and nothing is to be copied. */
+  /** Whether it serves all its registers: its peers know its disk, and nothing is left to copy. */
   readonly ready: boolean;
   /** It lost its disk, answers nothing, and copies its registers from all its peers. */
   readonly recovering: boolean;

@@ -12,10 +12,10 @@ import { readOperation, readResult } from './register-wire.js';
 import { Incarnations } from './incarnations.js';
 
 /*
- * The frames of sessions with registers, as synod/register/v1/register_service.proto has them. These are nearly all that
- * clients and servers tell each other: written and read by hand, without an object for each message within a message, they
- * cost a fraction of what generated code takes. The bytes are the same, and what is unusual is read by generated code. A
- * field that is added to these messages must be written here, too.
+ * The frames of register sessions, as in synod/register/v1/register_service.proto. They are nearly all the traffic
+ * between clients and servers, so they are encoded and decoded by hand: that avoids an object for each nested message,
+ * and costs a fraction of the generated code. The bytes are the same, and anything unusual falls back to generated
+ * code. A field that is added to these messages must be written here, too.
  */
 
 type Request = Pick<SessionRequest<RegisterOperation>, 'items'>;
@@ -43,7 +43,7 @@ const results = {
 } as const;
 
 const writer = new FieldWriter();
-/** Of writers, and of bases, which have the same form. */
+/** Converts the incarnations of writers, and the `basis` of replies, which has the same form. */
 const incarnations = new Incarnations();
 const incarnationBytes = 8;
 const maxUint32 = 0xffff_ffff;
@@ -85,7 +85,7 @@ function encodeOperation(operation: RegisterOperation): void {
   writer.close(asked);
 }
 
-/** `end`: of the item, and so of all that is in it. */
+/** `end` is the end of the item, and so of everything in it. */
 function decodeOperation(reader: FieldReader, end: number): RegisterOperation {
   const asked = reader.byte();
   reader.last(end);
@@ -141,7 +141,7 @@ function encodeResult(outcome: OperationAnswer): void {
   }
 }
 
-/** `end`: of the item, and so of all that is in it. */
+/** `end` is the end of the item, and so of everything in it. */
 function decodeResult(reader: FieldReader, bytes: Buffer, end: number): OperationOutcome {
   const ended = reader.byte();
   reader.last(end);

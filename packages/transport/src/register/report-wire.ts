@@ -4,7 +4,7 @@ import type { SilenceReport } from '@synod/rpc/internal/silence/topic';
 import type { RegisterLayout } from './register-layout.js';
 import type { RegisterReport } from './register-report.js';
 
-/* What nodes that hold registers tell about themselves. Readers throw `SynodError` `invalid_argument`. */
+/* Converts the reports of register nodes. Readers throw `SynodError` `invalid_argument`. */
 
 export function writeReport({ peers, silences, performance, ...rest }: RegisterReport): wire.RegisterReport {
   const { writes, ...figures } = performance;

@@ -34,7 +34,7 @@ export class ValueWatcher {
     return this.#hasBegun;
   }
 
-  /** It is told no more. Its call lasts until its reader has read what waits. */
+  /** Whether it gets no more values. Its call stays open until the client has read the queued ones. */
   get hasFailed(): boolean {
     return this.#hasFailed;
   }

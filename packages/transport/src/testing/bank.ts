@@ -34,8 +34,8 @@ export interface BankOptions {
 const genesis = '0'.repeat(64);
 
 /**
- * A bank in memory behind the ledger service: one server without peers, consensus or disk. To test clients against:
- * it remembers what it was asked, and can be told to hold its answers back or to refuse.
+ * A bank in memory behind the ledger service: one server without peers, consensus or disk. To test clients against: it
+ * remembers what it was asked, and can be made to hold its answers back or to refuse.
  */
 export class Bank implements LedgerBackend, NodeBackend, CallObserver {
   readonly server: string;
