@@ -1,4 +1,4 @@
-import { thisMoment } from '@synod/kernel';
+import { cachedNow } from '@synod/kernel';
 import type { LedgerCommand, LedgerProtocol, LedgerResult, LedgerStatus, ServerReport } from '@synod/ledger';
 import { RequestGate } from '@synod/server';
 import type { LedgerBackend } from '@synod/transport/server/ledger';
@@ -7,11 +7,11 @@ import type { LedgerBackend } from '@synod/transport/server/ledger';
 export class LedgerHandler extends RequestGate<LedgerProtocol> implements LedgerBackend {
   override invoke(command: LedgerCommand, done: (result: LedgerResult) => void): void {
     if (command.type !== 'transfer') return super.invoke(command, done);
-    const arrived = thisMoment();
+    const arrived = cachedNow();
     super.invoke(command, (result) => {
       if (result.type === 'outcome') {
         const { id, status } = result.outcome;
-        this.instruments.metrics.decided(id, status, thisMoment() - arrived);
+        this.instruments.metrics.decided(id, status, cachedNow() - arrived);
       }
       done(result);
     });

@@ -1,4 +1,4 @@
-import { SynodError, thisMoment } from '@synod/kernel';
+import { SynodError, cachedNow } from '@synod/kernel';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '@synod/register';
 import { RequestGate, type Instruments } from '@synod/server';
 import type { InvokeRegister, RegisterConfig } from '@synod/tokens';
@@ -96,10 +96,10 @@ export class RegisterHandler extends RequestGate<RegisterProtocol> implements Re
   }
 
   #timed(command: RegisterCommand, key: string, done: (result: RegisterResult) => void): void {
-    const arrived = thisMoment();
+    const arrived = cachedNow();
     super.invoke(command, (result) => {
       const status = result.type === 'error' ? result.error.code : command.type;
-      this.instruments.metrics.decided(key, status, thisMoment() - arrived);
+      this.instruments.metrics.decided(key, status, cachedNow() - arrived);
       done(result);
     });
   }

@@ -38,13 +38,13 @@ export class LedgerObserver implements Pick<Observer<LedgerProtocol>, 'released'
     if (input.kind === 'wake' && this.#rounds.isOpen) this.#checkRound();
     const { changes } = this.#ledger;
     const change = changes.isEmpty ? undefined : changeIn(output, input);
-    if (change !== undefined) changes.tell(change);
+    if (change !== undefined) changes.notify(change);
   }
 
   #checkRound(): void {
     this.#ledger.invoke({ type: 'status' }, (result) => {
       if (result.type !== 'status' || !this.#rounds.checked(result.status.round?.ballot)) return;
-      this.#ledger.changes.tell('state');
+      this.#ledger.changes.notify('state');
     });
   }
 }

@@ -20,7 +20,7 @@ export class Adoptions {
   released({ persist }: Output<RegisterProtocol>): void {
     if (this.#listeners.size === 0) return;
     for (const { key, value } of persist) {
-      if (value?.kind === 'cell') this.#listeners.get(nameInKey(key))?.tell();
+      if (value?.kind === 'cell') this.#listeners.get(nameInKey(key))?.notify();
     }
   }
 }

@@ -28,6 +28,6 @@ export class RegisterObserver implements Pick<Observer<RegisterProtocol>, 'relea
     this.#sizes.released(output);
     const stands = this.#membership.released(output);
     // An operator must see at once what links and disks do; rates and counts age by themselves.
-    if (stands || input.kind === 'link') this.#door.changes.tell('state');
+    if (stands || input.kind === 'link') this.#door.changes.notify('state');
   }
 }
