@@ -30,7 +30,7 @@ beforeEach(async () => {
 const connect = (id: string): TokenConnection => opened(new TokenConnection(testCluster.node(id).address));
 
 /** The same operations, by methods of their own and on a session. */
-const methods: Record<string, (calls: TokenConnection) => (operation: TokenOperation) => Promise<TokenOutcome>> = {
+const callers: Record<string, (calls: TokenConnection) => (operation: TokenOperation) => Promise<TokenOutcome>> = {
   'a unary call': (calls) => async (operation) => {
     switch (operation.type) {
       case 'create':
@@ -52,7 +52,7 @@ const methods: Record<string, (calls: TokenConnection) => (operation: TokenOpera
   },
 };
 
-describe.each(Object.entries(methods))('by %s', (_admission, via) => {
+describe.each(Object.entries(callers))('by %s', (_admission, via) => {
   test('the life of a token', async () => {
     const [atWriter, atReader] = [via(writer), via(reader)];
     const write: TokenOperation = { type: 'write', id: '10', name: 'abc', domain };
