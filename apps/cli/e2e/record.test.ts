@@ -67,7 +67,7 @@ describe('with real servers', () => {
   });
   afterEach(() => bench.close());
 
-  test('it starts some, records, tells, decides, and leaves only the history', async () => {
+  test('it starts some, records, reports, decides, and leaves only the history', async () => {
     const flags = ['--history', 'h.jsonl', '--seconds', '2', '--keys', '3', '--clients', '4', '--seed', '7'];
     const { code, stdout, stderr } = await bench.run('record', ...flags, '--faults', 'kill');
     expect({ code, stderr }).toMatchObject({ code: exitCodes.done });
@@ -131,7 +131,7 @@ describe('with real servers', () => {
     expect(bench.files()).toEqual(['h.jsonl']);
   });
 
-  test('a server that ends by itself ends it, and that is told', async () => {
+  test('a server that ends by itself ends it, and that is reported', async () => {
     const synod = bench.start('record', '--history', 'h.jsonl', '--seconds', '600');
     await synod.shows('clients', 'stderr');
     process.kill(bench.servers()[0]!, 'SIGKILL');

@@ -137,7 +137,7 @@ test('a second run on the same data goes on with the balances of the first', asy
   expect(bench.servers()).toEqual([]);
 });
 
-test('a transfer that an earlier run has left pending is told when it is executed', async () => {
+test('a transfer that an earlier run has left pending is reported when it is executed', async () => {
   const live = '"[S1, S2, S3]"';
   await bench.write('file.csv', `1,"(S1, S2, 150)",${live}`);
   await play('--servers', '3', '--data', 'data');

@@ -15,7 +15,7 @@ afterEach(() => bench.close());
 const leftovers = () => bench.files().filter((name) => !/^(output_.*|file\.csv|state)$/.test(name));
 
 describe('synod up on a terminal', () => {
-  test('shows the cluster; a set is played; what was killed is told; q leaves nothing but the output log', async () => {
+  test('shows the cluster; a set is played; what was killed is reported; q leaves nothing but the output log', async () => {
     const pty = bench.open(...up);
     await pty.shows('3 of 3 up');
     await pty.shows('5 Enter plays set 1 of 2');
@@ -51,7 +51,7 @@ describe('synod up on a terminal', () => {
     expect(bench.servers()).toEqual([]);
   });
 
-  test('what is wrong is told by its one line, and nothing is started', async () => {
+  test('what is wrong is reported in one line, and nothing is started', async () => {
     const pty = bench.open('up', 'none.csv');
     await pty.shows('synod: none.csv: no such file; expected a transaction file (CSV)');
     await untilRestored(pty, 2);

@@ -67,7 +67,7 @@ function expectSameFacts(lines: readonly string[], facts: JsonFacts): void {
   }
 }
 
-describe('every command tells the same on the terminal, in the line menu and as JSON:', () => {
+describe('every command shows the same on the terminal, in the line menu and as JSON:', () => {
   test('NextIteration', async () => {
     const first = await inMenu('NextIteration');
     expect(first).toContain('  1-1  S2 → S1: 150  pending    insufficient funds: S2 holds 100, 150 needed');
@@ -133,7 +133,7 @@ describe('every command tells the same on the terminal, in the line menu and as 
     expectSameFacts([`token 101 created  tag 9@${a}`], await inJson('CreateToken 101'));
   });
 
-  // What is so already is done again, and told in the same words.
+  // A command that changes nothing can be repeated, and prints the same words.
   test.each([
     ['Silence', () => [`Silence ${c} 102`, `Silence ${b}`]],
     ['Tokens of which some are silent', () => ['Tokens']],

@@ -46,7 +46,7 @@ test('the example shows what it says, and leaves nothing behind', async () => {
   expectNothingLeft();
 });
 
-test('an address that is taken is told, and nothing is left', async () => {
+test('an address that is taken is reported, and nothing is left', async () => {
   const holder = createServer();
   await once(holder.listen(ports[1], '127.0.0.1'), 'listening');
   try {

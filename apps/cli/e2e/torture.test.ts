@@ -161,7 +161,7 @@ describe('with real servers', () => {
     expect(report.replica?.membershipChanges).toBeGreaterThanOrEqual(2);
   }
 
-  /** What is counted is what was told as it happened. */
+  /** The counts in the report match what was logged during the run. */
   function expectCounted(report: TortureReport, names: readonly string[], stderr: string): void {
     expect(Object.keys(report.failpoints).sort()).toEqual([...names].sort());
     const told = (line: RegExp) => stderr.split('\n').filter((it) => line.test(it)).length;
@@ -183,7 +183,7 @@ describe('with real servers', () => {
     expect(bench.files()).toEqual([]);
   }, 60_000);
 
-  test('a server that ends by itself ends it; its data stays, and it is told where', async () => {
+  test('a server that ends by itself ends it; its data stays, and its path is printed', async () => {
     const synod = bench.start('torture', 'register', '--seconds', '600', '--faults', 'pause');
     await synod.shows('  pause S', 'stderr');
     process.kill(bench.server('S1'), 'SIGKILL');

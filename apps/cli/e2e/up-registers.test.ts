@@ -72,7 +72,7 @@ describe('register servers alone', () => {
     ]);
   });
 
-  test('a replica that is silent about a token is not needed, and told as silent', async () => {
+  test('a replica that is silent about a token is not needed, and shown as silent', async () => {
     expect(await synod.ask(`Silence ${c} 101`)).toBe(
       `${c} is silent: it sends no messages about token 101, until Unsilence ${c} 101 or its restart.`,
     );
@@ -99,7 +99,7 @@ describe('register servers alone', () => {
     expect(await synod.ask('ReadToken 102')).toMatch(/partial x=12 \(hash 1315358797943274660\)/);
   });
 
-  test('what a crashed server holds is told from its data directory', async () => {
+  test('what a crashed server holds is read from its data directory', async () => {
     expect(await synod.ask(`CrashServer ${a}`)).toBe(
       `${a} was killed (SIGKILL). Tokens still shows its data; RestartServer ${a} restarts it.`,
     );
@@ -177,7 +177,7 @@ describe('with a ledger', () => {
   });
 });
 
-describe('what can not be started is told in one line', () => {
+describe('what can not be started is reported in one line', () => {
   let logs: number;
   beforeEach(() => {
     logs = bench.logs().length;

@@ -46,7 +46,7 @@ describe('where nobody can type', () => {
     expect(bench.logs()).toEqual([synod.stdout]);
   });
 
-  test('so do servers of registers alone; who ends is told, and it is a failure when all have ended', async () => {
+  test('so do servers of registers alone; each exit is printed, and it is a failure when all have ended', async () => {
     const [a, b] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
     await bench.write('tokens.yaml', `- { token: 101, writer: '${a}', readers: ['${b}'] }`);
     const synod = bench.startUnattended('r', 'up', '--registers', 'tokens.yaml', '--no-ledger');

@@ -87,7 +87,7 @@ S5: 0 transfers in the log, 0 pending`);
     expect((await synod.ask('BalanceMap all')).split('\n')).toHaveLength(6);
   });
 
-  test('Performance tells of methods and transfers; as JSON too', async () => {
+  test('Performance lists methods and transfers; as JSON too', async () => {
     const text = await synod.ask('Performance S1');
     expect(text).toMatch(/^S1\n {2}RPC method +count +total ms +mean +p50 +p99\n/);
     expect(text).toMatch(/2 transfers: mean [\d.]+ ms, p50 [\d.]+, p99 [\d.]+, [\d.]+\/s\n {4}1-\d {2}/);

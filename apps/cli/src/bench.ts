@@ -1,5 +1,5 @@
 /**
- * The parts of `synod bench`, for programs that keep a cluster standing and measure it in turns with something else.
+ * The parts of `synod bench`, for programs that keep a cluster running and measure it alternately with another system.
  *
  * @packageDocumentation
  */

@@ -2,7 +2,7 @@ import type { SynodError } from '@synod/kernel';
 import type { Judgement } from '@synod/lab/internal/check';
 import type { Failure } from './failure.js';
 
-/** What the process of `synod` ends with. Its meanings stand here, and nowhere else in the code. */
+/** The exit codes of `synod`. Their meanings are defined only in this file. */
 export const exitCodes = { done: 0, failed: 1, usage: 2, refused: 3, unknown: 4, unreachable: 5 } as const;
 
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes];
@@ -24,12 +24,12 @@ export function exitCodeHelp(): string {
   return ['', 'Exit codes:', ...meanings.map(([code, meaning]) => `  ${code}  ${meaning}`)].join('\n');
 }
 
-/** What a command that does many things ends with: that some of them were done says nothing about the others. */
+/** The exit code of a command with many steps. Some may have taken effect, so `definite` does not matter. */
 export function exitCodeOf({ code }: Failure): ExitCode {
   return code === 'config' || code === 'invalid_argument' ? exitCodes.usage : exitCodes.failed;
 }
 
-/** What a command that makes one request of a server ends with, if that fails: whether it happened, and who said so. */
+/** The exit code of a failed single request. It distinguishes refused, unreachable and outcome unknown. */
 export function exitCodeOfRequest(error: SynodError): ExitCode {
   if (!error.definite) return exitCodes.unknown;
   switch (error.code) {
@@ -69,7 +69,7 @@ export function exitCodeOfRequest(error: SynodError): ExitCode {
   }
 }
 
-/** What a command that decides a history ends with. */
+/** The exit code of a command that checks a history. */
 export function exitCodeOfJudgement({ verdict, tags }: Pick<Judgement, 'verdict' | 'tags'>): ExitCode {
   if (verdict === 'violated' || tags.violated.length > 0) return exitCodes.failed;
   return verdict === 'unknown' ? exitCodes.unknown : exitCodes.done;

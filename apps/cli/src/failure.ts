@@ -2,15 +2,15 @@ import { toJson } from '@synod/client';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { writeErr, writeOut } from './commands/write-out.js';
 
-/** What is told by its message alone. Anything else is a mistake in the program, and keeps its stack trace. */
+/** An expected error, printed as its message alone. Any other error is a bug and keeps its stack trace. */
 export type Failure = SynodError | NodeJS.ErrnoException;
 
-/** Whether it is a `SynodError`, or tells of a file or folder that can not be made, read or written. */
+/** Whether it is a `SynodError` or the error of a system call, such as a file that cannot be opened. */
 export function isFailure(error: unknown): error is Failure {
   return error instanceof SynodError || (typeof error === 'object' && error !== null && 'syscall' in error);
 }
 
-/** Says on stderr what failed, but for a reader that went away, such as `head -1`; with `json` also on stdout. */
+/** Prints a failure to stderr, unless it is a broken pipe (as with `head -1`). With `json`, also to stdout. */
 export async function tellFailure(failure: Failure, json: boolean): Promise<void> {
   // The system's message is one line, with a path in it. Ours may list several problems.
   const message = failure instanceof SynodError ? failure.message : escapeLine(failure.message);
@@ -18,10 +18,10 @@ export async function tellFailure(failure: Failure, json: boolean): Promise<void
   if (json) await writeFailure(failure);
 }
 
-/** The failure as the JSON object that docs/reference/formats.md describes, on stdout. */
+/** Writes the failure to stdout as the JSON object that docs/reference/formats.md describes. */
 export async function writeFailure(failure: Failure): Promise<void> {
   const { code, message } = failure;
   const definite = failure instanceof SynodError ? failure.definite : true;
-  // Who does not read stdout any more has stderr and the exit code.
+  // If stdout is closed, stderr and the exit code still report the failure.
   await writeOut(`${toJson({ error: { code, message, definite } })}\n`).catch(() => {});
 }

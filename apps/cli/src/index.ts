@@ -1,6 +1,6 @@
 /**
- * What the `synod` command is made of, for other faces of it: clusters of local processes, transaction files being
- * played, the table of menu commands and the facts they find, and histories being recorded while servers fail.
+ * The parts of the `synod` command, for building other front ends: local clusters, the player of transaction files, the
+ * menu commands and their results, and the recording of histories under faults.
  *
  * @packageDocumentation
  */

@@ -20,7 +20,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-test('--help tells the commands, and is no error', async () => {
+test('--help lists the commands, and is no error', async () => {
   expect(await main(['--help'])).toBe(exitCodes.done);
   expect(output.stdout).toMatch(/Usage: synod/);
   expect(output.stdout).toMatch(/\n {2}up .*\[file\]/);
@@ -30,7 +30,7 @@ test('--help tells the commands, and is no error', async () => {
   expect(output.stderr).toBe('');
 });
 
-test('--version tells the version of the package', async () => {
+test('--version prints the version of the package', async () => {
   const { version } = JSON.parse(await readFile(new URL('../package.json', import.meta.url), 'utf8')) as {
     version: string;
   };
@@ -38,7 +38,7 @@ test('--version tells the version of the package', async () => {
   expect(output).toEqual({ stdout: `${version}\n`, stderr: '' });
 });
 
-test.each(['up', 'run'])('%s --help tells every flag', async (command) => {
+test.each(['up', 'run'])('%s --help lists every flag', async (command) => {
   expect(await main([command, '--help'])).toBe(exitCodes.done);
   for (const flag of ['--servers <n>', '--config', '--initial', '--short', '--concurrent', '--data']) {
     expect(output.stdout).toContain(flag);

@@ -8,14 +8,14 @@ import { usualArguments } from './commands/one-dash.js';
 import { addTlsFlags } from './commands/tls-flags.js';
 import { writeErr, writeOut } from './commands/write-out.js';
 
-/** Runs the `synod` command. Returns its exit code; errors stand on stderr, without stack traces. */
+/** Runs the `synod` command and returns its exit code. Expected errors go to stderr, without stack traces. */
 export async function main(args: readonly string[]): Promise<ExitCode> {
   const program = new Command('synod')
     .description('Consensus you can embed, run and watch: start, drive and inspect clusters.')
     .version(ownVersion())
     .exitOverride()
     .configureOutput({
-      // Help that nobody reads to its end, such as `synod --help | head -1`, was help enough.
+      // A broken pipe is not an error here, as in `synod --help | head -1`.
       writeOut: (text) => void writeOut(text).catch(() => {}),
       writeErr,
       outputError: (text, write) => write(text.replace(/^error: /, 'synod: ')),
@@ -39,7 +39,7 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
   }
 }
 
-/** Those of the command, and all where there is none: for the help, and for what is no command. */
+/** The groups to load: the one with this command, or all of them for the help and for an unknown command. */
 function groupsFor(first: string | undefined): typeof commandGroups {
   if (first === '--version' || first === '-V') return [];
   const wanted = commandGroups.filter(({ names }) => first !== undefined && names.includes(first));
@@ -51,14 +51,14 @@ function ownVersion(): string {
   return (JSON.parse(manifest) as { version: string }).version;
 }
 
-/** Commander has said on stderr what is wrong, or shown the help or the version that was asked for. */
+/** Maps Commander's exit to ours. It has already printed the error, the help or the version. */
 async function refuseUsage({ exitCode, message }: CommanderError, json: boolean): Promise<ExitCode> {
   if (exitCode === 0) return exitCodes.done;
   if (json) await writeFailure(new SynodError('invalid_argument', message.replace(/^error: /, '')));
   return exitCodes.usage;
 }
 
-/** Also where the flags are wrong, so that nothing else would know. */
+/** Looks at the raw arguments, so that it also works when they fail to parse. */
 function wantsJson(args: readonly string[]): boolean {
   const end = args.indexOf('--');
   return args.slice(0, end === -1 ? args.length : end).some((arg) => arg === '--json' || arg === '-json');

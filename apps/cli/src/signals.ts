@@ -3,15 +3,15 @@ import { endAtOnce } from './files/undo.js';
 import { onLauncher } from './shell/launch/launched.js';
 
 /**
- * Rejects with `SynodError` `cancelled` at the first SIGINT, SIGTERM or SIGHUP, here or at the process that launched this
- * one, and with the system's error when nobody reads the output any more: whoever waits for it ends what it started. A
- * second signal ends the process at once; but SIGHUP, which comes from the shell and from the system when a terminal is closed.
+ * Rejects with `SynodError` `cancelled` at the first SIGINT, SIGTERM or SIGHUP to this process or its launcher, and
+ * with the system's error when the output is closed. The caller must then stop what it started. A second signal ends
+ * the process at once, except SIGHUP, which both the shell and the system send when a terminal closes.
  */
 export function untilSignal(): Promise<never> {
   const interrupted = new Promise<never>((_, reject) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       let isSecond = false;
-      // Not `once`: a library that finds nobody else listening takes it that the signal is to end the process.
+      // Not `once`: some libraries end the process at a signal if they find no other listener.
       process.on(signal, () => {
         if (isSecond && signal !== 'SIGHUP') endAtOnce(signal);
         isSecond = true;
@@ -25,7 +25,7 @@ export function untilSignal(): Promise<never> {
   return interrupted;
 }
 
-/** Some of what was under way was done. */
+/** Not definite, because some of the work in flight may have taken effect. */
 function endedBy(what: string): SynodError {
   return new SynodError('cancelled', `terminated by ${what}`, { definite: false });
 }

@@ -11,8 +11,8 @@ export interface PaperOptions {
 }
 
 /**
- * What a transaction file leaves, computed from its rules alone (docs/reference/formats.md): no messages, no
- * ballots, no disks. Blocks are lists of transfers, a round takes all logs of the live servers. Servers do not crash.
+ * Computes the results of a transaction file from its rules alone (docs/reference/formats.md), without messages,
+ * ballots, disks or crashes. A block is a list of transfers, and a round commits the logs of all live servers.
  */
 export function playOnPaper(file: TransactionFile, options: PaperOptions): SetResult[] {
   const model = new Model(options);
@@ -78,7 +78,7 @@ class Model {
     return 'pending';
   }
 
-  /** While the head executes, which the block does, the next one is attempted. */
+  /** Runs rounds for as long as each one shortens the queue. */
   #attemptQueue(account: AccountId, live: readonly PaperServer[]): void {
     if (!live.includes(this.#home(account)) || !this.#hasMajority(live)) return;
     const queue = this.#queues.get(account)!;
@@ -98,7 +98,7 @@ class Model {
     for (const server of servers) while (server.height < height) this.#apply(server, this.#chain[server.height]!);
   }
 
-  /** The block, then in the same step those heads of the server's queues that it covers. */
+  /** Applies a block, and in the same step executes the queued transfers that it funds. */
   #apply(server: PaperServer, block: readonly FileTransfer[]): void {
     server.height++;
     move(server.committed, block);

@@ -1,4 +1,4 @@
-/** What a command found, as it is printed with `--json` (docs/reference/formats.md): as far as lines of text show it too. */
+/** A command's result as `--json` prints it (docs/reference/formats.md), limited to what the text also shows. */
 export type JsonFacts =
   | { readonly kind: 'said'; readonly text: string }
   | {
@@ -96,7 +96,7 @@ interface JsonReplicated {
   }[];
 }
 
-/** The words of lines that show these facts to people, line by line: what stands between them is for the eye. */
+/** The words that each line of the text output must contain, in order. */
 export function wordsOfLines(facts: JsonFacts): string[][] {
   switch (facts.kind) {
     case 'said':
@@ -157,7 +157,7 @@ export function wordsOfLines(facts: JsonFacts): string[][] {
   }
 }
 
-/** Whether words stand on a line in this order. */
+/** Whether a line contains these words in this order. */
 export function standsOn(line: string, words: readonly string[]): boolean {
   let from = 0;
   return words.every((word) => {

@@ -19,7 +19,7 @@ export const ledgerAlone: KnownNames = { ledger: ledgerNames, registers: undefin
 export const registersAlone: KnownNames = { ledger: undefined, registers: registerNames, hints };
 export const both: KnownNames = { ledger: ledgerNames, registers: registerNames };
 
-/** What a line means, in one line. */
+/** Parses a line and returns it in canonical form. */
 export function understood(line: string, names: KnownNames): string {
   const parsed = parseLine(line, names);
   if (parsed.kind !== 'command') return parsed.kind;
@@ -27,7 +27,7 @@ export function understood(line: string, names: KnownNames): string {
   return [parsed.command.name, ...values, parsed.options.json ? '--json' : ''].filter(Boolean).join(' ');
 }
 
-/** Why a line is not understood. */
+/** The message with which a line is refused. */
 export function refusal(line: string, names: KnownNames): string {
   try {
     parseLine(line, names);

@@ -1,7 +1,7 @@
 import type { Pty } from '@synod/pty';
 import { untilSeen } from './until-seen.js';
 
-/** Somebody at a terminal who has read nothing but its screen: presses only keys that the screen has named. */
+/** A user who has read no manual, and presses only keys that the screen has named. */
 export class Newcomer {
   readonly #pty: Pty;
   #seen = '';
@@ -10,7 +10,7 @@ export class Newcomer {
     this.#pty = pty;
   }
 
-  /** Waits until one screen shows all of this, and answers that screen as text. Rejects, with the screen, in the end. */
+  /** Waits until one screen shows all of this, and returns its text. At the timeout, rejects with the screen. */
   sees(...wanted: readonly (string | RegExp)[]): Promise<string> {
     const isOn = (text: string) => (one: string | RegExp) =>
       typeof one === 'string' ? text.includes(one) : one.test(text);
@@ -24,7 +24,7 @@ export class Newcomer {
     );
   }
 
-  /** Presses keys that the screen which was seen last names in these words. */
+  /** Presses keys, provided that the last screen seen contains the hint `named`. */
   press(keys: string, named: string): void {
     if (!this.#seen.includes(named)) throw new Error(`nothing says "${named}" here:\n${this.#seen}`);
     this.#pty.press(keys);
@@ -42,7 +42,7 @@ export class Newcomer {
     }
   }
 
-  /** Closes what a command found, as the screen says, and waits until it is gone: a key right behind Esc is another key. */
+  /** Closes a command's result and waits until it is gone, because a key right after Esc forms an escape sequence. */
   async closes(): Promise<void> {
     this.press('\u001b', 'Esc close');
     await this.#until(

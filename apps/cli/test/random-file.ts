@@ -35,7 +35,7 @@ export function randomFile(seed: number, options: RandomFileOptions): { text: st
   const random = seededRandom(seed);
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)]!;
   const rows: string[] = [];
-  /** Roughly what each account has with all credits: what it has not yet received is what rounds are for. */
+  /** Each account's approximate balance, including the credits that only a round makes spendable. */
   const held = new Map(names.map((name) => [name, initial]));
   for (let set = 1; set <= sets; set++) {
     const isAll = random() < 0.4;

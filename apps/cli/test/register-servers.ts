@@ -54,7 +54,7 @@ export class RegisterServers {
     this.#running.set(id, await startRegisterServer({ ...usual, ...options }));
   }
 
-  /** Resolves when the server takes part in all it should. */
+  /** Resolves when the server reports that it is ready. */
   async ready(id: string): Promise<void> {
     const calls = new RegisterConnection(this.addressOf(id));
     try {

@@ -6,7 +6,7 @@ export const roomyTerminal = { columns: 220, rows: 50 };
 /** Rows below the middle of the screen: the command line, the footer, and one that stays empty. */
 const rowsBelow = 3;
 
-/** Gives a command on the terminal interface, and reads all that it found, scrolled through, as a person would. */
+/** Runs a command in the terminal UI, and scrolls through its result to read all of it. */
 export async function resultOf(
   pty: Pty,
   line: string,
@@ -30,7 +30,7 @@ export async function resultOf(
   }
 }
 
-/** A frame is drawn from above: nothing of the one before is left, neither its title nor the sign of what still ran. */
+/** Whether the frame is completely drawn. Drawing goes from the top, so no old title or progress mark may remain. */
 function isWhole(screen: readonly string[]): boolean {
   return screen.filter(isTitle).length === 1 && screen.at(-rowsBelow - 1) !== '…';
 }

@@ -3,10 +3,10 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import type { AdminConnection } from '@synod/transport/client';
 import { LedgerCluster, type InitialBalance } from '@synod/lab';
 
-/** A ledger of S1 to S3, each the home of an account of its name, on servers that are not there. */
+/** A fake ledger without real servers. S1 to S3 are each the home of an account of the same name. */
 export class StandInLedger extends LedgerCluster {
   readonly down = new Set<NodeId>();
-  /** What its client answers. */
+  /** The methods of its client. */
   answers: Partial<LedgerClient> = {};
   /** Settles when links are changed. */
   linking: Promise<void> = Promise.resolve();

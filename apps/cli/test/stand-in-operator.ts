@@ -12,12 +12,12 @@ import { StandInRegisters } from './stand-in-registers.js';
 const file = '1,"(S1, S2, 5) ; (S2, S3, 5)","[S1, S2, S3]"\n2,"(S1, S2, 5)","[S1, S2]"\n';
 
 export interface StandInOptions {
-  /** Started elsewhere: no processes, and no file. */
+  /** Acts as if the servers were started elsewhere: no processes and no file. */
   readonly isElsewhere?: boolean;
   readonly observer?: PlayObserver;
 }
 
-/** The commands, in front of a ledger and registers that are not there. */
+/** The menu commands on a fake ledger and fake registers. */
 export class StandInOperator {
   readonly ledger = new StandInLedger();
   readonly registers = new StandInRegisters();

@@ -2,7 +2,7 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import type { ServerConnection } from '@synod/transport/client';
 import { RegisterCluster } from '@synod/lab';
 
-/** Token 101 on R1, which writes it, and R2, on servers that are not there. */
+/** Fake registers without real servers: token 101, written by R1 and replicated on R2. */
 export class StandInRegisters extends RegisterCluster {
   readonly down = new Set<NodeId>();
   readonly refusing = new Set<NodeId>();

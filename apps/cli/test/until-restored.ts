@@ -2,8 +2,8 @@ import { expect } from '@jest/globals';
 import type { Pty } from '@synod/pty';
 
 /**
- * Waits until a program that a workbench opened has ended with this code, and its terminal is what it was before: the
- * shell's own screen, keys taken line by line and echoed.
+ * Waits until a program that a workbench opened has exited with this code and restored the terminal: the normal screen,
+ * line mode and echo.
  */
 export async function untilRestored(pty: Pty, code: number): Promise<void> {
   await pty.shows(`code ${code}`);

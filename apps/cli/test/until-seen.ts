@@ -3,7 +3,7 @@ import type { Pty } from '@synod/pty';
 /** How long a screen may take to come, however slow the machine is. */
 const timeoutMs = 60_000;
 
-/** Waits for a screen; one that does not come is told by what stands there instead. */
+/** Waits for a screen. At the timeout, the error shows the actual screen. */
 export async function untilSeen(
   pty: Pty,
   holds: (screen: readonly string[]) => boolean,

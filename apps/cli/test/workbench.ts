@@ -37,7 +37,7 @@ export class Workbench {
     return readFileSync(join(this.folder, name), 'utf8');
   }
 
-  /** What lies in the folder, in order of the names; temporary data of clusters would too. */
+  /** The sorted names in the folder, including any temporary data that a cluster left. */
   files(): string[] {
     return readdirSync(this.folder).sort();
   }
@@ -52,7 +52,7 @@ export class Workbench {
     return this.#start(args, 'pipe');
   }
 
-  /** As `start`, with `/dev/null` for input: nobody can type. `w`: it can not be read, as that of `nohup`. */
+  /** As `start`, with `/dev/null` for input. With `w` it is not readable, as under `nohup`. */
   startUnattended(flags: 'r' | 'w', ...args: readonly string[]): Synod {
     const input = openSync('/dev/null', flags);
     try {
@@ -68,7 +68,9 @@ export class Workbench {
     return synod;
   }
 
-  /** Runs on a terminal of its own, in a shell that tells the exit code and how the terminal takes keys, and ends at the next line. */
+  /**
+   * Runs on its own terminal, in a shell that then prints the exit code and the terminal settings, and waits for Enter.
+   */
   open(...args: readonly string[]): Pty {
     return this.openOn({}, ...args);
   }
@@ -82,7 +84,7 @@ export class Workbench {
   openShell(terminal: Pick<PtyOptions, 'columns' | 'rows' | 'env'>, command: string): Pty {
     const env = { TMPDIR: this.folder, XDG_STATE_HOME: join(this.folder, 'state'), ...terminal.env };
     const synod = `synod() { '${process.execPath}' '${bin}' "$@"; }`;
-    // A shell that ended while the machine is busy would take with it what nobody has read yet.
+    // The shell waits at the end, because output that is still unread would be lost when it exits.
     const script = `${synod}; ${command}; echo "code $?"; stty -a; read -r _`;
     const pty = new Pty('sh', ['-c', script], { ...terminal, directory: this.folder, env });
     this.#opened.push(pty);
@@ -109,12 +111,12 @@ export class Workbench {
     return ofServer.pid;
   }
 
-  /** Id of the process that started them: the one that holds them. */
+  /** Id of the process that started the servers. */
   keeper(): number {
     return parentOf(this.servers()[0]!);
   }
 
-  /** Id of the process that launched that one, on a terminal. */
+  /** Id of the launcher of that process, when it runs on a terminal. */
   launcher(): number {
     return parentOf(this.keeper());
   }

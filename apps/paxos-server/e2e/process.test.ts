@@ -51,7 +51,7 @@ test.each([
   expect(kinds).toEqual(expect.arrayContaining(['server-started', 'server-ready', 'server-stopped']));
 });
 
-test('a graceful stop finishes the round under way', async () => {
+test('a graceful stop finishes the round in flight', async () => {
   const [, second] = await spawnAll();
   const decided = workspace.transfer('S2', 'S3', 150n);
   await second!.logged('round-started');

@@ -8,7 +8,7 @@ import { brief, Workspace } from '../test/workspace.js';
 let workspace: Workspace;
 let processes: Map<string, ServerProcess>;
 let calls: Map<string, ServerConnection>;
-/** Is told every answer when it is given, and the chain after each replacement. */
+/** Receives every response as it comes, and the chain after each replacement. */
 let audit: LedgerAudit;
 beforeEach(async () => {
   workspace = await Workspace.make(5);

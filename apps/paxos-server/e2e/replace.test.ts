@@ -73,7 +73,7 @@ test('a server that was only cut off is turned away for good when it comes back'
   const next = await workspace.successor('S4');
   await next.start();
   await next.replace(workspace.admin('S1'));
-  expect(brief(await workspace.transfer('S4', 'S1', 20n))).toBe('S4-S1-20 local 1'); // nobody has told it yet
+  expect(brief(await workspace.transfer('S4', 'S1', 20n))).toBe('S4-S1-20 local 1'); // it does not know yet
   await Promise.all(others.map((id) => workspace.admin(id).connect(['S4'])));
   expect(await processes.get('S4')!.exit).toEqual({ code: 4, signal: null });
   expect(processes.get('S4')!.stderr).toMatch(

@@ -4,7 +4,7 @@ import { InvalidArgumentError, Option } from 'commander';
 
 export const program = 'synod-paxos-server';
 
-/** What the command line says. */
+/** The parsed command line. */
 export interface Arguments extends ServerFlags {
   readonly id: string;
   readonly queueRounds: 'automatic' | 'on-request';
@@ -13,7 +13,7 @@ export interface Arguments extends ServerFlags {
   readonly replacement: boolean;
 }
 
-/** Returns undefined if help or the version was asked for, and printed. Throws `SynodError` `config`. */
+/** Returns undefined if it has printed the help or the version. Throws `SynodError` `config`. */
 export function parseArguments(argv: readonly string[]): Arguments | undefined {
   return parseFlags<Arguments>(argv, {
     name: program,

@@ -111,7 +111,7 @@ test('what a server measured of itself: transfers one by one, calls, writes', as
   expect(transfers).toMatchObject({ count: 3, failed: 0 });
 });
 
-test('the admin address says who takes part, and shows the transfers to Prometheus', async () => {
+test('the admin address says who is ready, and shows the transfers to Prometheus', async () => {
   const [admin] = await freeAddresses(1);
   const servers = workspace.cluster.servers.map((server) => (server.id === 'S1' ? { ...server, admin } : server));
   await workspace.start('S1', { cluster: { ...workspace.cluster, servers } });
@@ -148,7 +148,7 @@ test('the admin service stops the server', async () => {
   expect(await server.ended).toBeUndefined();
 });
 
-test('without links a server starts unlinked, until it is told otherwise', async () => {
+test('without links a server starts unlinked, until its links are set', async () => {
   const [, , third] = await Promise.all(['S1', 'S2', 'S3'].map((id) => workspace.start(id)));
   await workspace.untilUp('S1', 'S2', 'S3');
   await third!.stop();

@@ -9,7 +9,7 @@ import { LedgerObserver } from './observation/ledger-observer.js';
 import type { PaxosServerOptions } from './options.js';
 import { storeConfiguration } from './store-configuration.js';
 
-/** All that makes a server one of the ledger. */
+/** Plugs the ledger into the generic server. */
 export function ledgerApplication(
   {
     cluster,

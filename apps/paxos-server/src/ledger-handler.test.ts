@@ -21,7 +21,7 @@ afterEach(async () => {
   await workspace.close();
 });
 
-test('whether the server takes part is asked without a look at any balance', async () => {
+test('whether the server is ready is asked without a look at any balance', async () => {
   const asked = jest.spyOn(LedgerHandler.prototype, 'invoke');
   await fetch(`http://${admin}/health`);
   expect(asked.mock.calls.map(([command]) => command)).toEqual([{ type: 'status' }]);

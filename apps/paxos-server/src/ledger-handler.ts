@@ -3,7 +3,7 @@ import type { LedgerCommand, LedgerProtocol, LedgerResult, LedgerStatus, ServerR
 import { RequestGate } from '@synod/server';
 import type { LedgerBackend } from '@synod/transport/server/ledger';
 
-/** What clients reach of the ledger: its machine, with transfers timed, and its report. */
+/** Handles the ledger's client requests: passes them to the machine, times transfers and builds the status report. */
 export class LedgerHandler extends RequestGate<LedgerProtocol> implements LedgerBackend {
   override invoke(command: LedgerCommand, done: (result: LedgerResult) => void): void {
     if (command.type !== 'transfer') return super.invoke(command, done);

@@ -4,7 +4,7 @@ import { parseArguments, program } from './arguments.js';
 import { startPaxosServer } from './start.js';
 import { tuneV8 } from './tune-v8.js';
 
-/** Runs the command until the server ends. Returns the exit code; what went wrong stands in one line on stderr. */
+/** Runs the command until the server ends. Resolves to the exit code; a failure is one line on stderr. */
 export function main(argv: readonly string[]): Promise<number> {
   return runServer(program, async () => {
     const flags = parseArguments(argv);

@@ -27,7 +27,7 @@ test('a silent server answers no transfer and no question, but goes on executing
   expect(brief(await workspace.ledger('S1').transfer(command))).toBe('one local 1');
 });
 
-test('a silent server takes part in no round; the others do, while they are a majority; lifted, all agree', async () => {
+test('a silent server joins no round; the others do, while they are a majority; lifted, all agree', async () => {
   await silence('S3');
   expect(brief(await workspace.transfer('S1', 'S2', 60n))).toBe('S1-S2-60 local 1');
   expect(brief(await workspace.transfer('S2', 'S1', 150n))).toBe('S2-S1-150 consensus 1');

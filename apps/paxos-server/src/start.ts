@@ -2,12 +2,12 @@ import { startServer, type GivenRunOptions, type RunningServer } from '@synod/se
 import { ledgerApplication } from './ledger-application.js';
 import type { PaxosServerOptions } from './options.js';
 
-/** A server of the ledger that runs. */
+/** A running ledger server. */
 export type PaxosServer = RunningServer;
 
 /**
- * Starts one server of the ledger. Rejects with `SynodError`, having written nothing: `config` if an option is wrong
- * or an address can not be had, `DataDirectoryError` if the data directory can not be this server's.
+ * Starts one server of the ledger. Rejects with `SynodError`, having written nothing: `config` if an option is invalid
+ * or an address is not available, `DataDirectoryError` if this server cannot use the data directory.
  */
 export function startPaxosServer(
   options: GivenRunOptions<PaxosServerOptions, 'commitIntervalMs'>,

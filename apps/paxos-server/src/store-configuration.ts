@@ -4,7 +4,7 @@ import type { StoreConfiguration } from '@synod/server';
 /** Names the records of the ledger and their version. */
 export const format = 'ledger-2';
 
-/** A store keeps the `cluster.yaml` it was made with. Addresses in it may change, members and accounts not. */
+/** A store keeps the `cluster.yaml` that it was created with. Addresses may change, but not members or accounts. */
 export function storeConfiguration(cluster: Cluster): StoreConfiguration {
   return {
     format,

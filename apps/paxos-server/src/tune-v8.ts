@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Outcomes wait in memory for the next checkpoint, which V8 takes for a reason to mark all of a small heap every few seconds, and to
- * compile the path of a transfer anew whenever it changes its mind about how long they live.
+ * Outcomes stay in memory until the next checkpoint. By default, that makes V8 mark its whole small heap every few
+ * seconds, and recompile the transfer path whenever its estimate of their lifetime changes.
  */
 const collectorFlags = ['--heap-growing-percent=200', '--no-allocation-site-pretenuring'];
 
@@ -12,7 +12,7 @@ export function flagsFor(execArgv: readonly string[]): string[] {
   return collectorFlags.filter((flag) => !named.has(nameOf(flag)));
 }
 
-/** For a process that is this server's alone. */
+/** Sets process-wide flags, so call it only if the process runs nothing but this server. */
 export function tuneV8(): void {
   for (const flag of flagsFor(process.execArgv)) setFlagsFromString(flag);
 }

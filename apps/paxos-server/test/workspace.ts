@@ -40,12 +40,12 @@ export class Workspace extends ServerWorkspace {
     return this.ledger(from).transfer(command, { timeoutMs: waitLimitMs });
   }
 
-  /** The first report of a server that is as wanted, from when it can be reached. */
+  /** Waits until the server is reachable, and returns its first report that satisfies `wanted`. */
   until(id: string, wanted: (report: ServerReport) => boolean): Promise<ServerReport> {
     return firstReport((options) => this.ledger(id).watchStatus(options), wanted);
   }
 
-  /** All of them take part and are linked to one another. */
+  /** Waits until all of them are ready and linked to one another. */
   async untilUp(...ids: string[]): Promise<void> {
     const linked = ({ status }: ServerReport) =>
       ids.every((id) => id === status.server || status.connected.includes(id));
@@ -53,7 +53,7 @@ export class Workspace extends ServerWorkspace {
   }
 }
 
-/** What counts of an outcome when a test compares it. */
+/** The fields of an outcome that tests compare. */
 export function brief({ id, status, sequence }: TransferOutcome): string {
   return `${id} ${status} ${sequence}`;
 }

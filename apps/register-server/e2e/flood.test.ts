@@ -45,7 +45,7 @@ function closeAll(): void {
   clients = [];
 }
 
-/** Asks again when it is told that this makes sense. */
+/** Retries if the error says that a retry may succeed. */
 async function served<T>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

@@ -82,7 +82,7 @@ test('a majority of killed nodes comes back with all that was answered', async (
   }
 });
 
-test('a node that lost its disk copies everything from its peers, and takes part again', async () => {
+test('a node that lost its disk copies everything from its peers, and is ready again', async () => {
   const [, , third] = await spawnAll();
   const tag = await workspace.at('S1').registers.write('config/colour', bytes('blue'));
   await third!.kill();

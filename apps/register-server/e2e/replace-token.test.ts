@@ -19,7 +19,7 @@ beforeEach(async () => {
 });
 afterEach(() => workspace.close());
 
-/** All services of an access point, once its node takes part. */
+/** All services at an address, once its node is ready. */
 async function at(address: string): Promise<ServerConnection> {
   const calls = workspace.keep(new ServerConnection(address, { cluster: 'tokens' }));
   await firstReport(

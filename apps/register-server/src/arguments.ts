@@ -5,7 +5,7 @@ import { Option } from 'commander';
 
 export const program = 'synod-register-server';
 
-/** What `--config` and `--data` are when they are left out. */
+/** The defaults of `--config` and `--data`. */
 export const defaults = { config: 'tokens.yaml', data: 'synod-data/<node>' };
 
 /** The default data folder of a node, with a name that every file system accepts. */
@@ -13,7 +13,7 @@ export function defaultDataOf(node: string): string {
   return defaults.data.replace('<node>', node.replace(/[^\p{L}\p{N}.-]/gu, '_'));
 }
 
-/** What the command line says. */
+/** The parsed command line. */
 export interface Arguments extends ServerFlags {
   readonly id: string | undefined;
   readonly host: string | undefined;
@@ -22,7 +22,7 @@ export interface Arguments extends ServerFlags {
   readonly replacement: boolean;
 }
 
-/** Returns undefined if help or the version was asked for, and printed. Throws `SynodError` `config`. */
+/** Returns undefined if it has printed the help or the version. Throws `SynodError` `config`. */
 export function parseArguments(argv: readonly string[]): Arguments | undefined {
   return parseFlags<Arguments>(argv, {
     name: program,
@@ -49,7 +49,7 @@ export function parseArguments(argv: readonly string[]): Arguments | undefined {
   });
 }
 
-/** What the flags say of the address to bind, `host:port`. Throws `SynodError` `config`. */
+/** The `host:port` to bind, from the flags. Throws `SynodError` `config`. */
 export function addressIn({ listen, host, port }: Arguments): string | undefined {
   if ((host === undefined) !== (port === undefined)) {
     throw new SynodError(
@@ -60,7 +60,7 @@ export function addressIn({ listen, host, port }: Arguments): string | undefined
   return host === undefined ? listen : `${bracketed(host)}:${port}`;
 }
 
-/** An IPv6 address beside a port stands in brackets. */
+/** An IPv6 address needs brackets before a port. */
 function bracketed(host: string): string {
   return host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
 }

@@ -100,7 +100,7 @@ test('a node shares registers, and introduces itself, only to those who hold one
   expect(reports.map(({ peers }) => peers.map(({ node }) => node))).toEqual([['S2'], ['S1'], []]);
 });
 
-test('a node says when it takes part, and what it has recovered when it starts again', async () => {
+test('a node says when it is ready, and what it has recovered when it starts again', async () => {
   const server = await workspace.start('S1');
   const first = await eventOf('S1', 'server-started');
   expect(first).toMatchObject({ message: `serving on ${server.address}: 0 registers`, fields: { registers: '0' } });
@@ -150,7 +150,7 @@ test('operations of registers and tokens are measured, those on sessions too', a
   expect(calls('synod.peer.v1.PeerService/Ack')!.count).toBeGreaterThan(0);
 });
 
-test('the admin address says who takes part, and shows the operations to Prometheus', async () => {
+test('the admin address says who is ready, and shows the operations to Prometheus', async () => {
   const [admin] = await freeAddresses(1);
   const config = await loadRegisterConfig(workspace.configFile);
   const servers = config.servers.map((server) => (server.id === 'S1' ? { ...server, admin } : server));
@@ -165,7 +165,7 @@ test('the admin address says who takes part, and shows the operations to Prometh
   expect(metrics).toContain('synod_requests_total{status="write",server="S1"} 1\n');
 });
 
-test('a node tells what it serves', async () => {
+test('a node describes what it serves', async () => {
   await workspace.start('S1');
   expect(await workspace.at('S1').node.describe()).toMatchObject({
     cluster: 'test',

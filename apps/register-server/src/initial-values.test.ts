@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => workspace.close());
 
-/** The token once it is there: its own writing is nothing that anybody is told of. */
+/** Polls for the token, because the initial write sends no notification. */
 async function initial(node: string, id: string): Promise<TokenRead> {
   const key = `token/${id}`;
   for await (const { value } of workspace.at(node).registers.watch(key)) if (value) break;

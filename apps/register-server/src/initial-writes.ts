@@ -3,12 +3,12 @@ import { SynodError } from '@synod/kernel';
 import type { EventLog } from '@synod/server';
 import type { TokenManager } from '@synod/tokens';
 
-/** Without a majority the writing of initial values is tried again after this long. */
+/** The delay between attempts to write the initial values while there is no majority. */
 const againMs = 500;
 
 /**
- * Gives the tokens that this node writes, and that nobody has written, the name and domain that the configuration gives
- * them: an ordinary write, as soon as a majority can be asked.
+ * Writes the configured name and domain to those of this node's tokens that were never written. These are ordinary
+ * writes, retried until a majority responds.
  */
 export async function writeInitial(tokens: TokenManager, events: EventLog, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {

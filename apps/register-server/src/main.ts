@@ -6,7 +6,7 @@ import { addressIn, defaultDataOf, defaults, parseArguments, program } from './a
 import { nodeIn } from './options.js';
 import { startRegisterServer } from './start.js';
 
-/** Runs the command until the server ends. Returns the exit code; what went wrong stands in one line on stderr. */
+/** Runs the command until the server ends. Resolves to the exit code; a failure is one line on stderr. */
 export function main(argv: readonly string[]): Promise<number> {
   return runServer(program, async () => {
     const flags = parseArguments(argv);

@@ -7,13 +7,13 @@ export interface RegisterServerOptions extends RunOptions {
   readonly config: RegisterConfig;
   /** Which of its nodes this one is. Default: the one whose address is `listen`. */
   readonly id?: NodeId;
-  /** Waits, with an empty data directory, until the operator replaces the node by it. Default false. */
+  /** Start with an empty data directory and wait to be accepted as the node's replacement. Default false. */
   readonly replacement?: boolean;
   /** The longest range of a token that is searched, the same on all nodes. Default 10,000,000 numbers. */
   readonly maxRange?: bigint;
 }
 
-/** Which node the options mean. Throws `SynodError` `config`. */
+/** The id of the node that the options select. Throws `SynodError` `config`. */
 export function nodeIn({ config, id, listen }: RegisterServerOptions): NodeId {
   if (id !== undefined) return id;
   const own = config.servers.find(({ address }) => address === listen);
@@ -27,7 +27,7 @@ export function nodeIn({ config, id, listen }: RegisterServerOptions): NodeId {
   );
 }
 
-/** Throws `SynodError` `config` for an initial domain that nobody could search: it would never be written. */
+/** Throws `SynodError` `config` for an initial domain that is too large to search, and so would never be written. */
 export function checkInitial({ tokens }: RegisterConfig, pool: SearchPool): void {
   for (const { id, initial } of tokens) {
     if (!initial) continue;

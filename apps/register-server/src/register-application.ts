@@ -34,7 +34,7 @@ import { RegisterHandler } from './register-handler.js';
 import { storeConfiguration } from './store-configuration.js';
 import { TokenDesk } from './token-desk.js';
 
-/** All that makes a server a node of registers and tokens. */
+/** Plugs registers and tokens into the generic server. */
 export function registerApplication(
   { config, maxRange, replacement }: RegisterServerOptions,
   instruments: Instruments,

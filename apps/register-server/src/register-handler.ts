@@ -5,14 +5,14 @@ import type { InvokeRegister, RegisterConfig } from '@synod/tokens';
 import type { CellSizes, RegisterBackend, RegisterLayout, RegisterReport } from '@synod/transport/server/registers';
 import type { Adoptions } from './observation/adoptions.js';
 
-/** What clients reach of the registers: the machine, with operations timed, and the node's report. */
+/** Handles the registers' client requests: passes them to the machine, times them and builds the status report. */
 export class RegisterHandler extends RequestGate<RegisterProtocol> implements RegisterBackend {
   readonly #config: Pick<RegisterConfig, 'registers' | 'tokens'>;
   readonly #adoptions: Adoptions;
   readonly #sizes: CellSizes;
   /** Tokens by their registers' keys. */
   readonly #tokens: ReadonlyMap<string, string>;
-  /** Operations of tokens under way: between what they ask of the machine they search. */
+  /** Token operations in flight. They are counted here because they search between their calls to the machine. */
   #tokenOperations = 0;
 
   constructor(
@@ -35,10 +35,10 @@ export class RegisterHandler extends RequestGate<RegisterProtocol> implements Re
     return super.underWay + this.#tokenOperations;
   }
 
-  /** The way of the tokens, whose operations enter by `during`, and are checked and timed by others. */
+  /** The entry point for token operations, which `during` has admitted and their own handler checks and times. */
   readonly invokeForTokens: InvokeRegister = (command, done) => this.invokeWithin(command, done);
 
-  /** Runs an operation of a token to its end, also if the stop begins meanwhile. Rejects if it has begun. */
+  /** Runs a token operation to completion, even if shutdown begins meanwhile. Rejects if shutdown has already begun. */
   async during<T>(operation: () => Promise<T>): Promise<T> {
     if (this.refusal) throw this.refusal;
     this.#tokenOperations++;

@@ -4,12 +4,12 @@ import { checkKeyRules } from '@synod/tokens';
 import { nodeIn, type RegisterServerOptions } from './options.js';
 import { registerApplication } from './register-application.js';
 
-/** A node of registers and tokens that runs. */
+/** A running node of registers and tokens. */
 export type RegisterServer = RunningServer;
 
 /**
- * Starts one node. Rejects with `SynodError`, having written nothing: `config` if an option is wrong or an address can
- * not be had, `DataDirectoryError` if the data directory can not be this node's.
+ * Starts one node. Rejects with `SynodError`, having written nothing: `config` if an option is invalid or an address is
+ * not available, `DataDirectoryError` if this node cannot use the data directory.
  */
 export async function startRegisterServer(given: GivenRunOptions<RegisterServerOptions>): Promise<RegisterServer> {
   const options = given as RegisterServerOptions;

@@ -3,7 +3,7 @@ import type { RegisterConfig } from '@synod/tokens';
 
 export const format = 'register-1';
 
-/** The store of a node: replica sets are kept with the registers themselves, and compared by the machine. */
+/** Reports no differences, because the machine stores and compares the replica sets itself. */
 export function storeConfiguration({ servers }: RegisterConfig): StoreConfiguration {
   return {
     format,

@@ -10,12 +10,12 @@ import type {
 } from '@synod/transport/server/registers';
 import type { RegisterHandler } from './register-handler.js';
 
-/** What clients reach of the tokens: each operation is timed, waited for when the server stops, and told to the log. */
+/** Handles the tokens' client requests. Each operation is timed, logged, and awaited at shutdown. */
 export class TokenDesk implements TokenBackend {
   readonly #tokens: TokenManager;
   readonly #door: RegisterHandler;
   readonly #instruments: Instruments;
-  /** The ids of all tokens of this node, as the log tells them: one text, however many events hold it. */
+  /** The ids of this node's tokens as JSON, cached so that all log events share one string. */
   #ids: string | undefined;
 
   constructor(tokens: TokenManager, door: RegisterHandler, instruments: Instruments) {
@@ -75,7 +75,9 @@ export class TokenDesk implements TokenBackend {
     }
   }
 
-  /** After each request: the whole token, as it was answered or else as this node holds it, and the ids of all its tokens. */
+  /**
+   * Logs a request at debug level, with the token from the response or else from the local replica, and all token ids.
+   */
   async #tell(what: string, id: string, status: string, answered: Partial<Token> | undefined): Promise<void> {
     const { events } = this.#instruments;
     if (!events.wantsDebug) return;
@@ -94,7 +96,7 @@ export class TokenDesk implements TokenBackend {
       const value = cell?.value && decodeToken(cell.value);
       return value && value.kind === 'written' ? value : {};
     } catch {
-      return {}; // no token of this node, or it stops
+      return {}; // not a token of this node, or the node is stopping
     }
   }
 }

@@ -33,7 +33,7 @@ export function encodeRequest(service: string, method: string, request: object):
   return clientOf(service).service[method]!.requestSerialize(request);
 }
 
-/** What a call ends with that fails as a whole. */
+/** The error of a call that fails with a gRPC status. */
 class CallError extends Error {
   /** Number of the gRPC status. */
   readonly status: number;
@@ -49,7 +49,7 @@ class CallError extends Error {
   }
 }
 
-/** A client as somebody makes it who has the proto files and nothing else of this project. */
+/** A client that is built from the proto files alone, as a third party's would be. */
 export class ForeignClient {
   readonly #client: Client;
 
@@ -70,7 +70,7 @@ export class ForeignClient {
     });
   }
 
-  /** All that a method with a stream of answers sends. */
+  /** Collects all responses of a server-streaming method. */
   async all(method: string, request: object): Promise<Record<string, unknown>[]> {
     const stream = this.#method<(request: object) => ClientReadableStream<Record<string, unknown>>>(method)(request);
     const answers: Record<string, unknown>[] = [];

@@ -5,7 +5,7 @@ import { encodeRequest } from './foreign-client.js';
 const service = 'synod.register.v1.RegisterService';
 const MiB = 1024 * 1024;
 
-/** A client that does its worst over one connection: it lets the server send nothing at all. */
+/** A misbehaving client on one connection, whose flow control lets the server send nothing. */
 export class HostileClient {
   readonly #streams: RawStreams;
 
@@ -19,7 +19,7 @@ export class HostileClient {
     for (let i = 0; i < count; i++) this.#open('Session').write(half);
   }
 
-  /** Announces far more than a server takes, and sends bytes that are no message, and frames of no operation. */
+  /** Announces an oversized message, and sends malformed bytes and items without an operation. */
   sendNonsense(): void {
     this.#open('Session').write(grpcMessage(Buffer.alloc(10), 2 ** 31));
     this.#open('Session').write(grpcMessage(Buffer.alloc(1000, 0xff)));
@@ -28,7 +28,7 @@ export class HostileClient {
     this.#open('Nonsense').end(grpcMessage(Buffer.alloc(1000)));
   }
 
-  /** Asks for all these values, in frames of so many and by calls and watches of their own, and reads nothing. */
+  /** Requests these values in `frames` session frames, and in calls and watches, but reads no response. */
   readNothing(keys: readonly string[], frames: number): void {
     const items = keys.map((key, i) => ({ number: i + 1, request: { read: { key } } }));
     const session = this.#open('Session');

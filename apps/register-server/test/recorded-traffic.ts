@@ -7,16 +7,16 @@ import type { RegisterConnection, RegisterValue } from '@synod/transport/client'
 /** A server that refuses at once would fill the history with refusals. */
 const afterFailureMs = 20;
 
-/** How many of a client's answers count as going on. */
+/** How many successes count as progress. */
 const severalAnswers = 10;
 
-/** Clients that read and write registers, each one operation at a time, and the history of what they were answered. */
+/** Clients that read and write registers, one operation at a time each, and their history. */
 export class RecordedTraffic {
   readonly history: Operation[] = [];
   readonly #clients: RecordedClient[] = [];
   #processes = 0;
 
-  /** One more client: it reads all these keys in turns and writes those of them that it may, until it leaves. */
+  /** Adds a client that cycles through these writes and reads until it leaves. */
   add(registers: RegisterConnection, keys: { readonly reads: readonly string[]; readonly writes: readonly string[] }) {
     const steps = [
       ...keys.writes.map((key) => ({ f: 'write', key }) as const),
@@ -27,7 +27,7 @@ export class RecordedTraffic {
     return client;
   }
 
-  /** Every client that is still there leaves. */
+  /** Stops all remaining clients. */
   async stop(): Promise<void> {
     await Promise.all(this.#clients.map((client) => client.leave()));
   }
@@ -59,7 +59,7 @@ class RecordedClient {
     while (this.#answered < enough) await once(this.#answers, 'answer');
   }
 
-  /** It begins nothing more. */
+  /** Stops the client after its current operation. */
   leave(): Promise<void> {
     this.#leaves = true;
     return this.#work;
@@ -75,7 +75,7 @@ class RecordedClient {
     }
   }
 
-  /** `unique`: what is written, if it writes. */
+  /** `unique` is the value for a write. */
   async #ask(f: Step['f'], key: string, unique: string): Promise<Operation> {
     const asked = { process: this.#process, f, key, start: process.hrtime.bigint() };
     const written = f === 'write' ? unique : null;

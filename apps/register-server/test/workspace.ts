@@ -8,7 +8,7 @@ import { startRegisterServer, type RegisterServer, type RegisterServerOptions } 
 
 const bin = fileURLToPath(new URL('../bin/synod-register-server.js', import.meta.url));
 
-/** The access points of a cluster's nodes, S1 first. */
+/** The addresses of a cluster's nodes, S1 first. */
 type Addresses = readonly string[];
 
 export interface Layout {
@@ -53,7 +53,7 @@ export class Workspace extends ServerWorkspace {
     return server;
   }
 
-  /** All nodes, once they take part. */
+  /** Starts all nodes, and waits until they are ready. */
   async startAll(options: Partial<RegisterServerOptions> = {}): Promise<void> {
     await Promise.all(this.ids.map((id) => this.start(id, options)));
     await this.untilUp(...this.ids);
@@ -67,12 +67,12 @@ export class Workspace extends ServerWorkspace {
     return connection;
   }
 
-  /** The first report of a node that is as wanted, from when it can be reached. */
+  /** Waits until the node is reachable, and returns its first report that satisfies `wanted`. */
   until(id: string, wanted: (report: RegisterReport) => boolean): Promise<RegisterReport> {
     return firstReport((options) => this.at(id).registers.watchStatus(options), wanted);
   }
 
-  /** They take part, and those of them that share a register are linked to one another. */
+  /** Waits until they are ready, and those that share a register are linked to one another. */
   async untilUp(...ids: string[]): Promise<void> {
     const isUp = ({ ready, peers }: RegisterReport): boolean =>
       ready && peers.every(({ node, linked }) => linked || !ids.includes(node));

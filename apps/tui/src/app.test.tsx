@@ -84,7 +84,7 @@ test('no escape sequence is drawn without colours, and every one is ended with t
   expect(coloured.app.lastFrame()).toMatch(/\u001b\[(0|22|27|39)m$|[^m]$/);
 });
 
-test('a terminal that does not tell its size is taken for 80×24', () => {
+test('a terminal that does not report its size is taken for 80×24', () => {
   expect(sizeOf({})).toEqual({ columns: 80, rows: 23 });
   expect(sizeOf({ columns: 0, rows: 0 })).toEqual({ columns: 80, rows: 23 });
   expect(after(emptyModel, cluster()).servers).toHaveLength(5);

@@ -4,8 +4,8 @@ import type { Display } from './display.js';
 import { paint, type Theme } from './theme.js';
 
 /**
- * The terminal. Each line of the screen is one text, and no component stands for what can not be seen: Ink compares the
- * lines with those of the frame before and writes what is different.
+ * The root component. It renders one `Text` per screen line and nothing off screen, so that Ink can compare the lines
+ * with the previous frame and write only the difference.
  */
 export function App({ session, theme }: { readonly session: Display; readonly theme: Theme }) {
   useSyncExternalStore(session.subscribe, session.shown);
@@ -13,7 +13,7 @@ export function App({ session, theme }: { readonly session: Display; readonly th
   return <Frame text={lines.map((one) => paint(one, theme)).join('\n')} columns={size.columns} rows={size.rows} />;
 }
 
-/** What is known changes many times a second, what is seen of it rarely: React and Ink do nothing for the same text. */
+/** Memoised, because the model changes many times a second but the visible text rarely does. */
 const Frame = memo(function Frame({ text, columns, rows }: { text: string; columns: number; rows: number }) {
   return (
     <Box flexDirection="column" width={columns} height={rows}>

@@ -1,28 +1,28 @@
-/** One command, as the table behind every face of Synod knows it. */
+/** One command from the table that all front ends share. */
 export interface CommandRow {
-  /** As printed in the menu; undefined for the later ones. */
+  /** Its number in the menu, if it has one. */
   readonly number: number | undefined;
   readonly name: string;
   /** `PrintLog <server> or all` */
   readonly usage: string;
   readonly summary: string;
-  /** Why it can not be used here, such as on a cluster that was started elsewhere; undefined: it can. */
+  /** Why it cannot be used here, for example on a cluster that was started elsewhere; undefined if it can. */
   readonly unavailable: string | undefined;
-  /** What may stand as its n-th argument, from 0; empty: nothing, or nothing that could be listed. */
+  /** The possible values of an argument, counted from 0. Empty if there are none or they cannot be listed. */
   choices(argument: number): readonly string[];
 }
 
-/** What the terminal lets people do. Whoever opens it brings the commands: they are the same in every face. */
+/** The commands of the terminal UI. The caller supplies them, so that they are the same in every front end. */
 export interface Commands {
   readonly rows: readonly CommandRow[];
-  /** Says in one line what a line would do if it were given now, or what is wrong with it. Does nothing. */
+  /** Previews in one line what `line` would do now, or what is wrong with it. Has no effect. */
   check(line: string): { readonly ok: boolean; readonly text: string };
-  /** Does it. Never rejects: what went wrong stands in the lines. */
+  /** Runs a line. Never rejects: errors are in the outcome's lines. */
   run(line: string): Promise<CommandOutcome>;
 }
 
 export interface CommandOutcome {
   readonly failed: boolean;
-  /** What it found, as the line menu would print it. */
+  /** The output, as the line menu would print it. */
   readonly lines: readonly string[];
 }

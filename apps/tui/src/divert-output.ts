@@ -1,15 +1,14 @@
 import { format, stripVTControlCharacters } from 'node:util';
 
 const methods = ['log', 'info', 'debug', 'warn', 'error'] as const;
-/** Those that print on stderr. Node gives its warnings to the last one. */
+/** The methods that print to stderr. Node prints its warnings with `console.error`. */
 const complaints: readonly string[] = ['warn', 'error'];
-/** So many characters of what was said on stderr are kept: the last ones, for they tell how it ended. */
+/** How many characters of stderr are kept. The last ones are kept, because they show how the process ended. */
 const kept = 100_000;
 
 /**
- * Takes what anything in this process prints beside the terminal's own frames (`console`, warnings of Node, a library's
- * last words on stderr): it would break the screen. Escape sequences alone are no words. `restore` prints on stderr what
- * was said there, so that nothing is lost but the beginning of very much.
+ * Captures all other output of this process (`console`, Node's warnings, writes to stderr), which would break the
+ * screen. Output that is only escape sequences is ignored. `restore` prints the captured stderr, up to a limit.
  */
 export function divertOutput(taken: (line: string) => void): { restore(): void } {
   const { stderr } = process;
@@ -25,7 +24,7 @@ export function divertOutput(taken: (line: string) => void): { restore(): void }
   };
   for (const [method, original] of originals) {
     console[method] = (...words: unknown[]) => {
-      // Node prints all its warnings with the method that it found at the first one.
+      // Node keeps the method that it found at its first warning, so this may be called after `restore`.
       if (isOver) return original(...words);
       const text = format(...words);
       if (complaints.includes(method)) keep(`${text}\n`);

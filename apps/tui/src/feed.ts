@@ -2,13 +2,13 @@ import type { NodeId } from '@synod/kernel';
 import type { Input } from './model/input.js';
 
 /**
- * What delivers news of a cluster: reports and events as its servers stream them, all the time, and what is wanted
- * beside. Who writes one decides how; the terminal asks no server anything by itself.
+ * The source of the terminal UI's data, which never contacts a server itself. A feed always delivers the servers'
+ * reports and events, and other data on request.
  */
 export interface Feed {
-  /** Begins to deliver. Ends with the returned function, after which nothing is delivered. */
+  /** Starts delivering. Returns a function that stops it, after which nothing is delivered. */
   start(deliver: (inputs: readonly Input[]) => void): () => void;
-  /** What the screen shows now beside reports and events: to be delivered, and again whenever it changes. */
+  /** Requests the extra data that the screen shows now. The feed delivers it again whenever it changes. */
   want(want: Want | undefined): void;
 }
 
@@ -17,7 +17,7 @@ export type Want =
   | { readonly type: 'balances' }
   /** Local logs of all servers. */
   | { readonly type: 'logs' }
-  /** Blocks from a height up to and with another. */
+  /** Blocks in an inclusive range of heights. */
   | { readonly type: 'blocks'; readonly from: number; readonly to: number }
   | { readonly type: 'performance'; readonly server: NodeId }
   /** Layout, and what each node holds. */

@@ -1,16 +1,16 @@
-/** Frames per second, at most: what comes faster is drawn together. */
+/** The limit on frames per second. Faster changes are drawn together. */
 export const maxFps = 15;
 
 const frameMs = Math.ceil(1000 / maxFps);
 
-/** Between frames in which nothing but figures change. */
+/** The interval between frames when only statistics change. */
 export const calmMs = 1_000;
 
 /** Calls `draw` soon after `request`, however often that is called, with at least one frame's time between two calls. */
 export class FrameCap {
   readonly #draw: () => void;
   #timer: NodeJS.Timeout | undefined;
-  /** When it goes off. */
+  /** When the timer fires. */
   #atMs = Infinity;
   #lastMs = -Infinity;
 
@@ -18,7 +18,7 @@ export class FrameCap {
     this.#draw = draw;
   }
 
-  /** `gapMs`: since the frame before. */
+  /** `gapMs` is the minimum time since the previous frame. */
   request(gapMs = frameMs): void {
     const now = performance.now();
     const atMs = Math.max(now, this.#lastMs + gapMs);
@@ -28,7 +28,7 @@ export class FrameCap {
     this.#timer = setTimeout(() => this.flush(), atMs - now);
   }
 
-  /** Now, without waiting. */
+  /** Draws now. */
   flush(): void {
     this.cancel();
     this.#lastMs = performance.now();

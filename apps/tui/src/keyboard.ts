@@ -1,8 +1,8 @@
 import { KeyReader, type KeyPress } from './input/key-presses.js';
 
 /**
- * The keyboard, read here and not by Ink: of keys that arrive together Ink understands the first one only, and each of its
- * instances would take the keyboard anew. So nothing that is typed in between is echoed or lost.
+ * Reads the keyboard in place of Ink, which handles only the first of several keys that arrive together. Each new Ink
+ * instance would also reopen the keyboard, and keys typed in between would be echoed or lost.
  */
 export class Keyboard {
   readonly #stdin: NodeJS.ReadStream;

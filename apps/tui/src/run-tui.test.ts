@@ -17,7 +17,7 @@ async function writtenAt(size: { readonly columns: number; readonly rows: number
 test('every mode of the terminal that is changed is what it was before, in the end', async () => {
   const written = await writtenAt({ columns: 80, rows: 24 });
   const modes = new Map([...written.matchAll(/\u001b\[\?(\d+)([hl])/g)].map(([, mode, state]) => [mode, state]));
-  // The screen of its own, the cursor, synchronized output, and pastes that are told from keys.
+  // The alternate screen, the cursor, synchronized output and bracketed paste.
   expect(Object.fromEntries(modes)).toEqual({ 1049: 'l', 25: 'h', 2026: 'l', 2004: 'l' });
 });
 

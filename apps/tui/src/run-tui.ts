@@ -16,8 +16,8 @@ export interface TuiOptions extends TerminalOptions {
 }
 
 /**
- * Shows the terminal until the person leaves it or the signal ends it. Restores the screen however the process ends,
- * but for SIGKILL. Rejects with `SynodError` `invalid_argument` where there is no terminal.
+ * Shows the terminal UI until the user quits or the signal aborts. Restores the screen however the process ends, except
+ * by SIGKILL. Rejects with `SynodError` `invalid_argument` if there is no terminal.
  */
 export async function runTui(options: TuiOptions): Promise<void> {
   const { historyFile } = options;

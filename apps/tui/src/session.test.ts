@@ -77,7 +77,7 @@ const last = (n: number) => seen().at(-n);
 const settle = () => jest.advanceTimersByTimeAsync(200);
 
 describe('frames', () => {
-  test('are drawn at most fifteen times a second, however much is told, and the newest is always drawn', () => {
+  test('are drawn at most fifteen times a second, however much is delivered, and the newest is always drawn', () => {
     jest.advanceTimersByTime(1_000);
     const before = frames;
     for (let i = 1; i <= 1_000; i++) {

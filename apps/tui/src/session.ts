@@ -20,13 +20,13 @@ import { timelineJson } from './views/timeline/timeline-json.js';
 import { timelineSvg } from './views/timeline/timeline-svg.js';
 import { views } from './views/views.js';
 
-/** What a session has of the world outside of the terminal. */
+/** What a session needs from outside the terminal. */
 export interface Surroundings {
   readonly feed: Feed;
   readonly commands: Commands;
-  /** Writes a file beside the person; answers where it is. */
+  /** Writes a file for the user, and returns its path. */
   save(name: string, text: string): Promise<string>;
-  /** A command was given: for the history of the next run. */
+  /** Saves an entered command for the history of the next run. */
   remember(line: string): void;
   leave(): void;
 }
@@ -37,13 +37,13 @@ export interface Shown {
   readonly ui: Ui;
 }
 
-/** What may change no more than figures. */
+/** Whether an input may change only statistics. */
 function isFigure({ news }: Input): boolean {
   if (news.type === 'messages') return news.messages.every(isBackground);
   return news.type === 'ledger-report' || news.type === 'register-report';
 }
 
-/** What of the servers' reports nobody should have to wait for. */
+/** The parts of the servers' reports whose changes must be drawn at once. */
 function standingOf({ servers }: Model): string {
   return servers
     .map((server) => {
@@ -55,7 +55,7 @@ function standingOf({ servers }: Model): string {
 
 let lines = 0;
 
-/** What this process itself wanted to print, as an event. */
+/** Wraps this process's own diverted output as an event. */
 function printed(message: string): Input {
   const timeMs = Date.now();
   const event = {
@@ -70,7 +70,7 @@ function printed(message: string): Input {
   return { timeMs, news: { type: 'event', event, missed: 0 } };
 }
 
-/** One person at one terminal: takes news and keys, and tells at most 15 times a second that there is something new. */
+/** One user at one terminal. Takes news and keys, and notifies its listeners at most 15 times a second. */
 export class Session implements Display {
   readonly #around: Surroundings;
   readonly #frames = new FrameCap(() => this.#show());
@@ -92,7 +92,7 @@ export class Session implements Display {
     return this.#around.commands;
   }
 
-  /** For React: the same until listeners are called. */
+  /** For React: returns the same value until the listeners are called. */
   readonly shown = (): Shown => this.#shown;
 
   readonly subscribe = (listener: () => void): (() => void) => {
@@ -112,7 +112,7 @@ export class Session implements Display {
   deliver(inputs: readonly Input[]): void {
     const before = this.#model;
     this.#model = inputs.reduce(reduce, before);
-    // Reports come all the time, also of servers that do nothing.
+    // Even idle servers send reports all the time.
     const isCalm = inputs.every(isFigure) && standingOf(before) === standingOf(this.#model);
     this.#frames.request(isCalm ? calmMs : undefined);
   }
@@ -120,7 +120,7 @@ export class Session implements Display {
   press(key: KeyPress): void {
     const { mode, size } = this.#ui;
     const isTyping = mode === 'command line' || mode === 'filter';
-    // Esc and the key after it look like that key with Alt when they arrive together. Alt means something in a line alone.
+    // Esc and the next key look like Alt with that key if they arrive together. Alt is bound only while typing.
     const [, after] = /^alt\+(.+)$/u.exec(key.name) ?? [];
     if (after !== undefined && !isTyping) {
       this.press({ name: 'esc', text: '' });
@@ -143,7 +143,7 @@ export class Session implements Display {
     this.#take({ ui: { ...this.#ui, size } });
   }
 
-  /** Nothing is delivered, drawn or asked for any more. */
+  /** Stops the feed and all drawing. */
   close(): void {
     this.#stopFeed();
     this.#frames.cancel();
@@ -153,7 +153,7 @@ export class Session implements Display {
   #take({ ui, effect }: Acted): void {
     this.#ui = ui;
     if (effect) this.#perform(effect);
-    // Keys are answered at once; Ink draws no more frames than it may.
+    // Draw at once after a key. Ink applies its own frame limit.
     this.#frames.flush();
   }
 
@@ -201,7 +201,7 @@ export class Session implements Display {
     for (const listener of this.#listeners) listener();
   }
 
-  /** A feed hears of it only when it changes. */
+  /** Sends the feed what the view needs, if that has changed. */
   #tellWant(): void {
     const { view, views: states, size } = this.#ui;
     const viewSize = { columns: size.columns, rows: bodyRows(this.#ui, this.#model) };

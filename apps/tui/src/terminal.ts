@@ -16,7 +16,7 @@ export interface TerminalOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-/** A screen of its own without a cursor, on which a paste is told from keys (mode 2004). */
+/** Enters the alternate screen, hides the cursor and turns on bracketed paste (mode 2004). */
 const enterScreen = '\u001b[?1049h\u001b[?25l\u001b[?2004h\u001b[2J\u001b[H';
 const clearScreen = '\u001b[2J\u001b[H';
 const leaveScreen = '\u001b[?2004l\u001b[?25h\u001b[?1049l';
@@ -32,7 +32,7 @@ export async function runDisplay(
   if (!isTerminal(stdin, stdout, env)) {
     throw new SynodError('invalid_argument', 'the terminal interface needs a terminal for input and output');
   }
-  const { drawApp } = await import('./draw-app.js'); // half of what the command line would load, for all but this
+  const { drawApp } = await import('./draw-app.js'); // slow to load, and needed only here
   const { promise: left, resolve: leave, reject: fail } = withResolvers();
   const display = open(sizeOf(stdout), leave);
   const keyboard = new Keyboard(stdin, (key) => display.press(key));
@@ -42,7 +42,7 @@ export async function runDisplay(
     app.waitUntilExit().catch(fail);
     return app;
   };
-  // What Ink believes to be on a terminal of another size is not there any more: it begins anew.
+  // After a resize, Ink's record of the screen is wrong, so mount it again.
   const resized = new FrameCap(() => {
     app.unmount();
     stdout.write(clearScreen);
@@ -73,7 +73,7 @@ export async function runDisplay(
   }
 }
 
-/** Whether there is one that can be drawn on: otherwise the line menu is what people get. */
+/** Whether the streams are a terminal that can be drawn on. If not, users get the line menu. */
 export function isTerminal(
   stdin: NodeJS.ReadStream,
   stdout: NodeJS.WriteStream,
@@ -83,8 +83,8 @@ export function isTerminal(
 }
 
 /**
- * What may be drawn on: Ink clears the whole screen at each frame that is as high as the terminal. One that does not know
- * its size says nothing, or 0.
+ * The drawable area. It omits one row, because Ink clears the whole screen for every frame of full height. A terminal
+ * of unknown size reports undefined or 0.
  */
 export function sizeOf({ columns, rows }: { readonly columns?: number; readonly rows?: number }): Size {
   return { columns: columns || 80, rows: (rows || 24) - 1 };
@@ -104,8 +104,8 @@ const begin = '\u001b[?2026h';
 const end = '\u001b[?2026l';
 
 /**
- * A terminal as Ink gets it: what is written at once is also shown at once, so that nobody sees half a frame. That is
- * synchronized output, DEC private mode 2026; terminals that do not know it leave it unnoticed.
+ * Wraps stdout so that each write is shown atomically, and no half frame is visible. This is synchronized output, DEC
+ * private mode 2026, which other terminals ignore.
  * https://gist.github.com/christianparpart/d8a62cc1ab659194337d73e399004036
  */
 function wholeFrames(stdout: NodeJS.WriteStream): NodeJS.WriteStream {
@@ -113,7 +113,7 @@ function wholeFrames(stdout: NodeJS.WriteStream): NodeJS.WriteStream {
   return new Proxy(stdout, {
     get(target, name) {
       if (name === 'write') return write;
-      // A terminal that does not know its size says 0: every frame would be too high for it, and Ink clear all before.
+      // A terminal of unknown size reports 0 rows, which would make Ink clear the screen before every frame.
       if (name === 'rows') return target.rows || undefined;
       const value: unknown = Reflect.get(target, name);
       return typeof value === 'function' ? (value.bind(target) as unknown) : value;

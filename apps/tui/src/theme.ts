@@ -1,6 +1,6 @@
 import type { Line, Style } from './layout/line.js';
 
-/** How lines become what a terminal understands. */
+/** How lines are converted to terminal output. */
 export interface Theme {
   readonly isColoured: boolean;
 }

@@ -9,7 +9,7 @@ export const noonMs = new Date(2031, 0, 1, 12, 0, 0).getTime();
 
 export const five: readonly NodeId[] = ['S1', 'S2', 'S3', 'S4', 'S5'];
 
-/** A model after news, a second before noon unless they say when, or later if the model is. */
+/** Applies news to a model. News without a time gets one second before noon, or the model's time if that is later. */
 export function after(model: Model, ...news: readonly (News | Input)[]): Model {
   return news.reduce<Model>((before, one) => {
     return reduce(before, 'news' in one ? one : { timeMs: Math.max(before.nowMs, noonMs - 1_000), news: one });
@@ -125,7 +125,7 @@ function mapAfterFirst(server: NodeId): BalanceMap {
   return { server, height: 1, balances };
 }
 
-/** All messages of a round that succeeds, each on its way for a while. `silent`: these answer nothing, and get nothing. */
+/** All messages of a successful round, with delays. The `silent` servers neither receive nor reply. */
 export function roundMessages(
   { round, leader, height }: { readonly round: number; readonly leader: NodeId; readonly height: number },
   {
@@ -170,7 +170,7 @@ export function event(
 
 const show = ({ from, to, amount }: Transfer) => `${from} → ${to}: ${amount}`;
 
-/** The first set is being played: `decided` of its five transfers have their fate, and S1 leads a round. */
+/** The first set is being played: `decided` of its five transfers are decided, and S1 leads a round. */
 export function playing(decided = 4): Model {
   const model = after(
     freshBank(),

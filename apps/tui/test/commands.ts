@@ -25,11 +25,11 @@ export const rows: readonly CommandRow[] = [
   row(undefined, 'Connect', '<server>', 'link a server to all others that are connected'),
 ];
 
-/** Commands that do nothing but note that they were given. */
+/** Fake commands that only record the lines they are given. */
 export class NotedCommands implements Commands {
   readonly given: string[] = [];
   readonly rows: readonly CommandRow[];
-  /** What the next ones find. */
+  /** The outcome that `run` returns. */
   outcome: CommandOutcome = { failed: false, lines: ['done'] };
 
   constructor(table: readonly CommandRow[] = rows) {

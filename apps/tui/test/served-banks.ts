@@ -13,7 +13,7 @@ class PlacedBank extends Bank {
   }
 }
 
-/** Banks served over gRPC, each on a port of its own, of which each tells of all. */
+/** Banks served over gRPC, each on its own port. Each knows the addresses of all. */
 export interface ServedBanks {
   readonly banks: readonly Bank[];
   readonly addresses: readonly string[];
@@ -22,7 +22,7 @@ export interface ServedBanks {
   readonly stop: (index: number) => Promise<void>;
   /** Serves it again at the same address. */
   readonly start: (index: number) => Promise<void>;
-  /** Serves it somewhere else, which the others are told; returns where. */
+  /** Serves it at a new address, which the others learn, and returns that address. */
   readonly move: (index: number) => Promise<string>;
 }
 

@@ -1,5 +1,4 @@
-// A process that shows the terminal interface of a cluster that is made up. Its commands do nothing but print where they
-// should not. Says on the way out how it left.
+// Shows the terminal UI on a fake cluster. Its commands only print stray output, and it prints a line at exit.
 import { runTui } from '../dist/index.js';
 
 const servers = ['S1', 'S2', 'S3'];

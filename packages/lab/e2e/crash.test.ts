@@ -58,7 +58,7 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
     await temporary?.close();
   });
 
-  /** Nothing is under way any more, everybody is up and holds the same blocks; then the books are checked. */
+  /** Audits the ledger. Call when nothing is in flight, and all servers are up and hold the same blocks. */
   async function expectSoundBooks(): Promise<void> {
     await workload.stop();
     for (const server of cluster.servers) await ifAlive(server, (admin) => admin.setLinks(undefined));

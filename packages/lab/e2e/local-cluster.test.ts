@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { temporaryCluster } from '../src/local/temporary-cluster.js';
 
-test('links that are set while a server is started anew are told to it, too', async () => {
+test('links that are set while a server is restarting are sent to it, too', async () => {
   const { local, close } = await temporaryCluster(2, {});
   try {
     await local.crash('S2');

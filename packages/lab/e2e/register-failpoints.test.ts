@@ -31,7 +31,7 @@ async function held(local: LocalRegisters): Promise<(readonly [tag: string, valu
   return cells;
 }
 
-/** What is still under way may take the server there before it has answered. */
+/** An operation in flight may trigger the failpoint before the server has responded. */
 async function arm(local: LocalRegisters, name: string): Promise<void> {
   const armed = local.admin(writer).setFailpoint({ name, action: 'kill', hits: 1 });
   await armed.catch((error: unknown) => {

@@ -11,7 +11,7 @@ import {
 import type { LocalCluster } from '../src/local/local-cluster.js';
 import { coveredHeads } from '../src/torture/covered-heads.js';
 
-/** What clients were told. */
+/** The outcomes that clients received. */
 export interface Told {
   readonly executed: readonly LoggedTransfer[];
   readonly refused: readonly Transfer[];
@@ -26,8 +26,8 @@ interface Shown {
 }
 
 /**
- * Holds a healed cluster against what is always true of it (docs/concepts/ledger.md), and against what its clients were told;
- * returns what is wrong.
+ * Checks a healed cluster against the ledger's invariants (docs/concepts/ledger.md) and against the outcomes that its
+ * clients received. Returns the violations.
  */
 export async function auditCluster(cluster: LocalCluster, { executed, refused }: Told): Promise<readonly string[]> {
   const audit = new LedgerAudit(cluster.cluster.ledger.accounts);
@@ -50,8 +50,8 @@ export async function auditCluster(cluster: LocalCluster, { executed, refused }:
 }
 
 /**
- * What all servers show at one height: clients are gone, but a queue may still have a round of its own, and everything
- * that changes then changes with a block.
+ * Reads all servers until they agree on the height. The clients have stopped, but a queue may still start a round, and
+ * any change then comes with a block.
  */
 async function atOneMoment(cluster: LocalCluster): Promise<Shown[]> {
   for (;;) {

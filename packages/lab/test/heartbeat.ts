@@ -8,8 +8,8 @@ import type { FaultEvent } from '../src/nemesis/nemesis.js';
 export const beatMs = 100;
 
 /**
- * A clock that stands still when the machine does: the next beat is asked for when the last one has come. What is
- * counted in beats, and not in seconds, says something of the servers also where they share two busy cores with others.
+ * A clock that stalls when the machine does, because each beat is scheduled after the previous one. Durations in beats
+ * therefore remain meaningful on a busy machine.
  */
 export class Heartbeat {
   /** Nanoseconds on the clock of histories. */

@@ -1,13 +1,13 @@
 import { Writable } from 'node:stream';
 import { readHistory, type History } from '@synod/linearizability';
 
-/** Where a recorder writes to in tests; a disk that is slow when told so. */
+/** An in-memory output for a recorder, which can act as a slow disk. */
 export class MemoryHistory extends Writable {
   readonly #slow: boolean;
   #release: (() => void) | undefined;
   text = '';
 
-  /** `slow`: nothing is taken before `takeOne`. */
+  /** With `slow`, a write completes only at `takeOne`. */
   constructor({ slow = false } = {}) {
     super({ highWaterMark: 1000, decodeStrings: false });
     this.#slow = slow;
@@ -19,7 +19,7 @@ export class MemoryHistory extends Writable {
     else done();
   }
 
-  /** Takes what was written last. */
+  /** Completes the last write. */
   takeOne(): void {
     this.#release?.();
   }

@@ -4,7 +4,7 @@ import type { Tag } from '@synod/linearizability';
 import { drawIndex } from '@synod/simulator';
 import type { Subject } from '../src/record/workload.js';
 
-/** What can be wrong with registers, in every tenth call: so often that some of them are seen in any order of turns. */
+/** A bug that affects one call in ten, which is often enough to show under any interleaving. */
 export type Mistake = 'stale-read' | 'lost-write' | 'failed-write-happens' | 'tag-used-twice';
 
 interface Cell {
@@ -23,11 +23,11 @@ export class MemoryRegisters implements Subject {
   readonly #previous = new Map<string, Cell>();
   #counter = 0;
   #underWay = 0;
-  /** The most calls that were under way at once. */
+  /** The most calls that were in flight at once. */
   mostUnderWay = 0;
   /** Every call, as it was made. */
   readonly asked: string[] = [];
-  /** Is told at each call. */
+  /** Runs at each call. */
   onCall = () => {};
 
   constructor(random: Random, mistake?: Mistake) {

@@ -5,7 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LocalServers, type Ending } from '../src/local/local-servers.js';
 
-/** Calls home when it starts, says who it is, answers every line with `pong`, and says `bye` when it is asked to end. */
+/**
+ * A fake server. It connects to the test, sends its pid and arguments, answers every line with `pong`, and sends `bye`
+ * at SIGTERM.
+ */
 const module = `
 import { connect } from 'node:net';
 const [port, ...args] = process.argv.slice(2);
@@ -21,11 +24,11 @@ export interface Life {
   readonly pid: number;
   readonly args: readonly string[];
   readonly socket: Socket;
-  /** The next thing it says. */
+  /** Resolves to the next line that it sends. */
   readonly says: () => Promise<string>;
 }
 
-/** `LocalServers` S1, S2 and S3 that do nothing but obey, in a temporary folder. */
+/** `LocalServers` with fake servers S1, S2 and S3, in a temporary directory. */
 export class ObedientServers {
   readonly folder: string;
   readonly ended: Ending[] = [];

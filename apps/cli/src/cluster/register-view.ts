@@ -5,19 +5,19 @@ import type { RegisterReport, SilenceReport } from '@synod/transport/client';
 import type { RegisterCluster, ServerState } from '@synod/lab';
 import { naming, outOfReach } from '@synod/lab/internal/cluster';
 
-/** How long a server may take to tell what it holds. */
+/** How long a server may take to report its state. */
 const waitLimitMs = 2000;
 
-/** What one server tells of itself. */
+/** The state of one register server. */
 export interface RegisterLook {
   readonly server: NodeId;
-  /** None of a server that does not run: it begins its next incarnation without. */
+  /** Empty for a server that is not running, because silences do not survive a restart. */
   readonly silences: readonly SilenceReport[];
-  /** Its cells of the tokens it holds, undefined if empty, by key. One that it does not tell is not among them. */
+  /** The cells of its tokens by key, undefined if empty. A key that the server is silent about is absent. */
   readonly cells: ReadonlyMap<string, Cell | undefined>;
 }
 
-/** Looks at any register server: alive through its services, dead through its data directory if it is here. */
+/** Inspects a register server: through its services if it runs, otherwise through its local data directory. */
 export class RegisterView {
   readonly #cluster: RegisterCluster;
 
@@ -30,7 +30,7 @@ export class RegisterView {
     return this.#cluster.isLinked(server) ? 'up' : 'disconnected';
   }
 
-  /** Rejects with `SynodError` if it does not answer, or has no store. */
+  /** Rejects with `SynodError` if the server does not respond or has no store. */
   async look(server: NodeId): Promise<RegisterLook> {
     const { tokens } = this.#cluster.layout;
     const keys = tokens.filter(({ replicas }) => replicas.includes(server)).map(({ id }) => tokenKey(id));
@@ -49,7 +49,7 @@ export class RegisterView {
     return { server, silences, cells: new Map(told) };
   }
 
-  /** The last `recent` operations one by one; undefined if it does not run: figures are not kept on disk. */
+  /** Statistics, with the last `recent` operations. Undefined if the server is down: they are not kept on disk. */
   async performance(server: NodeId, recent: number): Promise<PerformanceReport | undefined> {
     if (!this.#cluster.isRunning(server)) {
       if (!this.#cluster.offlineCells) throw outOfReach(server);
@@ -59,13 +59,13 @@ export class RegisterView {
     return this.#cluster.connection(server).node.performance({ recent });
   }
 
-  /** Rejects with `SynodError` in short time if the server runs, but does not answer: a process that is stopped, say. */
+  /** Rejects quickly with `SynodError` if the server runs but does not respond, for example after SIGSTOP. */
   #probe(server: NodeId): Promise<RegisterReport> {
     return naming(server, this.#cluster.connection(server).registers.status({ timeoutMs: waitLimitMs }));
   }
 }
 
-/** A silence in one phase leaves what belongs to neither. */
+/** A silence that is limited to one phase does not hide a cell, because inspection belongs to neither phase. */
 function hides({ key: about, phase, active }: SilenceReport, key: string): boolean {
   return active && phase === undefined && (about === undefined || about === key);
 }

@@ -1,13 +1,13 @@
 import { InvalidArgumentError } from 'commander';
 import { parseUint64 } from '@synod/tokens/vocabulary';
 
-/** Reads a count of things. */
+/** Parses a non-negative integer. */
 export function wholeNumber(text: string): number {
   if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
   return Number(text);
 }
 
-/** Reads a count of things, from `least` to `most`. */
+/** Returns a parser for an integer from `least` to `most`. */
 export function wholeNumberFrom(least: number, most: number): (text: string) => number {
   return (text) => {
     const n = wholeNumber(text);
@@ -16,14 +16,14 @@ export function wholeNumberFrom(least: number, most: number): (text: string) => 
   };
 }
 
-/** Reads a part of a whole. */
+/** Parses a fraction from 0 to 1. */
 export function share(text: string): number {
   const part = /^\d(\.\d+)?$/.test(text) ? Number(text) : NaN;
   if (!(part <= 1)) throw new InvalidArgumentError('Expected a number from 0 to 1, for example 0.5.');
   return part;
 }
 
-/** Reads a count of things that must be one at least. */
+/** Returns a parser for a positive integer. `things` names what is counted, for the error message. */
 export function countOf(things: string): (text: string) => number {
   return (text) => {
     const count = wholeNumber(text);
@@ -32,18 +32,18 @@ export function countOf(things: string): (text: string) => number {
   };
 }
 
-/** Reads an amount of money; whether it is below 2^64 is seen where all balances are. */
+/** Parses an amount of money. The limit of 2^64 is checked later, with the other balances. */
 export function amount(text: string): bigint {
   if (!/^\d{1,20}$/.test(text)) throw new InvalidArgumentError('Expected a whole number from 0 to 2^64-1.');
   return BigInt(text);
 }
 
-/** Reads a number of a token's domain. Its `SynodError` `invalid_argument` has the words of the wire. */
+/** Returns a parser for a bound of a token's domain. It throws the same `invalid_argument` as a server would. */
 export function uint64(flag: string): (text: string) => bigint {
   return (text) => parseUint64(text, flag);
 }
 
-/** Reads a time in seconds as whole milliseconds. */
+/** Returns a parser that converts seconds to whole milliseconds. */
 export function milliseconds({ least, most }: { readonly least: number; readonly most: number }) {
   return (text: string): number => {
     const seconds = /^\d{1,10}(\.\d{1,10})?$/.test(text) ? Number(text) : NaN;

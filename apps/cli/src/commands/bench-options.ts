@@ -15,7 +15,7 @@ import {
 import { share, wholeNumberFrom } from './arguments.js';
 import { addressesIn } from './target-options.js';
 
-/** What `synod bench` is asked for. */
+/** The options of `synod bench`. */
 export interface BenchChoices {
   readonly servers: number | undefined;
   readonly connect: readonly string[] | undefined;
@@ -118,7 +118,7 @@ export function withBenchOptions(command: Command): Command {
     .option('--json', 'print one JSON object on stdout', false);
 }
 
-/** Throws `SynodError` `config` for what does not go together. */
+/** Throws `SynodError` `config` for options that conflict. */
 export function planOf(system: BenchSystem, choices: BenchChoices): BenchPlan {
   const { servers, keys, warmUp: warmUpSeconds, seed, data, ...rest } = choices;
   const { connect, embedded, unary, inFlight, clients, valueBytes } = rest;
@@ -141,7 +141,7 @@ export function planOf(system: BenchSystem, choices: BenchChoices): BenchPlan {
   };
 }
 
-/** What `synod bench` would do with these arguments. Throws if it would refuse them. */
+/** Returns the plan that `synod bench` would run with these arguments. Throws if they are invalid. */
 export function planOfArguments(args: readonly string[]): BenchPlan {
   const command = withBenchOptions(new Command().exitOverride()).parse(args, { from: 'user' });
   return planOf(command.args[0] as BenchSystem, command.opts<BenchChoices>());

@@ -6,7 +6,7 @@ import { untilSignal } from '../signals.js';
 import { writeErr, writeFound } from './write-out.js';
 import { planOf, withBenchOptions, type BenchChoices } from './bench-options.js';
 
-/** `synod bench`: how much a cluster of real processes does on this machine, and whether it keeps what it says. */
+/** `synod bench`: measures a cluster of real processes, and verifies that it kept all acknowledged writes. */
 export function addBench(program: Command, end: (code: ExitCode) => void): void {
   withBenchOptions(program.command('bench'))
     .description('benchmark a real cluster and verify that no acknowledged write was lost')
@@ -15,7 +15,7 @@ export function addBench(program: Command, end: (code: ExitCode) => void): void 
 
 async function bench(system: BenchSystem, choices: BenchChoices): Promise<ExitCode> {
   const plan = planOf(system, choices);
-  // What it takes is of no use to any other command.
+  // Loaded on demand, because no other command needs it.
   const { runBench } = await import('@synod/lab/internal/bench');
   const { renderReport } = await import('@synod/lab/internal/bench');
   const command = ['synod', ...process.argv.slice(2)].join(' ');

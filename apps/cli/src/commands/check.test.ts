@@ -202,7 +202,7 @@ describe('as a process', () => {
     expect(JSON.parse(synod.stdout)).toMatchObject({ history: '-', verdict: 'violated', operations: 4 });
   });
 
-  test('a reader that goes away ends it, and is told nothing', async () => {
+  test('a reader that goes away ends it, and no error is printed', async () => {
     const synod = bench.start('check', '-', '-');
     synod.stopReading();
     for (const text of good.trimEnd().split('\n')) synod.type(text);

@@ -6,7 +6,7 @@ import { writeFound } from './write-out.js';
 import { wholeNumber } from './arguments.js';
 
 interface CheckChoices {
-  /** Dumps of ledgers, not histories. */
+  /** The files are ledger dumps, not histories. */
   readonly ledger: boolean;
   readonly json: boolean;
   readonly maxSteps: number | undefined;
@@ -15,8 +15,8 @@ interface CheckChoices {
 }
 
 /**
- * `synod check HISTORY…`: whether histories of registers are linearizable, and their tags in order; with `--ledger`
- * whether dumps of ledgers are sound.
+ * `synod check HISTORY…`: checks register histories for linearizability and tag order, or audits ledger dumps with
+ * `--ledger`.
  */
 export function addCheck(program: Command, end: (code: ExitCode) => void): void {
   program
@@ -46,7 +46,7 @@ function initialValue(text: string): CheckChoices['initial'] {
   throw new InvalidArgumentError('expected null, true, false, a number or text in double quotes');
 }
 
-/** One after the other, each printed when it is decided: a later one that can not be read takes nothing back. */
+/** Prints each verdict as soon as it is known, so that an unreadable file does not lose the earlier ones. */
 async function check(files: readonly string[], choices: CheckChoices): Promise<ExitCode> {
   let worst: ExitCode = exitCodes.done;
   for (const file of files) {
@@ -70,7 +70,7 @@ async function checkHistory(
 }
 
 async function checkDump(dump: string, { json }: CheckChoices): Promise<ExitCode> {
-  // Histories need none of its schema, which takes longer to load than most of them to check.
+  // Loaded on demand, because the dump schema takes longer to load than most histories take to check.
   const { judgeDump, renderDumpJudgement } = await import('@synod/lab/internal/audit');
   const judgement = await judgeDump(dump);
   await writeFound(judgement, { json, render: renderDumpJudgement });

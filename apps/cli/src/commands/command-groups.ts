@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import type { ExitCode } from '../exit-codes.js';
 
-/** What adds commands to the program: their flags, and what they do. `end` tells how `synod` ends, if not as done. */
+/** Adds commands to the program. A command calls `end` to set an exit code other than 0. */
 type AddCommands = (program: Command, end: (code: ExitCode) => void) => void;
 
 /**
- * All commands, in the order of `--help`. Each group stands in a module of its own, which is loaded when it is needed:
- * to load all takes longer than to do what most of them do.
+ * All commands, in the order of `--help`. Each group is loaded on demand, because loading all of them takes longer than
+ * most commands run.
  */
 export const commandGroups: readonly {
   readonly names: readonly string[];

@@ -9,7 +9,7 @@ export interface PolicyChoices {
   readonly concurrent: boolean;
 }
 
-/** What `synod up` and `synod run` are asked for. */
+/** The options of `synod up` and `synod run`. */
 export interface PlayChoices extends RunOptions, PolicyChoices {}
 
 /** The file and the flags that `synod up` and `synod run` share. */

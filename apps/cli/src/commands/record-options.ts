@@ -4,7 +4,7 @@ import { faultClassNames, type FaultClass } from '@synod/lab';
 import { share, wholeNumber, wholeNumberFrom } from './arguments.js';
 import { addressesIn } from './target-options.js';
 
-/** What `synod record` is asked for. */
+/** The options of `synod record`. */
 export interface RecordChoices {
   readonly history: string;
   readonly servers: number;
@@ -13,9 +13,9 @@ export interface RecordChoices {
   readonly keys: number;
   readonly seconds: number;
   readonly readShare: number;
-  /** Operations a second; undefined: as many as there can be. */
+  /** Operations per second; undefined for no limit. */
   readonly rate: number | undefined;
-  /** Empty: none. */
+  /** Empty for a run without faults. */
   readonly faults: readonly FaultClass[];
   readonly seed: number | undefined;
   readonly check: boolean;

@@ -10,7 +10,7 @@ import { untilSignal } from '../signals.js';
 import { writeErr, writeFound } from './write-out.js';
 import { withRecordOptions, type RecordChoices } from './record-options.js';
 
-/** `synod record`: a history of registers under clients, and faults if wanted, and its verdict. */
+/** `synod record`: records a history of register operations, optionally under faults, and checks it. */
 export function addRecord(program: Command, end: (code: ExitCode) => void): void {
   withRecordOptions(program.command('record'))
     .description('record a history of register operations, optionally under faults, and check it for linearizability')
@@ -37,15 +37,15 @@ function renderRecording({ judgement, ...summary }: RecordingSummary & { readonl
 }
 
 /**
- * The file is opened before anything is started, and keeps what it holds until there is something to record. Resolves when
- * it holds the history.
+ * Records a history to `path`. The file is opened before any server starts, but is truncated only when recording
+ * begins.
  */
 async function recordTo(path: string, seed: number, choices: RecordChoices): Promise<readonly FaultEvent[]> {
   const interrupted = untilSignal();
   const file = await openWritable('--history', path);
   try {
     const cluster = await clusterFor(choices, seed, interrupted);
-    // Not AbortSignal.timeout: another signal that is made of it does not keep it from being collected.
+    // Not AbortSignal.timeout, which can be garbage collected while only a derived signal refers to it.
     const stop = new AbortController();
     const timer = setTimeout(() => stop.abort(), choices.seconds * 1000);
     try {
@@ -76,7 +76,7 @@ function clusterFor(choices: RecordChoices, seed: number, interrupted: Promise<n
   return ownCluster({ servers, clients, keys, seed, interrupted });
 }
 
-/** What is under way; what is found stands on stdout. */
+/** Logs progress to stderr, because stdout is for the result. */
 function tell(line: string): void {
   writeErr(`${line}\n`);
 }

@@ -55,7 +55,7 @@ function get(key: string, choices: FileChoices, end: End): Promise<void> {
   });
 }
 
-/** A file is touched only if there is a value for it. */
+/** Leaves the file untouched if the register has no value. */
 async function save(key: string, file: string, choices: FileChoices): Promise<void> {
   if (file === '-' && choices.json)
     throw new SynodError('invalid_argument', '--file - cannot be used with --json, because both write to stdout');

@@ -84,7 +84,7 @@ describe('step by step', () => {
   });
 });
 
-test('the timeline has every message with its times and fate, and who was down', async () => {
+test('the timeline has every message with its times and outcome, and who was down', async () => {
   const out = join(folder, 'timeline.json');
   await runMain('replay', file, '--timeline', out);
   const timeline = JSON.parse(await readFile(out, 'utf8')) as Record<string, readonly Record<string, unknown>[]>;

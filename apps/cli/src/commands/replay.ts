@@ -16,7 +16,7 @@ interface ReplayChoices {
   readonly timeline: string | undefined;
 }
 
-/** `synod replay TRACE`: a simulated run again, as a whole or step by step. */
+/** `synod replay TRACE`: replays a simulated run, at once or step by step. */
 export function addReplay(program: Command, end: (code: ExitCode) => void): void {
   program
     .command('replay')

@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { exitCodeOfRequest, type ExitCode } from '../exit-codes.js';
 import { tellFailure } from '../failure.js';
 
-/** Makes one request of a server. If it fails, that is told, and `end` gets the code that says whether it happened. */
+/** Makes one request. If it fails, prints the error and passes `end` an exit code that shows whether it took effect. */
 export async function request(
   make: () => Promise<void>,
   { json, end }: { readonly json: boolean; readonly end: (code: ExitCode) => void },
@@ -16,7 +16,7 @@ export async function request(
   }
 }
 
-/** People see no `definite`: that nobody knows whether it happened stands in the message. */
+/** Puts an unknown outcome into the message, because text output does not show `definite`. */
 function inWords(error: SynodError): SynodError {
   if (error.definite) return error;
   return new SynodError(error.code, `outcome unknown: ${error.message}`, { definite: false, cause: error });

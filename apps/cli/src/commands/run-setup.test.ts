@@ -55,7 +55,7 @@ describe('the transaction file', () => {
     await expect(setUp(given, nothing)).rejects.toMatchObject({ code: 'invalid_argument', message });
   });
 
-  test('every problem is told with its line', async () => {
+  test('every problem is reported with its line', async () => {
     await writeFile('bad.csv', '1,"(S1, S9, 45)","[S1, S2, S3]"\n,"(S1, S2, 0)",\n');
     await expect(setUp('bad.csv', nothing)).rejects.toMatchObject({
       code: 'invalid_argument',

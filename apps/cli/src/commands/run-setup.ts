@@ -5,7 +5,7 @@ import { SynodError } from '@synod/kernel';
 import { homesIn, refuseTaken } from '@synod/lab/internal/cluster';
 import { exampleFor, readTransactions, type Transactions } from './transaction-source.js';
 
-/** What is said of the cluster that `synod up` and `synod run` start. */
+/** The flags that describe the cluster which `synod up` and `synod run` start. */
 export interface RunOptions {
   readonly servers: number | undefined;
   readonly config: string | undefined;
@@ -13,21 +13,21 @@ export interface RunOptions {
   readonly data: string | undefined;
 }
 
-/** All that was read of a ledger and its file before anything is started. */
+/** A ledger's configuration and transaction file, read before anything is started. */
 export interface Setup {
   readonly cluster: Cluster;
   /** Undefined: no file was named, and the bundled example is for other servers or accounts. */
   readonly transactions: Transactions | undefined;
-  /** Where the data goes; undefined: nowhere that outlives the run. */
+  /** The data directory; undefined for a temporary one. */
   readonly data: string | undefined;
 }
 
 const defaultServers = 5;
 
 /**
- * Reads everything before anything is started: the transaction file as given, else `test.csv` in the current folder,
- * else the bundled example if it fits; the cluster as configured, else as its data directory remembers it, else as many
- * servers as asked for. Rejects with `SynodError` `config` or `invalid_argument`.
+ * Reads all input before anything is started. The transaction file is `given`, else `./test.csv`, else the bundled
+ * example if it fits. The cluster comes from `--config`, else from the data directory, else from `--servers`. Rejects
+ * with `SynodError` `config` or `invalid_argument`.
  */
 export async function setUp(given: string | undefined, options: RunOptions): Promise<Setup> {
   const remembered = options.data && join(resolve(options.data), 'cluster.yaml');
@@ -48,11 +48,11 @@ async function chooseCluster(options: RunOptions, remembered: string | undefined
   }
   if (remembered && existsSync(remembered)) return rememberedCluster(remembered, options);
   const count = servers ?? defaultServers;
-  const addresses = count <= maxServers ? await freeAddresses(count) : []; // or it would look for more than there are
+  const addresses = count <= maxServers ? await freeAddresses(count) : []; // defaultCluster rejects a larger count
   return defaultCluster(count, { addresses, initial });
 }
 
-/** A second run on the same data is the same cluster, with other ports if somebody has taken these. */
+/** Loads the cluster of an earlier run on the same data. It gets new ports if the old ones are in use. */
 async function rememberedCluster(path: string, { servers, initial }: RunOptions): Promise<Cluster> {
   const cluster = await loadCluster(path);
   const count = cluster.servers.length;

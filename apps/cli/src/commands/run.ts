@@ -25,7 +25,7 @@ interface RunChoices extends PlayChoices {
   readonly dump: string | undefined;
 }
 
-/** `synod run [FILE]`: plays all sets without questions. */
+/** `synod run [FILE]`: plays all sets non-interactively. */
 export function addRun(program: Command): void {
   withPlayOptions(program.command('run'))
     .description('play all sets of a transaction file non-interactively')

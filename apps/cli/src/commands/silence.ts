@@ -20,10 +20,10 @@ interface SilenceChoices extends SubjectChoices {
   readonly after: number;
 }
 
-/** The wire has 32 bits for milliseconds. */
+/** The request holds the delay as 32 bits of milliseconds. */
 const maxAfter = Math.floor((2 ** 32 - 1) / 1000);
 
-/** `synod silence` and `synod unsilence`: whether a server that allows faults says anything. */
+/** `synod silence` and `synod unsilence`: stop and resume the messages of a server that allows faults. */
 export function addSilence(program: Command, end: End): void {
   const toSilence = withSubject(program.command('silence'))
     .description('make a server stop sending messages, entirely or for one register (the server needs --allow-faults)')

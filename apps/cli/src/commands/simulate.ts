@@ -28,10 +28,10 @@ interface SimulateChoices {
   readonly json: boolean;
 }
 
-/** From so many seeds on, what never occurred is a failure: fewer need not have met everything. */
+/** With at least this many seeds, a gap in coverage is a failure. Fewer seeds may miss rare events. */
 const seedsThatMeetAll = 100;
 
-/** `synod simulate`: thousands of runs of a whole system under faults, each decided by its seed. */
+/** `synod simulate`: runs a whole system under faults, once for each seed. */
 export function addSimulate(program: Command, end: (code: ExitCode) => void): void {
   program
     .command('simulate')
@@ -67,7 +67,7 @@ async function simulate(name: string, choices: SimulateChoices): Promise<ExitCod
   const { seeds: range, servers: nodes, faults, seconds: forMs, json } = choices;
   const options = { nodes, faults, forMs };
   const report = await withOutputFile(choices.trace, async (output) => {
-    if (output !== undefined) await (await openWritable('--trace', output)).close(); // it is needed when all is done
+    if (output !== undefined) await (await openWritable('--trace', output)).close(); // fail early
     const began = performance.now();
     const progress = (coverage: Coverage): void => tellProgress(coverage, range, began);
     const result = await simulateSeeds(name, range, options, { interrupted: untilSignal(), progress });
@@ -78,7 +78,7 @@ async function simulate(name: string, choices: SimulateChoices): Promise<ExitCod
   return report.violation || report.never.length > 0 ? exitCodes.failed : exitCodes.done;
 }
 
-/** Writes the schedule where it belongs. */
+/** Builds the report, and writes the schedule of the violation, or of the first seed if `--trace` is given. */
 async function reportOf(
   name: string,
   { seeds: range, trace }: SimulateChoices,

@@ -124,7 +124,7 @@ describe('what the other flags mean is checked before anything is sent', () => {
 });
 
 describe('--help', () => {
-  test('tells the commands', async () => {
+  test('lists the commands', async () => {
     const { stdout } = await runMain('--help');
     for (const command of [
       'token',
@@ -155,7 +155,7 @@ describe('--help', () => {
     [['put'], ['--file <file>']],
     [['delete'], []],
     [['watch'], ['--count <n>']],
-  ])('%j tells its flags, where it can go, and the exit codes', async (command, flags) => {
+  ])('%j lists its flags, where it can go, and the exit codes', async (command, flags) => {
     const { code, stdout, stderr } = await runMain(...command, '--help');
     expect({ code, stderr }).toEqual({ code: exitCodes.done, stderr: '' });
     const shared = ['--host <host>', '--port <port>', '--connect <host:port,…>', '--config <file>', '--json'];

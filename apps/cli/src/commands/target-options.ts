@@ -15,20 +15,20 @@ export interface RequestChoices {
   readonly json: boolean;
 }
 
-/** Those that name a cluster. */
+/** The flags that name a cluster. */
 export interface ClusterChoices {
   readonly connect: string | undefined;
   readonly config: string | undefined;
 }
 
-/** Those of one that goes to exactly one server, or to the right one of a cluster. */
+/** The flags of a command that can address either one server or a cluster. */
 export interface TargetChoices extends RequestChoices, ClusterChoices {}
 
 /** The longest time a request may take: a day. */
 const maxTimeout = 86_400;
 const defaultTimeout = 10;
 
-/** The flags of a command that goes to exactly one server. */
+/** Adds the flags of a command that addresses exactly one server. */
 export function withServer(command: Command): Command {
   return command
     .option('--host <host>', 'send one request to this server only, without retries (requires --port)')
@@ -42,7 +42,7 @@ export function withServer(command: Command): Command {
     .addHelpText('after', exitCodeHelp);
 }
 
-/** The flags of a command that goes to exactly one server, or to the right one of a cluster. */
+/** Adds the flags of a command that can address either one server or a cluster. */
 export function withTarget(command: Command): Command {
   return withServer(command)
     .addOption(
@@ -64,7 +64,7 @@ export async function targetIn(choices: TargetChoices): Promise<Target> {
   const { host, port, connect, config, timeout: timeoutMs } = choices;
   if (connect !== undefined) return { kind: 'cluster', servers: addressesIn(connect), timeoutMs };
   if (config !== undefined) {
-    const { loadRegisterConfig } = await import('@synod/tokens'); // and all that reads a file
+    const { loadRegisterConfig } = await import('@synod/tokens'); // slow to load
     const { id: cluster, servers } = await loadRegisterConfig(config);
     return { kind: 'cluster', cluster, servers: servers.map(({ id, address }) => ({ id, address })), timeoutMs };
   }
@@ -98,7 +98,7 @@ export async function namedIn({ connect, config }: ClusterChoices, command: stri
   return { addresses: servers.map(({ address }) => address), cluster: id };
 }
 
-/** What `--connect` says. Throws `SynodError` `invalid_argument`. */
+/** Parses the value of `--connect`. Throws `SynodError` `invalid_argument`. */
 export function addressesIn(list: string): string[] {
   const addresses = list.split(',').map((address) => address.trim());
   const bad = addresses.find((address) => !isAddress(address));

@@ -25,7 +25,7 @@ describe('where a server has not answered, the error names it, and stays as cert
   });
 });
 
-test("what a server answers is told in the server's words", async () => {
+test("what a server answers is reported in the server's words", async () => {
   const refusal = new SynodError('exists', 'token "101" exists');
   await expect(failing(refusal)).rejects.toBe(refusal);
 });

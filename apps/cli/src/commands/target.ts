@@ -9,24 +9,24 @@ export type Target = ({ readonly kind: 'server' } & ServerTarget) | ({ readonly 
 export interface ServerTarget {
   /** `host:port` */
   readonly address: string;
-  /** How long its answer is waited for. */
+  /** How long to wait for the response. */
   readonly timeoutMs: number;
 }
 
-/** Whichever server of a cluster is right. */
+/** A cluster, in which the client routes the request. */
 interface ClusterTarget extends Pick<ConnectOptions, 'servers' | 'cluster'> {
   readonly timeoutMs: number;
 }
 
-/** How one request is made, by where it goes. */
+/** How to make a request, for each kind of target. */
 export interface Ways<T> {
-  /** Of exactly that server: its answer, or its error. */
+  /** Sends it to one given server, without retries. */
   readonly server: (calls: ServerConnection, options: CallOptions) => Promise<T>;
-  /** Of the server that is right for it. */
+  /** Sends it through a client, which chooses the server. */
   readonly cluster: (client: SynodClient, options: CallOptions) => Promise<T>;
 }
 
-/** Makes one request, and leaves no connection behind. */
+/** Makes one request, and closes the connections afterwards. */
 export async function reach<T>(target: Target, ways: Ways<T>): Promise<T> {
   if (target.kind === 'server') return reachServer(target, ways.server);
   const client = connect({ servers: target.servers, cluster: target.cluster, timeoutMs: target.timeoutMs });
@@ -49,7 +49,7 @@ export async function reachServer<T>({ address, timeoutMs }: ServerTarget, make:
   }
 }
 
-/** What a server answers is told as it is. Where none has answered, gRPC does not say which. */
+/** Adds the address to errors for which gRPC omits it. A server's own errors stay as they are. */
 function withAddress(error: SynodError, address: string, timeoutMs: number): SynodError {
   const { code, message, definite } = error;
   const again = (words: string) => new SynodError(code, words, { definite, cause: error });

@@ -44,9 +44,7 @@ export function addToken(program: Command, end: End): void {
   );
 }
 
-/*
- * Ids, names and domains are checked here already: a client would first look for a server to send them to.
- */
+/* Ids, names and domains are validated early, because the client would first look for a server. */
 
 function idOf(text: string): string {
   checkId(text);

@@ -49,7 +49,7 @@ export function notesOn({ source, file }: Transactions): string[] {
   return (file.notes ?? []).map((note) => `${escapeLine(source)}: ${note}`);
 }
 
-/** The bundled example; undefined if it names servers or accounts that are not there: nobody has asked for it. */
+/** The bundled example. Undefined, and not an error, if it names servers or accounts that the cluster lacks. */
 export async function exampleFor(names: TransactionFileOptions): Promise<Transactions | undefined> {
   const text = await readText(bundledExample);
   try {

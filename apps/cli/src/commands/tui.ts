@@ -67,7 +67,7 @@ async function tui(path: string | undefined, choices: TuiChoices): Promise<void>
       await Promise.race([interrupted, open(cluster, file, choices, screen, interrupted)]);
     } finally {
       screen.close();
-      // The next set would join whom the last one cut off, and from here there is none any more.
+      // Otherwise the servers that the last set cut off would stay cut off after we exit.
       if (file) await cluster.ledger?.restoreLinks();
     }
     process.stdout.write(escapeControls(`Output: ${screen.path}\n`));

@@ -11,13 +11,13 @@ export interface UpChoices extends PlayChoices {
   /** Path of a `cluster.yaml` or a replication scheme. */
   readonly registers: string | undefined;
   readonly ledger: boolean;
-  /** The line menu, also on a terminal. */
+  /** Use the line menu even on a terminal. */
   readonly plain: boolean;
   readonly kv?: boolean;
   readonly clientPort?: number;
 }
 
-/** What was read before anything is started. */
+/** The configuration and files, read before anything is started. */
 export interface UpSetup {
   readonly ledger: Setup | undefined;
   readonly registers: RegisterSetup | undefined;
@@ -39,7 +39,7 @@ export async function readSetup(file: string | undefined, choices: UpChoices): P
   return { ledger, registers };
 }
 
-/** Which servers run and where everything is, for people. `directory`: of the data. */
+/** Lines that list the running servers and the paths of the data `directory` and the `output` log. */
 export function setupLines({ ledger, registers }: UpSetup, directory: string, output: string): string[] {
   const lines: string[] = [];
   if (ledger) {
@@ -61,7 +61,7 @@ function transactionsLine({ transactions }: Setup): string {
   return `${transactions.source}, ${count(transactions.file.sets.length, 'set')}`;
 }
 
-/** A name in the menu means one server. */
+/** Refuses a server name that both systems use, because menu commands would be ambiguous. */
 function refuseSharedNames({ cluster }: Setup, { config }: RegisterSetup): void {
   const shared = config.servers.find(({ id }) => cluster.servers.some((server) => server.id === id));
   if (!shared) return;

@@ -86,14 +86,14 @@ async function up(file: string | undefined, choices: UpChoices): Promise<void> {
     },
   )
     .catch((error: unknown) => {
-      // A signal is the only way to end a service: no failure.
+      // A signal is the only way to stop a service, so it is not a failure.
       if (!isService || !(error instanceof SynodError) || error.code !== 'cancelled') throw error;
     })
     .finally(() => process.stdin.destroy());
   if (isScreen) tellWhere(screen, data);
 }
 
-/** All that a face of the cluster is made of. */
+/** What the terminal UI and the line menu need. */
 interface Opened {
   readonly setup: UpSetup;
   readonly started: Started;
@@ -112,7 +112,7 @@ async function openTerminal(opened: Opened, { interrupted }: Place): Promise<voi
   await showTerminal({ interpreter, clusters, local, screen, interrupted });
 }
 
-/** Input that ends before any command: all sets are played, if there are any. */
+/** Runs the line menu. If the input ends before any command, it plays all sets. */
 async function openMenu(opened: Opened): Promise<void> {
   const { setup, screen } = opened;
   const menu = new Menu(interpreterOf(opened, narrator(screen)), screen);
@@ -141,7 +141,7 @@ function interpreterOf({ setup, started, choices }: Opened, observer: PlayObserv
   );
 }
 
-/** What is left when the screen is gone. */
+/** Prints the paths of the log and the data after the terminal UI has closed. */
 function tellWhere(screen: Screen, data: string | undefined): void {
   process.stdout.write(escapeControls(`Output: ${screen.path}\n${data === undefined ? '' : `Data: ${data}\n`}`));
 }

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { SynodError } from '@synod/kernel';
 import { inFile } from '@synod/lab/internal/text';
 
-/** As register_service.proto says. */
+/** The limit that register_service.proto documents. */
 const maxBytes = 1024 * 1024;
 
 export interface ValueChoices {
@@ -18,13 +18,13 @@ export async function valueIn({ value, file }: ValueChoices): Promise<Uint8Array
     throw wrong('--file cannot be combined with a value argument; pass only one');
   if (file !== undefined) return read(file, createReadStream(file));
   if (value === '-') return read('stdin', process.stdin);
-  // Node reads it so from a command line that is not UTF-8.
+  // Node decodes invalid UTF-8 on the command line as U+FFFD.
   if (/[\p{Surrogate}\uFFFD]/u.test(value!))
     throw wrong('the value is not valid Unicode; pass binary data with --file, or - for stdin');
   return Buffer.from(value!);
 }
 
-/** What is too long is not read to its end, which it need not have. */
+/** Stops reading at the size limit, because the input may be endless. */
 async function read(source: string, input: AsyncIterable<Buffer>): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   let length = 0;

@@ -27,7 +27,7 @@ describe('the current value, then newer ones; --count ends it', () => {
   beforeEach(() => void (output = captureOutput()));
   afterEach(() => void jest.restoreAllMocks());
 
-  /** Resolves when so many lines have been told. */
+  /** Resolves when this many lines have been printed. */
   async function told(lines: number): Promise<void> {
     await until(() => output.stdout.split('\n').length > lines);
   }

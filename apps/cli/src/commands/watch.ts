@@ -13,7 +13,7 @@ interface WatchChoices extends TargetChoices {
   readonly count: number | undefined;
 }
 
-/** `synod watch KEY`: one line for each value of a register as it comes. */
+/** `synod watch KEY`: prints one line for each new value of a register. */
 export function addWatch(program: Command, end: (code: ExitCode) => void): void {
   const toWatch = program
     .command('watch')
@@ -60,7 +60,7 @@ async function watch(key: string, { count, json, ...choices }: WatchChoices, int
       server: ({ registers }) => tell(registers.watch(key, { signal })),
       cluster: async (client, options) => {
         const register = client.register(key);
-        // A watch goes on for as long as it takes, and never says what is in its way. A read does.
+        // A watch retries for ever without reporting why, so read first to surface errors.
         await register.read({ ...options, signal: interrupted });
         await tell(register.watch({ signal }));
       },

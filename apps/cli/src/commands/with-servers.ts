@@ -8,15 +8,15 @@ import type { Screen } from '../shell/screen.js';
 import { untilSignal } from '../signals.js';
 
 export interface WithServersOptions {
-  /** A folder that is there, for the data; undefined: none that outlives the run. */
+  /** An existing data directory; undefined for a temporary one. */
   readonly data: string | undefined;
   /** Closed at the end. */
   readonly screen: Screen;
 }
 
 /**
- * Starts servers, does `work` with them, ends them, and removes what was temporary. Rejects with `SynodError`
- * `cancelled` at a signal that comes first; nothing is left of the servers if it comes while they start.
+ * Starts servers, runs `work`, stops them, and removes temporary data. A signal makes it reject with `SynodError`
+ * `cancelled`, and it also cleans up if the signal comes during startup.
  */
 export async function withServers<Servers extends { stop(): Promise<void> }>(
   { data, screen }: WithServersOptions,
@@ -57,7 +57,7 @@ async function startIn<Servers>(
       await clean();
       throw error;
     }
-    // Servers that do not start say why in their logs: these are kept.
+    // Keep the directory, because the logs show why the servers did not start.
     throw new SynodError('unavailable', `${error.message} (The servers' logs: ${place.directory})`, { cause: error });
   }
 }

@@ -2,15 +2,15 @@ import { toJson } from '@synod/client';
 import { escapeControls } from '@synod/kernel';
 
 /**
- * Writes to stdout, and resolves when it was taken. Rejects with the system's error if nobody reads it any more: such as
- * `synod check … | head -1`. Control characters in text are escaped; bytes are written as they are.
+ * Writes to stdout, and resolves when the write has completed. Rejects with the system's error if the reader is gone,
+ * as in `synod check … | head -1`. Control characters in text are escaped; bytes are written as they are.
  */
 export function writeOut(text: string | Uint8Array): Promise<void> {
   const { stdout } = process;
   return new Promise((resolve, reject) => {
     stdout.once('error', reject);
     stdout.write(typeof text === 'string' ? escapeControls(text) : text, (error) => {
-      if (error) return; // the event follows
+      if (error) return; // the 'error' event will reject
       stdout.off('error', reject);
       resolve();
     });
@@ -22,7 +22,7 @@ export function writeErr(text: string): void {
   process.stderr.write(escapeControls(text));
 }
 
-/** Writes what was found: with `json` as one object on a line of its own, otherwise as lines for people. */
+/** Prints a result: as one line of JSON with `json`, otherwise as text. */
 export async function writeFound<T>(found: T, { json, render, toStderr }: FoundOptions<T>): Promise<void> {
   const text = (json ? [toJson(found)] : render(found)).map((line) => `${line}\n`).join('');
   if (toStderr) writeErr(text);

@@ -4,11 +4,11 @@ import { escapeControls } from '@synod/kernel';
 import { writeErr } from '../commands/write-out.js';
 
 /**
- * `output_<ddmmyyyy_hh_mm>.log` of one run. It is a convenience: where it can not be made, or not be written any more, that
- * is told once on stderr, and all goes on without it.
+ * The `output_<ddmmyyyy_hh_mm>.log` of one run. If it cannot be created or written, one warning goes to stderr and the
+ * run continues without it.
  */
 export class OutputLog {
-  /** For people; `none` if it can not be made. */
+  /** The path to display; `none` if the file could not be created. */
   readonly path: string;
   #file: number | undefined;
 
@@ -39,7 +39,7 @@ export class OutputLog {
     }
   }
 
-  /** What is written later, by a command that was under way when all was stopped, is left out. */
+  /** Later writes, from commands that were still running at shutdown, are dropped. */
   close(): void {
     if (this.#file !== undefined) closeSync(this.#file);
     this.#file = undefined;
@@ -50,7 +50,7 @@ function tellMissing(what: string, error: unknown): void {
   writeErr(`synod: ${what}: ${(error as NodeJS.ErrnoException).message}\n`);
 }
 
-/** A name that is taken gets a suffix: two runs in one minute keep both logs. */
+/** Adds a suffix if the name is taken, so that two runs in one minute keep both logs. */
 function create(directory: string, now: Date): { path: string; file: number } {
   const day = `${two(now.getDate())}${two(now.getMonth() + 1)}${now.getFullYear()}`;
   const stem = join(directory, `output_${day}_${two(now.getHours())}_${two(now.getMinutes())}`);

@@ -115,7 +115,7 @@ describe('on a terminal', () => {
   });
 });
 
-test('where no output log can be made, that is told in one line, and all is shown without it', () => {
+test('where no output log can be made, that is reported in one line, and all is shown without it', () => {
   const screen = new Screen(join(folder, 'none'), { toStderr: false });
   screen.print('one');
   screen.log('for the log alone');

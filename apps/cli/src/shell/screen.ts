@@ -2,19 +2,19 @@ import { escapeControls } from '@synod/kernel';
 import { OutputLog } from './output-log.js';
 import { writeOut } from '../commands/write-out.js';
 
-/** Where everything goes that a person is shown: the terminal, and the output log of this run. */
+/** Writes user-facing output to the terminal and to the output log of this run. */
 export class Screen {
   readonly #log: OutputLog;
   readonly #toStderr: boolean;
   #hasProgress = false;
 
-  /** `toStderr`: stdout belongs to JSON. `directory`: of the output log. */
+  /** `directory` is where the output log goes. Set `toStderr` if stdout is reserved for JSON. */
   constructor(directory: string, { toStderr }: { toStderr: boolean }) {
     this.#toStderr = toStderr;
     this.#log = new OutputLog(directory);
   }
 
-  /** Of the output log, for people; `none` if there is none. */
+  /** The path of the output log; `none` if there is none. */
   get path(): string {
     return this.#log.path;
   }
@@ -26,25 +26,25 @@ export class Screen {
     this.#log.write(text);
   }
 
-  /** Lines for the output log alone: the terminal shows them in its own way. */
+  /** Writes only to the output log, for lines that the terminal UI shows itself. */
   log(...lines: readonly string[]): void {
     this.#log.write(lines.map((line) => `${line}\n`).join(''));
   }
 
-  /** A line of input. A terminal shows it already; where it is piped in, it is shown like on one. */
+  /** Logs a line of input, and echoes it unless a terminal has done so. */
   typed(line: string, isTerminal: boolean): void {
     const text = `> ${line}\n`;
     if (!isTerminal) process.stdout.write(escapeControls(text));
     this.#log.write(text);
   }
 
-  /** The result that other programs read: stdout, and the log. Rejects with the system's error if it was not taken. */
+  /** Writes a machine-readable result to stdout and the log. Rejects with the system's error if stdout fails. */
   async result(text: string): Promise<void> {
     this.#log.writeVerbatim(escapeControls(`${text}\n`));
     await writeOut(`${text}\n`);
   }
 
-  /** A line that is overwritten by whatever comes next; only on a terminal that can do that, never in the log. */
+  /** Shows a line that the next output overwrites. Only on a terminal that supports it, and never in the log. */
   progress(text: string): void {
     const stream = this.#toStderr ? process.stderr : process.stdout;
     if (!stream.isTTY || process.env['TERM'] === 'dumb' || (text === '' && !this.#hasProgress)) return;

@@ -4,14 +4,14 @@ import type { Started } from '@synod/lab/internal/cluster';
 import type { Screen } from './screen.js';
 
 /**
- * Whether the input is `/dev/null`, as a service or a script's `&` has it: nobody will ever type. `nohup` leaves one
- * that can not even be read. A pipe that ends is another matter: whoever held it has left.
+ * Whether stdin is `/dev/null`, as for a service or a script's `&`, so that nobody will ever type. Under `nohup` it is
+ * not even readable. A pipe does not count, because its end means that the user has left.
  */
 export function isUnattended(): boolean {
   return !process.stdin.isTTY && fstatSync(0).isCharacterDevice();
 }
 
-/** Lets servers run that nobody commands, and tells who ends. Rejects with `SynodError` `unavailable` when all have. */
+/** Keeps unattended servers running, and prints each exit. Rejects with `SynodError` `unavailable` after the last. */
 export function letRun({ ledger, registers }: Started, screen: Screen): Promise<never> {
   screen.print('No input and no sets to play; the servers keep running until SIGINT or SIGTERM.');
   const clusters = [ledger, registers].filter((one) => one !== undefined);

@@ -3,7 +3,7 @@ import type { LedgerProtocol, LedgerRecord } from '@synod/ledger';
 import { paxosKeys } from '@synod/paxos';
 import type { EventLog } from '@synod/server';
 
-/** Tells when this server begins to fetch blocks it is missing, what it skips, and when it has them. */
+/** Logs when this server starts to fetch missing blocks, skips some with a snapshot, and has caught up. */
 export class CatchUpEvents {
   readonly #events: EventLog;
   #from: NodeId | undefined;
@@ -56,7 +56,7 @@ export class CatchUpEvents {
 
 type BlocksInput = Extract<Input<LedgerProtocol>, { kind: 'deliver' }> & { message: { type: 'blocks' | 'snapshot' } };
 
-/** A page, or a snapshot, after which nothing is fetched is the last. */
+/** A page or a snapshot is the last one if the step that receives it sends no further fetch. */
 function isLastPage(input: Input<LedgerProtocol>): input is BlocksInput {
   return input.kind === 'deliver' && (input.message.type === 'blocks' || input.message.type === 'snapshot');
 }

@@ -12,7 +12,7 @@ import { FrequentEvents, mostASecond } from './frequent-events.js';
 
 type Decision = OutcomeRecord | PendingRecord;
 
-/** Tells what became durable: committed blocks, decided transfers, and that this server takes part. */
+/** Logs what has become durable: committed blocks, decided transfers, and this server's readiness. */
 export class DecisionEvents {
   readonly #events: EventLog;
   readonly #decisions: FrequentEvents;
@@ -34,7 +34,7 @@ export class DecisionEvents {
     for (const { value } of persist) {
       if (value?.kind === 'outcome' || value?.kind === 'pending') decisions.push(value);
       else if (value?.kind === 'block') block = value.block;
-      // The chain grows by the block before it. One that is filled in after a snapshot was committed long ago.
+      // Only a block followed by a new head extends the chain. Backfilled blocks were committed long ago.
       else if (value?.kind === 'head' && value.height === block?.height) this.#committed(block);
       else if (value?.kind === 'identity' && value.standing === 'established') {
         this.#events.add('info', 'server-ready', 'registered with a majority of the servers: ready');

@@ -4,7 +4,7 @@ import { FrequentEvents } from './frequent-events.js';
 beforeEach(() => void jest.useFakeTimers());
 afterEach(() => void jest.useRealTimers());
 
-/** What is told of seconds with so many events each, where two a second are no flood. */
+/** What is logged for seconds with these numbers of events, with a limit of two per second. */
 function told(counts: readonly number[], wantsDebug = false): string[] {
   const words: string[] = [];
   const events = new FrequentEvents({ wantsDebug }, 2, (untold) => words.push(`+${untold}`));
@@ -15,7 +15,7 @@ function told(counts: readonly number[], wantsDebug = false): string[] {
   });
 }
 
-test('of a flood the first events are told, then their number until a second has few again', () => {
+test('of a flood the first events are logged, then their number until a second has few again', () => {
   expect(told([2, 3, 4, 1, 2])).toEqual(['info info', 'info info - +1', '- - - - +4', '- +1', 'info info']);
   jest.advanceTimersByTime(1000);
   expect(jest.getTimerCount()).toBe(0);
@@ -26,6 +26,6 @@ test('fewer are a flood when they have gone on for ten seconds, until a second i
   expect(seconds).toEqual([...Array<string>(10).fill('info'), '- +1', '- +1', '', 'info']);
 });
 
-test('who asks for debug level is told each', () => {
+test('at debug level each is logged', () => {
   expect(told([3, 1], true)).toEqual(['info info debug +1', 'debug +1']);
 });

@@ -1,22 +1,22 @@
 import type { EventLog } from '@synod/server';
 
-/** Of blocks as many as of rounds. */
+/** How many events per second are logged individually. Blocks use the limit of rounds. */
 export const mostASecond = { transfers: 100, rounds: 50 };
 
-/** A fifth of these is a flood, too, when it has lasted for so many seconds: gigabytes of lines a day. */
+/** A fifth of the limit is also a flood if it lasts this long, because it would log gigabytes a day. */
 const steady = { share: 1 / 5, seconds: 10 };
 
 /**
- * Events of a kind that may come faster than anybody reads. So many a second are told one by one; of the others, and of all for
- * as long as that flood lasts, the number is. To whoever asks for debug level each is told all the same.
+ * Limits the rate of one kind of event. Up to a limit per second, events are logged individually. The excess, and all
+ * events for as long as the flood lasts, are logged only as a count. At debug level, every event is still logged.
  */
 export class FrequentEvents {
   readonly #events: Pick<EventLog, 'wantsDebug'>;
   readonly #mostASecond: number;
   readonly #tellNumber: (untold: string) => void;
-  /** How many the second that runs has seen, and how many it tells; undefined: none runs. */
+  /** The events of the current second, and how many of them are logged individually. Undefined while idle. */
   #second: { seen: number; readonly most: number } | undefined;
-  /** Seconds in a row that were busy. */
+  /** The number of consecutive busy seconds. */
   #busySeconds = 0;
 
   constructor(events: Pick<EventLog, 'wantsDebug'>, mostASecond: number, tellNumber: (untold: string) => void) {
@@ -25,7 +25,7 @@ export class FrequentEvents {
     this.#tellNumber = tellNumber;
   }
 
-  /** Counts one. Returns the level at which it is to be told; undefined: nobody would take it. */
+  /** Counts an event. Returns the level at which to log it, or undefined to skip it. */
   count(): 'info' | 'debug' | undefined {
     const second = (this.#second ??= this.#begin(this.#mostASecond));
     if (++second.seen <= second.most) return 'info';

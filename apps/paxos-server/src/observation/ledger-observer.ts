@@ -7,7 +7,7 @@ import { CatchUpEvents } from './catch-up-events.js';
 import { DecisionEvents } from './decision-events.js';
 import { RoundEvents } from './round-events.js';
 
-/** Watches the loop at work: the cores contain no logging, so that what they do is told from what they release. */
+/** Derives log events and report changes from the machine's outputs, because the machine itself does not log. */
 export class LedgerObserver implements Pick<Observer<LedgerProtocol>, 'released'> {
   readonly #ledger: LedgerHandler;
   readonly #decisions: DecisionEvents;
@@ -52,14 +52,14 @@ export class LedgerObserver implements Pick<Observer<LedgerProtocol>, 'released'
 type RecordKind = LedgerProtocol['record']['kind'];
 type MessageType = LedgerProtocol['message']['type'];
 
-/** Height and readiness. */
+/** Records that change the height or the readiness. */
 const stateRecords: ReadonlySet<RecordKind> = new Set<RecordKind>(['block', 'head', 'missing', 'identity']);
-/** The proposer begins, goes on to phase 2, or ends without a block; catching up begins. */
+/** Messages that show a round beginning, entering phase 2 or ending without a block, or a catch-up beginning. */
 const stateMessages: ReadonlySet<MessageType> = new Set<MessageType>(['prepare', 'accept', 'withdraw', 'fetch']);
-/** They end a round, or catching up, without a trace. */
+/** Messages that can end a round or a catch-up without any output. */
 const stateInputs: ReadonlySet<MessageType> = new Set<MessageType>(['nack', 'blocks', 'snapshot', 'history']);
 
-/** What a step changed of what a server reports about itself; undefined for a question that was answered. */
+/** Which part of the server's report a step has changed; undefined if none. */
 export function changeIn(output: Output<LedgerProtocol>, input: Input<LedgerProtocol>): ReportChange | undefined {
   if (input.kind === 'link') return 'state';
   if (input.kind === 'deliver' && stateInputs.has(input.message.type)) return 'state';

@@ -87,7 +87,7 @@ describe('rounds', () => {
     ]);
   });
 
-  test('that nothing tells the end of are over when the machine leads them no more', () => {
+  test('that end without a message are over when the machine leads them no more', () => {
     const rounds = new RoundEvents(events);
     rounds.released(sending(prepare), wake);
     expect(rounds.checked(ballot)).toBe(false);
@@ -125,7 +125,7 @@ describe('catching up', () => {
     expect(told()).toEqual(['info: behind S2: fetching blocks from height 4', 'info: caught up with S2 at block 9']);
   });
 
-  test('a snapshot ends it, and its gap is told until it is filled', () => {
+  test('a snapshot ends it, and its gap is logged until it is filled', () => {
     const catchUp = new CatchUpEvents(events);
     const snapshot: Message = {
       type: 'snapshot',
@@ -172,7 +172,7 @@ describe('decisions', () => {
     transfer: { id: `t${number}`, from: 'S1', to: 'S2', amount: 5n },
   });
 
-  test('are told when they are durable; what was executed locally only to those who want details', () => {
+  test('are logged when they are durable; what was executed locally only at debug level', () => {
     const decisions = new DecisionEvents(events);
     decisions.released(persisting(outcome(1, 'local'), outcome(2, 'rejected', 'insufficient funds')));
     const stop = events.onEvent(() => {});
@@ -192,7 +192,7 @@ describe('decisions', () => {
     expect(told()).toEqual([]);
   });
 
-  test('the blocks of a page are told after one look at each write, however many they are', () => {
+  test('the blocks of a page are logged after one look at each write, however many they are', () => {
     const heights = Array.from({ length: 50 }, (_, i) => i + 1);
     const records = heights.flatMap((height): LedgerProtocol['record'][] => [
       { kind: 'block', block: { ...block(ballot), height } },
@@ -211,7 +211,7 @@ describe('decisions', () => {
     expect(looks).toBe(persist.length);
   });
 
-  test('more than a hundred a second are told as a number, when that second is over', () => {
+  test('more than a hundred a second are logged as a number, when that second is over', () => {
     jest.useFakeTimers();
     const decisions = new DecisionEvents(events);
     const outcomes = Array.from({ length: 103 }, (_, i) => outcome(i + 1, 'consensus'));

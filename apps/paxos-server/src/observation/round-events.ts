@@ -7,11 +7,11 @@ import { FrequentEvents, mostASecond } from './frequent-events.js';
 interface Round {
   readonly ballot: Ballot;
   readonly height: number;
-  /** At which its start and its end are told; undefined: they are not. */
+  /** The level at which its start and end are logged; undefined if they are not. */
   readonly level: 'info' | 'debug' | undefined;
 }
 
-/** Tells when a round that this server leads starts, and how it ends, from what the proposer sends and persists. */
+/** Logs the start and the outcome of each round that this server leads, from what the proposer sends and persists. */
 export class RoundEvents {
   readonly #events: EventLog;
   readonly #rounds: FrequentEvents;
@@ -38,7 +38,7 @@ export class RoundEvents {
     }
   }
 
-  /** Time may have ended the round; nothing that the server sends would tell. */
+  /** Whether a round is open. The caller must then check at each wake-up, because a timeout sends no message. */
   get isOpen(): boolean {
     return this.#open !== undefined;
   }
@@ -72,7 +72,7 @@ function show({ ballot, height }: Round): Record<string, string> {
   return { ballot: showBallot(ballot), height: String(height) };
 }
 
-/** The next round may begin with the message that says so. */
+/** Whether this output commits the round. The same output may begin the next one. */
 function isChosen({ ballot }: Round, { send }: Output<LedgerProtocol>): boolean {
   return send.some(({ message }) => message.type === 'commit' && sameBallot(message.ballot, ballot));
 }
@@ -83,7 +83,7 @@ function howItEnded(
   input: Input<LedgerProtocol>,
 ): string | undefined {
   for (const { message } of send) {
-    // Who has gathered nothing says what was looked for; otherwise too few have answered.
+    // A withdrawal carries a survey if the round found nothing to propose. Otherwise too few servers responded.
     if (message.type === 'withdraw' && sameBallot(message.ballot, ballot))
       return message.survey ? 'empty' : 'unanswered';
   }

@@ -2,11 +2,11 @@ import type { Output } from '@synod/kernel';
 import { nameInKey, type RegisterProtocol } from '@synod/register';
 import { Listeners } from '@synod/server';
 
-/** Tells who watches a register that this node holds a newer cell of it. Costs nothing while nobody watches. */
+/** Notifies a register's watchers when this node stores a newer cell. Costs nothing while there are none. */
 export class Adoptions {
   readonly #listeners = new Map<string, Listeners<void>>();
 
-  /** Returns a function that takes the listener away again. */
+  /** Returns a function that removes the listener. */
   add(key: string, listener: () => void): () => void {
     const listeners = this.#listeners.get(key) ?? new Listeners<void>();
     this.#listeners.set(key, listeners);

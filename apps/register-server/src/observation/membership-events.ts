@@ -2,20 +2,20 @@ import type { Output } from '@synod/kernel';
 import type { MemberState, RegisterProtocol } from '@synod/register';
 import type { EventLog } from '@synod/server';
 
-/** Tells when this node takes part, and what becomes of a lost disk, from what the machine persists about itself. */
+/** Logs this node's readiness and the recovery of a lost disk, from what the machine persists about itself. */
 export class MembershipEvents {
   readonly #events: EventLog;
   readonly #askReady: () => Promise<boolean>;
   #standing: MemberState = 'member';
   #ready = false;
 
-  /** `askReady`: whether the node takes part in all it should. May reject: nobody is to be told then. */
+  /** `askReady` returns whether the node is ready. If it rejects, nothing is logged. */
   constructor(events: EventLog, askReady: () => Promise<boolean>) {
     this.#events = events;
     this.#askReady = askReady;
   }
 
-  /** Returns whether it was persisted how this node stands, that a peer knows it, or that one was replaced. */
+  /** Returns whether the output persists this node's standing, a peer's acknowledgement of it, or a replacement. */
   released({ persist }: Output<RegisterProtocol>): boolean {
     let noted = false;
     for (const { value } of persist) {
@@ -58,7 +58,7 @@ export class MembershipEvents {
         if (ready && !this.#ready) this.#events.add('info', 'server-ready', 'registered with all peers: ready');
         this.#ready = ready;
       },
-      () => {}, // the server stops
+      () => {}, // the server is stopping
     );
   }
 }

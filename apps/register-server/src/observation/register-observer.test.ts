@@ -46,7 +46,7 @@ const cell = (key: string) =>
     { kind: 'cell', set: 1, counter: 1, writer: 'S1', incarnation: '1', value: undefined },
   ] as const;
 
-/** What was told, once all that was asked is answered. */
+/** The kinds of the logged events, once all pending queries are answered. */
 async function kinds(): Promise<string[]> {
   await new Promise(setImmediate);
   return events.last(100).map(({ kind }) => kind);
@@ -62,7 +62,7 @@ test('links, and how the node stands, are reported at once; what else it does is
   expect(changes).toEqual(['state', 'state', 'state']);
 });
 
-test('it is told once that a node takes part, however many of its peers come to know it', async () => {
+test('it is logged once that a node is ready, however many of its peers come to know it', async () => {
   released(wake, node('member'));
   released(wake, known('S2'));
   expect(await kinds()).toEqual([]);
@@ -72,7 +72,7 @@ test('it is told once that a node takes part, however many of its peers come to 
   expect(await kinds()).toEqual(['server-ready']);
 });
 
-test('it is told what becomes of a lost disk', async () => {
+test('it is logged what becomes of a lost disk', async () => {
   released(wake, node('lost'));
   expect(await kinds()).toEqual(['recovery-started']);
   released(wake, known('S2'));
@@ -81,7 +81,7 @@ test('it is told what becomes of a lost disk', async () => {
   expect(await kinds()).toEqual(['recovery-started', 'recovery-finished', 'server-ready']);
 });
 
-test('it is told what becomes of a disk that replaces another', async () => {
+test('it is logged what becomes of a disk that replaces another', async () => {
   const replaced = (done: boolean) =>
     [
       registerKeys.replacement('S1'),
@@ -93,7 +93,7 @@ test('it is told what becomes of a disk that replaces another', async () => {
   expect(await kinds()).toEqual(['replacement-waiting', 'replacement-started', 'replacement-finished']);
 });
 
-test('a node that stops before it knows whether it takes part tells nothing', async () => {
+test('a node that stops before it knows whether it is ready logs nothing', async () => {
   observer = new RegisterObserver(
     { changes: new Listeners() },
     { adoptions, sizes: new CellSizes() },

@@ -5,7 +5,7 @@ import type { RegisterHandler } from '../register-handler.js';
 import type { Adoptions } from './adoptions.js';
 import type { MembershipEvents } from './membership-events.js';
 
-/** Watches the loop at work: the machine contains no logging, so that what it does is told from what it releases. */
+/** Derives log events and report changes from the machine's outputs, because the machine itself does not log. */
 export class RegisterObserver implements Pick<Observer<RegisterProtocol>, 'released'> {
   readonly #door: Pick<RegisterHandler, 'changes'>;
   readonly #adoptions: Adoptions;
@@ -27,7 +27,7 @@ export class RegisterObserver implements Pick<Observer<RegisterProtocol>, 'relea
     this.#adoptions.released(output);
     this.#sizes.released(output);
     const stands = this.#membership.released(output);
-    // An operator must see at once what links and disks do; rates and counts age by themselves.
+    // Changes of links and disks are reported at once. Rates and counts are refreshed periodically.
     if (stands || input.kind === 'link') this.#door.changes.notify('state');
   }
 }

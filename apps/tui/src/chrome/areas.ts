@@ -3,10 +3,10 @@ import type { Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
 import { resultLines } from './result.js';
 
-/** Of a terminal, which has one row more than may be drawn on. */
+/** The minimum size of the terminal, which has one row more than the drawable area. */
 export const least: Size = { columns: 40, rows: 10 };
 
-/** Then nothing else is shown, and keys would do what nobody sees. */
+/** If so, only a notice is shown and keys are ignored, because their effects would be invisible. */
 export function isTooSmall({ columns, rows }: Size): boolean {
   return columns < least.columns || rows + 1 < least.rows;
 }

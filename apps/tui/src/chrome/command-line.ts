@@ -4,7 +4,7 @@ import { begin, end, fit, widthOf } from '../layout/width.js';
 import { edit, type Editor } from '../input/line-editor.js';
 import type { Ui } from '../ui/ui.js';
 
-/** Where commands and filters are typed; otherwise what is typed to get there. */
+/** The line where commands and filters are typed. Otherwise it shows a note or a hint. */
 export function commandLine({ mode, editor, note, size }: Ui): Line {
   const { columns } = size;
   switch (mode) {
@@ -19,7 +19,7 @@ export function commandLine({ mode, editor, note, size }: Ui): Line {
   }
 }
 
-/** The text around the cursor, which is shown as the character it stands on. */
+/** The text around the cursor, with the character under the cursor inverted. */
 function withCursor(editor: Editor, columns: number): Line {
   const { text } = editor;
   const next = edit(editor, 'right').cursor;

@@ -15,7 +15,7 @@ export function footer(ui: Ui, model: Model, commands: Commands): Line {
   const hints = placesOf(ui, model).flatMap((place) =>
     bindings.flatMap((binding) => (binding.places.includes(place) ? hintsOf(binding) : [])),
   );
-  // Help and the way out are named however much else there is.
+  // The hints for help and quit are always shown.
   const last = hints.filter(({ action }) => action.type === 'help' || action.type === 'quit');
   let room = columns - last.reduce((sum, { line }) => sum + lineWidth(line), 0);
   const shown = hints.filter(({ line }) => {
@@ -27,7 +27,7 @@ export function footer(ui: Ui, model: Model, commands: Commands): Line {
   return fit(join(...shown.map(({ line }) => line)), columns);
 }
 
-/** How a key is hinted at, if it is. */
+/** The footer hint of a binding, if it has one. */
 function hintsOf({ keys, hint, action }: Binding): { readonly action: Binding['action']; readonly line: Line }[] {
   return hint === undefined ? [] : [{ action, line: join(' ', span(showKey(keys[0]!), 'accent'), ` ${hint} `) }];
 }

@@ -32,7 +32,7 @@ export function header(model: Model, columns: number): Line {
   return fitBoth(left, right, columns);
 }
 
-/** What all servers do in a second. Transfers and operations are no sum: where there are both, each has its name. */
+/** The total rate of all servers. Transfers and operations are shown separately if the cluster has both. */
 function speed(model: Model): string {
   const answering = model.servers.filter(({ reach }) => reach === 'answers');
   const transfers = answering.reduce((sum, { ledger }) => sum + (ledger?.performance.transfersPerSecond ?? 0), 0);

@@ -8,7 +8,7 @@ import type { Ui } from '../ui/ui.js';
 import { heading } from '../views/view.js';
 import { views } from '../views/views.js';
 
-/** Every key that does something here, then every command: all from the tables that are used. */
+/** Lists the keys of this view and all commands, from the tables that define them. */
 export function helpLines({ view }: Ui, commands: readonly CommandRow[]): readonly Line[] {
   const widest = Math.max(...commands.map(({ usage }) => usage.length), 0);
   return [
@@ -47,7 +47,7 @@ function drawBinding({ keys, description }: Binding): Line {
   return join(span(padEnd(`  ${keys.map(showKey).join(' ')}`, keyColumns), 'accent'), description);
 }
 
-/** The digits in one line: each begins the command of its number. */
+/** Merges the bindings of the digits into one line. */
 function summarise(own: readonly Binding[]): readonly Binding[] {
   const isDigit = ({ keys }: Binding) => /^\d$/.test(keys[0]!);
   const first = own.find(isDigit);

@@ -5,7 +5,7 @@ import type { CommandRow } from '../commands.js';
 import { complete } from '../input/completion.js';
 import type { Ui } from '../ui/ui.js';
 
-/** How the line can go on, in at most `rows` rows: commands with what they do, or the names that can follow. */
+/** The completions, in at most `rows` rows: commands with their summaries, or possible arguments. */
 export function palette(ui: Ui, commands: readonly CommandRow[], rows: number): Line[] {
   const candidates = complete(ui.typed, commands);
   const { columns } = ui.size;

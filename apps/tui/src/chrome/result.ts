@@ -14,7 +14,7 @@ const states = {
   failed: { sign: '✗ failed', style: 'bad' },
 } as const;
 
-/** What the last command found, or how far the set is that it plays, in the lines of the menu. */
+/** The output of the last command as the line menu prints it, or the progress of the set that it is playing. */
 export function resultLines(ui: Ui, model: Model, rows: number): readonly Line[] {
   const run = model.runs.find(({ number }) => number === ui.result?.number);
   if (!run) return [blank];
@@ -24,7 +24,7 @@ export function resultLines(ui: Ui, model: Model, rows: number): readonly Line[]
   return [setHead(set, plan), ...fateLines(set, rows - 1, ui.size.columns)];
 }
 
-/** As it would stand in the menu, where a terminal breaks lines. Empty lines stay. */
+/** Wraps the output as a terminal would, and keeps empty lines. */
 const foundLines = latest((lines: readonly string[], columns: number): readonly Line[] => {
   return lines.flatMap((text) => (text === '' ? [blank] : wrap(clean(text), columns).map((part) => line(part))));
 });

@@ -23,7 +23,7 @@ describe('the whole screen', () => {
   test('after a failover', () => expect(frame(failover())).toMatchSnapshot());
   test('after a failover, at 200×60', () => expect(frame(failover(), {}, large)).toMatchSnapshot());
   test('of registers', () => expect(frame(tokenCluster())).toMatchSnapshot());
-  test('of transfers and registers tells how fast each of them goes', () => {
+  test('of transfers and registers shows how fast each of them goes', () => {
     const both = after(freshBank(), report('S1', { transfersPerSecond: 0.4 }), nodeReport('S2'), nodeReport('S3'));
     expect(frame(both)).toContain(' 0.4 tx/s  2469 ops/s ');
   });
@@ -137,7 +137,7 @@ describe('a result', () => {
 
   test('stands below the view', () =>
     expect(frame(done, { view: 'log', result: { number: 1, scroll: 0 } })).toMatchSnapshot());
-  test('of a set that is played shows the fates as they come', () => {
+  test('of a set that is played shows the dispositions as they come', () => {
     const running = after(playing(), { type: 'command-began', number: 1, line: '5' });
     expect(frame(running, { view: 'timeline', result: { number: 1, scroll: 0 } })).toMatchSnapshot();
   });

@@ -35,7 +35,7 @@ export function screen(model: Model, ui: Ui, commands: Commands): Line[] {
   return exactly(lines, rows, columns);
 }
 
-/** The view, and in its lower part what was asked for: a result, or how a line can go on. */
+/** The view, with a command's result or the completions below it. */
 function middle(model: Model, ui: Ui, commands: Commands): Line[] {
   const rows = middleRows(ui);
   if (ui.mode === 'help') return drawHelp(ui, commands.rows, rows);
@@ -53,7 +53,7 @@ export function exactly(lines: readonly Line[], rows: number, columns: number): 
   return Array.from({ length: rows }, (_, i) => fit(lines[i] ?? blank, columns));
 }
 
-/** The views with their letters; the one that is seen stands in brackets. */
+/** The tabs with their letters. The current one is in brackets. */
 function tabs(current: ViewId, columns: number): Line {
   const long = draw(current, 'title');
   return fit(lineWidth(long) <= columns ? long : draw(current, 'short'), columns);

@@ -6,7 +6,7 @@ import { Refresh } from './refresh.js';
 
 type Range = Pick<Extract<Want, { readonly type: 'blocks' }>, 'from' | 'to'>;
 
-/** How long a server may take to tell the blocks of one screen. */
+/** How long a server may take to return one screen of blocks. */
 const timeoutMs = 5_000;
 
 /** Fetches the blocks that are wanted, from the server with the longest chain; if that goes away, from the next. */
@@ -15,11 +15,11 @@ export class BlockRange implements Fetching {
   readonly #tell: (server: NodeId, blocks: readonly LedgerBlock[]) => void;
   readonly #servers: ReadonlyMap<NodeId, Answering>;
   readonly #refresh = new Refresh(() => this.#fetch());
-  /** Undefined: it was told. */
+  /** Undefined once it has been delivered. */
   #wanted: Range | undefined;
   #underWay: { readonly range: Range; readonly abort: AbortController } | undefined;
 
-  /** `servers`: those that answer at any moment. `tell`: what becomes of blocks that a server told. */
+  /** `servers` is a live map of the responding servers. `deliver` receives the fetched blocks. */
   constructor(
     client: SynodClient,
     servers: ReadonlyMap<NodeId, Answering>,
@@ -30,7 +30,7 @@ export class BlockRange implements Fetching {
     this.#tell = tell;
   }
 
-  /** What is under way goes on if part of it is still wanted. */
+  /** A fetch in flight continues if part of its range is still wanted. */
   want(range: Range): void {
     this.#wanted = range;
     const underWay = this.#underWay;
@@ -38,12 +38,12 @@ export class BlockRange implements Fetching {
     this.#request();
   }
 
-  /** Somebody may have now what nobody had. */
+  /** A server may now have the blocks that none had before. */
   reported(): void {
     this.#request();
   }
 
-  /** A fetch from it fails by itself. */
+  /** Does nothing, because a fetch from a lost server fails by itself. */
   lost(): void {}
 
   close(): void {
@@ -56,7 +56,7 @@ export class BlockRange implements Fetching {
     if (this.#wanted && this.#holdersOf(this.#wanted).length > 0) this.#refresh.changed();
   }
 
-  /** Those that have the first of them at least, the longest chain first. */
+  /** The servers that have at least the first block of the range, longest chain first. */
   #holdersOf({ from }: Range): Answering[] {
     const holders = [...this.#servers.values()].filter((server) => heightOf(server) >= from);
     return holders.sort((a, b) => heightOf(b) - heightOf(a));

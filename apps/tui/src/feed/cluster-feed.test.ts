@@ -59,7 +59,7 @@ describe('who there is', () => {
   });
 });
 
-describe('what servers tell', () => {
+describe('what servers report', () => {
   test('reports as they change, events and messages, those of one turn together', async () => {
     const { banks, client } = await served(2);
     banks[0]!.emit('before');

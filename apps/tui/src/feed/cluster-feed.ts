@@ -4,14 +4,13 @@ import { Following } from './following.js';
 import type { ShortId } from './short-ids.js';
 
 export interface ClusterFeedOptions {
-  /** How the id of a transfer is called on the screen. Default: as it is. */
+  /** Maps a transfer's id to the one shown on the screen. Default: unchanged. */
   readonly shortId?: ShortId;
 }
 
 /**
- * News of the servers that the client was told of, and of all others that these name, by the public calls of the client
- * alone. How soon a server that stands still is noticed is up to the client's `lifeSignMs`, and a second. The client is
- * not closed.
+ * A feed of the client's servers and all peers that they name, using only the client's public calls. A stalled server
+ * is noticed after the client's `lifeSignMs` plus one second. The feed does not close the client.
  */
 export function clusterFeed(client: SynodClient, { shortId = (id) => id }: ClusterFeedOptions = {}): Feed {
   let following: Following | undefined;

@@ -4,9 +4,9 @@ import type { Answering, Fetching } from './fetching.js';
 import { Refresh } from './refresh.js';
 
 export interface EachServerOptions {
-  /** What of a server's report has to change before it is asked again; undefined: it is not asked. */
+  /** A summary of the server's report. It is fetched from again when this changes, and never if it is undefined. */
   readonly versionOf: (server: Answering) => string | undefined;
-  /** Asks it, and tells what it answers. */
+  /** Fetches from the server and delivers the result. */
   readonly fetch: (server: Answering, signal: AbortSignal) => Promise<void>;
 }
 
@@ -16,7 +16,7 @@ interface Asked {
   readonly lost: AbortController;
 }
 
-/** Fetches something of every server at once, and again whenever its report says that it has changed. */
+/** Fetches data from every server at once, and again whenever a server's report shows a change. */
 export class EachServer implements Fetching {
   readonly #options: EachServerOptions;
   readonly #asked = new Map<NodeId, Asked>();
@@ -52,7 +52,7 @@ export class EachServer implements Fetching {
         await this.#options.fetch(server, lost.signal);
       } catch (error) {
         if (!(error instanceof SynodError)) throw error;
-        // What was not answered is asked again with the next report.
+        // Retry at the next report.
         asked.version = undefined;
       }
     });

@@ -1,7 +1,7 @@
 import type { RegisterReport, ServerReport } from '@synod/client';
 import type { NodeId } from '@synod/kernel';
 
-/** A server that answers, and what it last reported of what it serves. */
+/** A responding server and its latest reports. */
 export interface Answering {
   readonly id: NodeId;
   /** `host:port`, as the client knows it. */
@@ -12,10 +12,10 @@ export interface Answering {
 
 /** Fetches what the screen wants, from servers that answer. */
 export interface Fetching {
-  /** A server has reported. */
+  /** Called at each report of a server. */
   reported(server: Answering): void;
-  /** It does not answer any more. */
+  /** Called when a server stops responding. */
   lost(id: NodeId): void;
-  /** Gives up everything that is under way. */
+  /** Aborts all fetches in flight. */
   close(): void;
 }

@@ -6,34 +6,34 @@ import type { Reach } from '../model/server-model.js';
 
 /** How many of the events that a server still keeps are asked for. */
 const keptEvents = 200;
-/** A server that does not say who it is in this time is silent, as far as can be seen. */
+/** A server that does not describe itself in this time is shown as silent. */
 const waitLimitMs = 1_000;
-/** Waits between tries: twice as long each time. Connecting itself is tried by the client, at most once a second. */
+/** The pause between attempts, which doubles each time. The client itself reconnects at most once a second. */
 const firstPauseMs = 50;
 const maxPauseMs = 500;
-/** Streams that lasted so long worked. */
+/** Streams that last this long reset the pause. */
 const steadyMs = 2_000;
 
-/** Whoever is told what a server does. */
+/** Receives what a `Follower` observes. */
 export interface Audience {
-  /** It has said who it is. */
+  /** The server has described itself. */
   described(follower: Follower, description: NodeDescription): void;
   /** Its streams ended. */
   lost(follower: Follower): void;
   reached(follower: Follower): void;
-  /** It could not be asked who it is; perhaps it is somewhere else by now. */
+  /** The server could not be asked to describe itself. It may have moved. */
   failed(follower: Follower): void;
   tell(follower: Follower, news: News): void;
   tellMessage(message: WatchedMessage): void;
 }
 
-/** Follows one server for as long as it takes: asks it who it is, reads its streams, and begins anew when they end. */
+/** Follows one server until closed: asks it to describe itself, reads its streams, and starts over when they end. */
 export class Follower {
   /** `host:port` */
   readonly address: string;
-  /** Undefined until anybody has told. */
+  /** Undefined until this server or a peer has reported it. */
   id: NodeId | undefined;
-  /** How it can be reached, and why not. */
+  /** Whether the server is reachable, and if not, why. */
   reach: { readonly reach: Reach; readonly reason: string } = { reach: 'unknown', reason: '' };
   readonly #client: SynodClient;
   readonly #audience: Audience;
@@ -59,12 +59,12 @@ export class Follower {
     }
   }
 
-  /** Nothing more is told. */
+  /** Stops following. The audience receives nothing more. */
   close(): void {
     this.#closed.abort();
   }
 
-  /** Waits as long as it takes, but for a server that can not be reached. */
+  /** Waits without a timeout. Returns undefined if the server is unreachable. */
   async #describe(): Promise<NodeDescription | undefined> {
     const { signal } = this.#closed;
     let isSilent = false;
@@ -80,7 +80,7 @@ export class Follower {
       return description;
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
-      // A connection that ends after a silence says nothing of the next one.
+      // The end of a silent connection does not show whether a new one would fail.
       if (!isSilent) this.#reached('unreachable', error.code === 'unavailable' ? 'cannot connect' : error.message);
       return undefined;
     } finally {
@@ -88,7 +88,7 @@ export class Follower {
     }
   }
 
-  /** Reads all that it streams until the first of these ends. */
+  /** Reads all of the server's streams until one of them ends. */
   async #read(services: readonly string[]): Promise<void> {
     const { address } = this;
     const client = this.#client;
@@ -110,9 +110,9 @@ export class Follower {
         read(client.registers.watchStatus(address, signal), (report) => tell({ type: 'register-report', report })),
       );
     }
-    // A log of somebody's own, of which events and messages are all there is to see.
+    // A custom replicated log has no status reports, only events and messages.
     if (reports.length === 0) this.#audience.reached(this);
-    // Why a stream ended is found out by asking the server who it is.
+    // The next `#describe` finds out why a stream ended.
     await Promise.race([...streams, ...reports]).catch(ignoreSynodError);
     ended.abort();
     await Promise.allSettled([...streams, ...reports]);

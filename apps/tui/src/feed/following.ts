@@ -7,15 +7,15 @@ import { Outbox } from './outbox.js';
 import type { ShortId } from './short-ids.js';
 import { Wanted } from './wanted.js';
 
-/** Follows all servers that the client was told of, and those that they tell of. */
+/** Follows all servers that the client knows, and the peers that they name. */
 export class Following implements Audience {
   readonly #client: SynodClient;
   readonly #outbox: Outbox;
   readonly #wanted: Wanted;
-  /** Each server once. */
+  /** One for each server. */
   readonly #followers = new Set<Follower>();
   readonly #answering = new Map<Follower, Answering>();
-  /** Of the servers that have said who they are. */
+  /** The cluster ids of the servers that have described themselves. */
   readonly #clusters = new Set<string>();
 
   constructor(client: SynodClient, shortId: ShortId, deliver: (inputs: readonly Input[]) => void) {
@@ -53,7 +53,7 @@ export class Following implements Audience {
   }
 
   reached(follower: Follower): void {
-    // A server that nobody has named goes by its address once there is something to say of it.
+    // A server without a known id is listed by its address as soon as its reachability is known.
     if (follower.id === undefined) this.#tellCluster();
     this.#tellReach(follower);
   }
@@ -67,7 +67,7 @@ export class Following implements Audience {
   }
 
   lost(follower: Follower): void {
-    // One that was left has another in its place.
+    // A follower that was dropped has a successor.
     if (!this.#followers.has(follower)) return;
     this.#answering.delete(follower);
     this.#wanted.lost(nameOf(follower));
@@ -97,14 +97,14 @@ export class Following implements Audience {
     void follower.run();
   }
 
-  /** It is the same server as another one, at another address. */
+  /** Drops a follower whose server is followed at another address. */
   #leave(follower: Follower): void {
     follower.close();
     this.lost(follower);
     this.#followers.delete(follower);
   }
 
-  /** Another server has told who this one is, which has not answered yet. */
+  /** Gives a follower the id that a peer has reported for its address. */
   #name(follower: Follower, id: string): void {
     follower.id = id;
     if (follower.reach.reach === 'unknown') return;

@@ -41,7 +41,7 @@ test('all start, all hear what is wanted, all end', () => {
   expect(feeds.map(({ isOpen }) => isOpen)).toEqual([false, false]);
 });
 
-test('the servers are those of all feeds, each as its feed last told', () => {
+test('the servers are those of all feeds, each as its feed last reported', () => {
   const [one, two] = [new HandFeed(), new HandFeed()];
   const feed = new Watched(mergeFeeds(one, two));
   one.tell(cluster('bank', 'S1', 'S2'));

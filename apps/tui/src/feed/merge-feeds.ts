@@ -3,7 +3,7 @@ import type { Input, News } from '../model/input.js';
 
 type ClusterNews = Extract<News, { readonly type: 'cluster' }>;
 
-/** All feeds as one. Each may tell of servers of its own: what is delivered names those of all. */
+/** Merges feeds. Each may report its own servers, and the merged feed lists those of all. */
 export function mergeFeeds(...feeds: readonly Feed[]): Feed {
   return {
     start(deliver) {

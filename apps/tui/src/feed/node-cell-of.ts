@@ -1,7 +1,7 @@
 import { decodeToken, SynodError, tokenIn, type KeyedCell } from '@synod/client';
 import type { NodeCell } from '../model/node-cell.js';
 
-/** A cell as people read it: tokens by name, domain and state, other values as text where they are text. */
+/** Formats a cell for display: a token by name, domain and state, and other values as text if they are UTF-8. */
 export function nodeCellOf({ key, cell: { counter, writer, value } }: KeyedCell): NodeCell {
   const token = tokenIn(key);
   const show = token === undefined ? showValue : showToken;

@@ -1,7 +1,7 @@
 import type { TracedMessage, WatchedMessage } from '@synod/client';
 import type { Input, News } from '../model/input.js';
 
-/** Delivers what one turn of the event loop brings together, messages by time. */
+/** Batches the inputs of one turn of the event loop, with messages sorted by time. */
 export class Outbox {
   readonly #deliver: (inputs: readonly Input[]) => void;
   #inputs: Input[] = [];
@@ -25,7 +25,7 @@ export class Outbox {
     this.#schedule();
   };
 
-  /** What was not delivered yet never is. */
+  /** Drops what has not been delivered yet. */
   close(): void {
     this.#isClosed = true;
     clearImmediate(this.#scheduled);

@@ -1,9 +1,9 @@
-/** After a request rests follow, so that what changes all the time costs little: its own time, so many times. */
+/** The pause after a request is this multiple of its duration, which bounds the cost of data that keeps changing. */
 const restFactor = 10;
 const minRestMs = 250;
 const maxRestMs = 5_000;
 
-/** Fetches something again after it has changed: one request at a time, with rests between, and none without a change. */
+/** Fetches data again after it has changed, one request at a time and with pauses between them. */
 export class Refresh {
   readonly #fetch: () => Promise<void>;
   #isBusy = false;
@@ -11,7 +11,7 @@ export class Refresh {
   #isClosed = false;
   #rest: NodeJS.Timeout | undefined;
 
-  /** `fetch` does not reject but for what is a mistake in this program. */
+  /** `fetch` must reject only for a bug. */
   constructor(fetch: () => Promise<void>) {
     this.#fetch = fetch;
   }

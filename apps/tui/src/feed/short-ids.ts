@@ -1,6 +1,6 @@
 import type { LedgerBlock, LocalLog, PerformanceReport } from '@synod/client';
 
-/** How the id of a transfer is called on the screen. */
+/** Maps a transfer's id to the one shown on the screen. */
 export type ShortId = (id: string) => string;
 
 export function shortenLog(log: LocalLog, shortId: ShortId): LocalLog {

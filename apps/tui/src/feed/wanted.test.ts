@@ -56,7 +56,7 @@ describe('what the screen wants of every server', () => {
     expect(asked(banks[1]!, command)).toBe(after);
   });
 
-  test('one request of a kind is under way at a time, and the last change is not lost', async () => {
+  test('one request of a kind is in flight at a time, and the last change is not lost', async () => {
     const { banks, client } = await served(1);
     const feed = watch(client());
     await feed.untilStates('S1 up');
@@ -107,7 +107,7 @@ describe('blocks', () => {
     ]);
     expect(feed.model.chain.entries.get(4)!.map(({ value }) => value.id)).toEqual(['4']);
     expect(asked(banks[0]!, 'blocks')).toBe(0);
-    // What was told is not fetched again, whatever is reported.
+    // Delivered blocks are not fetched again, whatever is reported.
     const before = asked(banks[1]!, 'blocks');
     const reports = feed.inputs.length;
     banks[1]!.change('state');

@@ -8,7 +8,7 @@ import type { Answering, Fetching } from './fetching.js';
 import { nodeCellOf } from './node-cell-of.js';
 import { shortenBlock, shortenLog, shortenReport, type ShortId } from './short-ids.js';
 
-/** Requests of a server that are shown one by one. */
+/** How many of a server's requests are listed individually. */
 const recentRequests = 200;
 
 interface Surroundings {
@@ -17,7 +17,7 @@ interface Surroundings {
   readonly tell: (news: News) => void;
 }
 
-/** What the screen shows beside reports and streams: one thing at a time, fetched from the servers that answer. */
+/** Fetches the extra data that the screen shows, one kind at a time, from the responding servers. */
 export class Wanted {
   readonly #around: Surroundings;
   readonly #answering = new Map<NodeId, Answering>();
@@ -92,7 +92,7 @@ export class Wanted {
     return new EachServer({
       versionOf: cellsVersion,
       fetch: async ({ id, address }, signal) => {
-        // All nodes say the same, and one of them may be silent.
+        // All nodes have the same layout, so ask each until one responds.
         if (!isLayoutKnown) tell({ type: 'layout', layout: await client.registers.layout(address, { signal }) });
         isLayoutKnown = true;
         const cells = [];
@@ -103,19 +103,19 @@ export class Wanted {
   }
 }
 
-/** Balances, logs and queues are the same while this is. */
+/** Changes whenever balances, logs or queues do. */
 function ledgerVersion({ ledger }: Answering): string | undefined {
   if (!ledger) return undefined;
   const { height, logLength, pending, undecided } = ledger.status;
   return `${height} ${logLength} ${pending} ${undecided}`;
 }
 
-/** Cells are the same while this is: whatever a node adopts it writes. */
+/** Changes whenever cells do, because a node writes every cell that it adopts. */
 function cellsVersion({ registers }: Answering): string | undefined {
   return registers && `${registers.cells} ${registers.performance.writes.count}`;
 }
 
-/** What a server measured is the same while this is. */
+/** Changes whenever the server's statistics do. */
 function figuresVersion({ ledger, registers }: Answering): string {
   return JSON.stringify([ledger?.performance, registers?.performance]);
 }

@@ -1,7 +1,7 @@
 import type { Motion, ViewId } from '../views/view.js';
 import type { Edit } from './line-editor.js';
 
-/** Where a key means something. */
+/** A context in which a key is bound. */
 export type Place = 'everywhere' | 'result' | 'long result' | 'help' | 'command line' | 'filter' | ViewId;
 
 /** What a key does. */
@@ -21,12 +21,12 @@ export type Action =
   | { readonly type: 'history'; readonly by: 1 | -1 }
   | { readonly type: 'submit' | 'cancel' };
 
-/** One binding: what `?` tells and the footer hints at comes from here, and so does what keys do. */
+/** A key binding. The key handling, the help and the footer hints all come from these. */
 export interface Binding {
   readonly keys: readonly string[];
   readonly places: readonly Place[];
   readonly action: Action;
-  /** In one or two words, for the footer; undefined: only `?` tells of it. */
+  /** One or two words for the footer. Without it, the key is listed only in the help. */
   readonly hint?: string;
   readonly description: string;
 }

@@ -1,13 +1,13 @@
 import type { CommandRow } from '../commands.js';
 
-/** One way to go on with a line. */
+/** One completion of a line. */
 export interface Candidate {
-  /** The whole line with it. */
+  /** The whole line after completion. */
   readonly line: string;
   /** What it looks like in the list. */
   readonly label: string;
   readonly about: string;
-  /** It can not be used here. */
+  /** The command cannot be used here. */
   readonly isUnavailable: boolean;
 }
 
@@ -17,7 +17,7 @@ const ownWords = [
   { name: 'quit', about: 'quit and stop any servers started here' },
 ] as const;
 
-/** How a line can go on: commands by name or number, then what their arguments can be. */
+/** The completions of a line: commands by name or number, then their arguments. */
 export function complete(line: string, rows: readonly CommandRow[]): readonly Candidate[] {
   const words = wordsOf(line);
   const typed = words.at(-1)!;
@@ -31,7 +31,7 @@ export function complete(line: string, rows: readonly CommandRow[]): readonly Ca
     .map((choice) => ({ line: start + quoted(choice), label: choice, about: '', isUnavailable: false }));
 }
 
-/** Words stand between spaces and commas, or in double quotes; the last one is what is being typed, which may be nothing. */
+/** Splits a line at spaces and commas, except inside double quotes. The last word is being typed, and may be empty. */
 function wordsOf(line: string): string[] {
   const words = line.match(/"[^"]*"?|[^\s,]+/g) ?? [];
   return words.length === 0 || /[\s,]$/.test(line.replace(/"[^"]*"?/g, 'x')) ? [...words, ''] : words;
@@ -47,7 +47,7 @@ export function commandNamed(word: string, rows: readonly CommandRow[]): Command
   return rows.find(({ number, name }) => String(number) === wanted || name.toLowerCase() === wanted);
 }
 
-/** Those that begin so, then those that contain it: `balance` finds `PrintBalance`. */
+/** Matches by number, then by prefix, then by substring: `balance` finds `PrintBalance`. */
 function commandsFor(typed: string, rows: readonly CommandRow[]): Candidate[] {
   const byNumber = rows.filter(({ number }) => typed !== '' && String(number) === typed.replace(/\.$/, ''));
   const beginning = rows.filter(({ name }) => startsWith(name, typed));

@@ -12,12 +12,12 @@ export function readHistory(path: string): readonly string[] {
   }
 }
 
-/** Adds a line. A history that can not be written is not worth a word: nothing else depends on it. */
+/** Adds a line. Errors are ignored, because nothing else depends on the history. */
 export function appendHistory(path: string, line: string): void {
   try {
     mkdirSync(dirname(path), { recursive: true });
     appendFileSync(path, `${line}\n`, { mode: 0o600 });
   } catch {
-    // As said above.
+    // See above.
   }
 }

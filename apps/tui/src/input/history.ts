@@ -1,12 +1,12 @@
-/** Lines that are remembered. */
+/** How many lines are kept. */
 const kept = 500;
 
-/** Lines that were given, oldest first, and where one is in them while looking for an earlier one. */
+/** The entered lines, oldest first, and the position while browsing them. */
 export interface History {
   readonly lines: readonly string[];
   /** Which line is shown; undefined: what is being typed. */
   readonly at: number | undefined;
-  /** What was typed before one began to look. */
+  /** What was typed before browsing began. */
   readonly draft: string;
 }
 
@@ -14,12 +14,12 @@ export function historyOf(lines: readonly string[]): History {
   return { lines: lines.slice(-kept), at: undefined, draft: '' };
 }
 
-/** With a line that was given; the same one again is not remembered twice in a row. */
+/** Adds an entered line, unless it repeats the previous one. */
 export function remember({ lines }: History, line: string): History {
   return historyOf(line === '' || line === lines.at(-1) ? lines : [...lines, line]);
 }
 
-/** One line back or on; `text` is what stands there now. Returns the text that takes its place. */
+/** Moves one line back or forward. `text` is the current input; the result has its replacement. */
 export function look(history: History, by: -1 | 1, text: string): { readonly history: History; readonly text: string } {
   const { lines, at } = history;
   const draft = at === undefined ? text : history.draft;

@@ -8,13 +8,13 @@ export interface KeyPress {
 
 const graphemes = new Intl.Segmenter();
 const escape = '\u001b';
-/** Also without its escape, which was taken for the key if it came alone, and after the key itself. */
+/** Also matches without the escape, which counts as the Esc key if it arrives alone, and directly after that key. */
 const pasteBegin = /^\u001b{0,2}\[200~/;
 const pasteEnd = '\u001b[201~';
 /** `ESC [ 5 ~`, `ESC [ A`, `ESC [ 1 ; 5 A`, `ESC O A`, `ESC [ [ A`; after one more `ESC` where Alt is held. */
 const sequence = /^\u001b{1,2}(?:\[\[[A-E]|\[(\d*)[0-?]*([$@-~])|O([A-Z]))/;
 const begunSequence = /^\u001b{1,2}\[\[?[0-?]*$/;
-/** Not Enter: that may as well come after Esc, which takes back what Enter would do. */
+/** Excludes Enter, which may follow a real Esc that was meant to cancel the line. */
 const withAlt = /^\u001b([\P{Cc}\b\u007f])/u;
 const finals: Readonly<Record<string, string>> = {
   A: 'up',
@@ -44,10 +44,7 @@ const controls: Readonly<Record<string, string>> = {
   [escape]: 'esc',
 };
 
-/**
- * Makes keys of what a terminal sends. What a fast hand, a slow line or a script sends at once arrives in one piece, and
- * what belongs together may arrive in two.
- */
+/** Decodes terminal input into keys. Several keys may arrive in one piece, and one sequence may be split over two. */
 export class KeyReader {
   /** A sequence or a paste whose end has not come yet. */
   #begun = '';
@@ -71,7 +68,7 @@ function isUnfinished(text: string): boolean {
   return pasteBegin.test(text) ? !text.includes(pasteEnd) : begunSequence.test(text);
 }
 
-/** The key that a text begins with, if it is a known one, and how much of the text that is. */
+/** The first key of a text, if it is a known one, and its length. */
 function firstOf(text: string): { readonly length: number; readonly key: KeyPress | undefined } {
   const mark = pasteBegin.exec(text);
   if (mark) {
@@ -91,7 +88,7 @@ function firstOf(text: string): { readonly length: number; readonly key: KeyPres
   return { length: segment.length, key: keyOf(segment) };
 }
 
-/** A paste gives no command and moves nothing: it is text for one line, whatever it holds. */
+/** A paste is only text for one line. Its control characters never act as keys. */
 function pasted(text: string): KeyPress {
   return { name: 'paste', text: text.replace(/\p{Cc}+/gu, ' ').trim() };
 }

@@ -3,7 +3,7 @@ import { generalKeys } from './general-keys.js';
 import { typingKeys } from './typing-keys.js';
 import { viewKeys } from './view-keys.js';
 
-/** All of them: what keys do, what `?` tells and what the footer hints at. Those of single views come first. */
+/** All key bindings, for key handling, the help and the footer. Those of single views come first. */
 export const bindings: readonly Binding[] = [...viewKeys, ...typingKeys, ...generalKeys];
 
 /** What a key does in the first of these places where it does anything. */

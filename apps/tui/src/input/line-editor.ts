@@ -1,7 +1,7 @@
 /** A line being typed. */
 export interface Editor {
   readonly text: string;
-  /** Before which character it stands: an index into `text`, between two graphemes. */
+  /** An index into `text`, between two graphemes. */
   readonly cursor: number;
 }
 
@@ -12,7 +12,7 @@ export type Edit =
 
 const graphemes = new Intl.Segmenter();
 
-/** A line with the cursor behind it. */
+/** A line with the cursor at its end. */
 export function editorOf(text: string): Editor {
   return { text, cursor: text.length };
 }

@@ -3,7 +3,7 @@ import type { Binding, Place } from './action.js';
 const filtered: readonly Place[] = ['ledger', 'log', 'registers', 'events', 'timeline'];
 const tails: readonly Place[] = ['blocks', 'log', 'events', 'timeline'];
 
-/** Keys of single views, and of what lies over them. */
+/** Keys of single views, and of the result and help panels. */
 export const viewKeys: readonly Binding[] = [
   {
     keys: ['enter'],

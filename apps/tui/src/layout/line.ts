@@ -1,6 +1,6 @@
 import { clean } from './clean.js';
 
-/** What a piece of text means; `theme.ts` says how that looks. Never the only sign of it: a word or sign says it too. */
+/** The meaning of a piece of text; `theme.ts` maps it to a colour. A word or symbol must convey the same meaning. */
 export type Style = 'strong' | 'quiet' | 'good' | 'warn' | 'bad' | 'accent';
 
 /** Text of one style. */
@@ -23,7 +23,7 @@ export interface Size {
 
 export const blank: Line = [];
 
-/** Text from anywhere: what would move the cursor or break the line is escaped. */
+/** A span of untrusted text. Characters that would move the cursor or break the line are escaped. */
 export function span(text: string, style?: Style): Span {
   return { text: clean(text), style };
 }
@@ -33,12 +33,12 @@ export function line(text: string, style?: Style): Line {
   return [span(text, style)];
 }
 
-/** Several pieces, one behind the other; text alone is plain. */
+/** Concatenates pieces. Strings get no style. */
 export function join(...pieces: readonly (string | Span | Line)[]): Line {
   return pieces.flatMap((piece) => (typeof piece === 'string' ? line(piece) : 'text' in piece ? [piece] : piece));
 }
 
-/** A bar. What is quiet elsewhere would be a hole in it. */
+/** Highlights a line. The `quiet` style is dropped, because it would look like a gap in the bar. */
 export function inverse(spans: Line): Line {
   return spans.map(({ style, ...one }) => ({ ...one, style: style === 'quiet' ? undefined : style, inverse: true }));
 }

@@ -1,7 +1,7 @@
 const bars = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'] as const;
 const eighths = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'] as const;
 
-/** The newest values as bars, right-aligned in `width` columns; nothing at all is a dot. */
+/** The newest values as bars, right-aligned in `width` columns. Zero is a dot. */
 export function sparkline(values: readonly number[], width: number): string {
   const shown = values.slice(-width);
   const most = Math.max(...shown, 0);
@@ -12,7 +12,7 @@ export function sparkline(values: readonly number[], width: number): string {
   return drawn.join('').padStart(width);
 }
 
-/** A bar of `part` of `whole`, in at most `width` columns; whatever is more than nothing can be seen. */
+/** A bar for `part` of `whole`, in at most `width` columns. Any positive part is visible. */
 export function bar(part: number, whole: number, width: number): string {
   if (part <= 0 || whole <= 0) return '';
   const steps = Math.max(1, Math.round((Math.min(part, whole) / whole) * width * eighths.length));

@@ -1,10 +1,7 @@
 import { blank, type Line } from './line.js';
 import { fit } from './width.js';
 
-/**
- * Sections one below the other, each with an empty line before the next while there is room for all of them. Sections
- * without lines take none.
- */
+/** Stacks sections, with blank lines between them as far as there is room. Empty sections are skipped. */
 export function stack(sections: readonly (readonly Line[])[], rows: number): Line[] {
   const shown = sections.filter((lines) => lines.length > 0);
   const used = shown.reduce((sum, lines) => sum + lines.length, 0);

@@ -6,11 +6,13 @@ export interface Column {
   readonly title: string;
   /** Default: left. */
   readonly align?: 'left' | 'right';
-  /** Columns of the highest number are left out first where there is no room; 0, the default: never. */
+  /**
+   * If there is too little room, columns with the highest number are dropped first. 0, the default, is never dropped.
+   */
   readonly priority?: number;
-  /** Columns of the terminal that it takes at least, so that it does not jump while its content changes. */
+  /** The minimum width, which keeps the column from jumping as its content changes. */
   readonly min?: number;
-  /** Columns of the terminal that it takes at most. */
+  /** The maximum width. */
   readonly max?: number;
   /** It takes the room that is left. */
   readonly grows?: boolean;
@@ -18,7 +20,7 @@ export interface Column {
 
 const gap = 2;
 
-/** A header and rows, all exactly `width` wide. Widths follow the rows given: those on the screen. */
+/** A header and rows, all exactly `width` wide. Column widths depend only on the rows given. */
 export function table(columns: readonly Column[], rows: readonly (readonly Line[])[], width: number): Line[] {
   const wanted = columns.map(({ title, min = 0, max = Infinity }, i) => {
     const widest = rows.reduce((most, row) => Math.max(most, lineWidth(row[i] ?? [])), Math.max(title.length, min));
@@ -38,7 +40,7 @@ export function table(columns: readonly Column[], rows: readonly (readonly Line[
   return [draw(columns.map(({ title }) => line(title, 'quiet'))), ...rows.map(draw)];
 }
 
-/** Those that there is room for. A column that grows may also shrink. */
+/** The indexes of the columns that fit. A growing column may also shrink. */
 function chooseColumns(columns: readonly Column[], wanted: readonly number[], width: number): number[] {
   let shown = columns.map((_, i) => i);
   const least = (i: number) => (columns[i]!.grows ? Math.min(wanted[i]!, leastOf(columns[i]!)) : wanted[i]!);

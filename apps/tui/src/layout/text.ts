@@ -1,4 +1,4 @@
-/** `123`, `12.3`, `1.23`: three digits tell enough of a time in milliseconds. */
+/** Milliseconds with three digits: `123`, `12.3`, `1.23`. */
 export function ms(value: number): string {
   if (value === 0) return '0';
   return value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2);

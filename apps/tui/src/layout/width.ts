@@ -32,7 +32,7 @@ export function fit(line: Line, width: number, align: 'left' | 'right' = 'left')
   return align === 'left' ? [...line, space] : [space, ...line];
 }
 
-/** A line of exactly `width` columns with something at its end, before which the rest is cut. */
+/** A line of exactly `width` columns that ends with `right`. `left` is cut to fit. */
 export function fitBoth(left: Line, right: Line, width: number): Line {
   const room = width - lineWidth(right);
   return room > 0 ? [...fit(left, room), ...right] : fit(right, width);
@@ -76,7 +76,7 @@ function cutLine(line: Line, width: number): Line {
   return width <= 0 ? [] : [...kept, { text: ' '.repeat(rest) + '…' }];
 }
 
-/** A rule with something at its beginning and at its end. */
+/** A horizontal rule between two labels. */
 export function rule(left: Line, right: string, width: number): Line {
   const room = width - lineWidth(left) - widthOf(right);
   return room > 0 ? [...left, { text: `${'─'.repeat(room)}${right}`, style: 'quiet' }] : fit(left, width);

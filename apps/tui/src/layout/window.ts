@@ -4,7 +4,7 @@ export interface Window {
   readonly to: number;
 }
 
-/** The rows around a cursor: it stands in the middle, unless there is an end nearby. */
+/** The rows around a cursor, which is centred unless it is near an end. */
 export function windowAround(cursor: number, length: number, height: number): Window {
   const from = clamp(cursor - Math.floor(height / 2), 0, Math.max(0, length - height));
   return { from, to: Math.min(length, from + Math.max(0, height)) };

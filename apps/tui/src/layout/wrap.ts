@@ -1,14 +1,14 @@
 import { begin } from './width.js';
 
-/** More characters (UTF-16 units) than one column ever shows, emoji of whole families included. */
+/** An upper bound on the UTF-16 units in one column, even for composed emoji. */
 const mostPerColumn = 16;
 
-/** Text as lines of at most `width` columns, broken between words where there are any; nothing but spaces is left out. */
+/** Wraps text to `width` columns, between words where possible. Only spaces are dropped. */
 export function wrap(text: string, width: number): string[] {
   const lines: string[] = [];
   let rest = text;
   while (rest !== '') {
-    // An answer may be one line of megabytes: of the rest no more is read than may stand in this one.
+    // A result may be one line of megabytes, so look only at the part that could fit.
     const near = rest.slice(0, (width + 1) * mostPerColumn);
     const most = begin(near, Math.max(1, width)) || near.slice(0, 1);
     if (most.length === rest.length) return [...lines, rest];

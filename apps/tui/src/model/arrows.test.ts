@@ -35,7 +35,7 @@ test('a message that was not seen being sent has arrived', () => {
   expect([beginOf(arrow!), fateOf(arrow!, 9e9)]).toEqual([3, 'arrived']);
 });
 
-test('a message without arrival is under way for a second, then lost', () => {
+test('a message without arrival is in flight for a second, then lost', () => {
   const [arrow] = pairMessages([message(0, true)]);
   expect(fateOf(arrow!, 1_000_000)).toBe('under way');
   expect(fateOf(arrow!, 1_000_001)).toBe('lost');
@@ -58,7 +58,7 @@ describe('what is sent to a server that nobody watches yet', () => {
     expect(arrows.map((arrow) => fateOf(arrow, 9e9))).toEqual(['arrived', 'not seen']);
   });
 
-  test('is lost if that server sent something only later, or told of what it sent', () => {
+  test('is lost if that server sent something only later, or traced what it sent', () => {
     const [lost] = pairMessages([message(5_999_000, true), restarted]);
     expect(fateOf(lost!, 9e9)).toBe('lost');
     const watched = pairMessages([message(6_000_100, true), message(5_999_999, true, answer), restarted]);

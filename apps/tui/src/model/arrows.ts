@@ -1,23 +1,23 @@
 import type { NodeId, TracedMessage } from '@synod/kernel';
 
-/** One message on its way between two servers. */
+/** One message between two servers. */
 export interface Arrow {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly type: string;
   readonly subject: string;
-  /** Unix time, microseconds; undefined: its sender told nobody. */
+  /** Unix time in microseconds; undefined if the sender did not trace it. */
   readonly sentUs: number | undefined;
-  /** Unix time, microseconds; undefined: it has not arrived, or its receiver told nobody. */
+  /** Unix time in microseconds; undefined if it has not arrived, or the receiver did not trace it. */
   readonly receivedUs: number | undefined;
-  /** Its receiver had sent something just before, and told nobody: it may as well have arrived. */
+  /** The receiver had just sent an untraced message, so this one may have arrived untraced too. */
   readonly isUnwatched: boolean;
 }
 
-/** What became of a message, as far as can be seen. */
+/** What became of a message, as far as the trace shows. */
 export type ArrowFate = 'arrived' | 'lost' | 'under way' | 'not seen';
 
-/** A message that has not arrived for so long, though the trace goes on, is lost. */
+/** A message that has not arrived after this long counts as lost. */
 const lostAfterUs = 1_000_000;
 
 /** Pairs what was sent with what was received, by sender, receiver, type and subject, in order. Oldest first. */
@@ -27,7 +27,7 @@ export function pairMessages(messages: Iterable<TracedMessage>): Arrow[] {
   for (const { timeUs, sent, from, to, type, subject } of messages) {
     const key = JSON.stringify([from, to, type, subject]);
     const waiting = open.get(key);
-    // Clocks of two machines differ: what was received may stand before what was sent.
+    // The clocks of two machines differ, so a receipt may come before its send.
     if (waiting && waiting.indices.length > 0 && waiting.sent !== sent) {
       const index = waiting.indices.shift()!;
       const arrow = arrows[index]!;
@@ -42,7 +42,7 @@ export function pairMessages(messages: Iterable<TracedMessage>): Arrow[] {
   return withUnwatched(arrows).sort((a, b) => beginOf(a) - beginOf(b));
 }
 
-/** A server that has just started is watched a moment later than it begins to talk. */
+/** Marks messages to servers that were not traced yet: tracing begins a moment after a server starts to send. */
 function withUnwatched(arrows: readonly Arrow[]): Arrow[] {
   const untold = new Map<NodeId, number[]>();
   for (const { from, sentUs, receivedUs } of arrows) {
@@ -59,19 +59,19 @@ function withUnwatched(arrows: readonly Arrow[]): Arrow[] {
   });
 }
 
-/** What became of it, at a time until which the trace is known. */
+/** The outcome of a message, given a trace up to `nowUs`. */
 export function fateOf({ sentUs, receivedUs, isUnwatched }: Arrow, nowUs: number): ArrowFate {
   if (receivedUs !== undefined || sentUs === undefined) return 'arrived';
   if (isUnwatched) return 'not seen';
   return nowUs - sentUs > lostAfterUs ? 'lost' : 'under way';
 }
 
-/** When it was sent, as far as anybody knows. */
+/** The earliest known time of the message. */
 export function beginOf({ sentUs, receivedUs }: Arrow): number {
   return Math.min(sentUs ?? Infinity, receivedUs ?? Infinity);
 }
 
-/** When it arrived, as far as anybody knows. */
+/** The latest known time of the message. */
 export function endOf({ sentUs, receivedUs }: Arrow): number {
   return Math.max(sentUs ?? 0, receivedUs ?? 0);
 }

@@ -46,14 +46,14 @@ test('the transfers of old blocks are forgotten, the block asked for last is not
   expect([...chain.entries.keys()]).toEqual([6]);
 });
 
-test('another hash at a height is a fork, told once for each server', () => {
+test('another hash at a height is a fork, reported once for each server', () => {
   const other = { ...firstBlock, hash: hashOf(99) };
   const chain = addBlocks(addBlocks(addBlocks(emptyChain, 'S1', [firstBlock]), 'S3', [other]), 'S3', [other]);
   expect(chain.forks).toHaveLength(1);
   expect(chain.forks[0]).toMatchObject({ height: 1, server: 'S3', hash: hashOf(99), known: hashOf(1) });
 });
 
-test('a server that goes on with another chain is told once, not at each of its blocks', () => {
+test('a server that goes on with another chain is reported once, not at each of its blocks', () => {
   const others = many(1, 50).map((one) => ({ ...one, hash: hashOf(one.height + 1_000) }));
   const { forks } = addBlocks(addBlocks(emptyChain, 'S1', many(1, 50)), 'S3', others);
   expect(forks.map(({ server, height }) => [server, height])).toEqual([['S3', 1]]);

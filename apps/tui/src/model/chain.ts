@@ -5,11 +5,11 @@ import { Sequence } from './sequence.js';
 /** A block without its transfers: what is kept of all blocks. */
 export interface BlockSummary extends Omit<LedgerBlock, 'entries'> {
   readonly transfers: number;
-  /** How many of them are whose, in natural order of the owners. */
+  /** The number of transfers of each owner, in natural order of the owners. */
   readonly contributions: readonly { readonly owner: NodeId; readonly transfers: number }[];
 }
 
-/** Two servers committed different blocks at one height: this must never be. */
+/** Two servers committed different blocks at one height, which violates safety. */
 export interface Fork {
   readonly height: number;
   readonly server: NodeId;
@@ -19,25 +19,22 @@ export interface Fork {
   readonly known: string;
 }
 
-/**
- * The one chain that all servers have prefixes of, as far as it was fetched: whoever connects to ten thousand blocks
- * fetches those it looks at.
- */
+/** The chain of which every server holds a prefix. Only the blocks that the user has viewed are fetched. */
 export interface Chain {
   /** By height - 1; undefined: not fetched. */
   readonly blocks: Sequence<BlockSummary | undefined>;
-  /** The transfers of the blocks that came last, by height. */
+  /** The transfers of the most recently fetched blocks, by height. */
   readonly entries: ReadonlyMap<number, LedgerBlock['entries']>;
   readonly forks: readonly Fork[];
 }
 
 export const emptyChain: Chain = { blocks: Sequence.empty(), entries: new Map(), forks: [] };
 
-/** Blocks whose transfers are kept, at most, and their transfers together; the latest stays whatever its length. */
+/** The limits on blocks whose transfers are kept, and on those transfers. The latest block is always kept. */
 const keptBlocks = 256;
 const keptTransfers = 100_000;
 
-/** With blocks that a server holds. */
+/** Adds blocks that were fetched from a server. */
 export function addBlocks(chain: Chain, server: NodeId, added: readonly LedgerBlock[]): Chain {
   const entries = new Map(chain.entries);
   let { blocks, forks } = chain;
@@ -52,7 +49,9 @@ export function addBlocks(chain: Chain, server: NodeId, added: readonly LedgerBl
   return { blocks, entries, forks };
 }
 
-/** A server says which hash its block at a height has. Its first fork is told: every later block of it differs too. */
+/**
+ * Compares a server's hash at a height with the known one. Only its first fork is recorded, as later blocks differ too.
+ */
 export function checkFork(chain: Chain, server: NodeId, height: number, hash: string): Chain {
   const known = chain.blocks.at(height - 1)?.hash;
   const isKnown = chain.forks.some((fork) => fork.server === server);

@@ -1,13 +1,13 @@
 const keptRuns = 50;
 
-/** A command that was given, and what came of it. */
+/** An entered command and its result. */
 export interface CommandRun {
   /** From 1, in the order in which they were given. */
   readonly number: number;
   /** As typed. */
   readonly line: string;
   readonly state: 'running' | 'done' | 'failed';
-  /** What it found, for people. */
+  /** Its output. */
   readonly lines: readonly string[];
 }
 

@@ -6,19 +6,19 @@ const keptEvents = 5_000;
 /** The events of all servers, merged by time. */
 export interface EventLog {
   readonly events: Sequence<ServerEvent>;
-  /** The newest one of each server, to know repeats by. */
+  /** The newest event of each server, to detect repeats. */
   readonly newest: ReadonlyMap<NodeId, ServerEvent>;
 }
 
 export const emptyEventLog: EventLog = { events: Sequence.empty(), newest: new Map() };
 
 /**
- * With an event; `missed` were lost directly before it, because the reader was too slow. A stream that was opened again
- * repeats what the server still keeps: what is known is left out.
+ * Adds an event. `missed` events were dropped just before it, because the reader was too slow. Known events are
+ * ignored, because a reopened stream repeats those that the server still keeps.
  */
 export function addEvent(log: EventLog, event: ServerEvent, missed: number): EventLog {
   const before = log.newest.get(event.server);
-  // Sequence numbers begin again with each incarnation of a server, and time goes on.
+  // Sequence numbers restart with each incarnation of a server, so compare the time too.
   if (before && event.timeMs <= before.timeMs && event.sequence <= before.sequence) return log;
   let { events } = log;
   if (missed > 0) events = insert(events, gap(event, missed));
@@ -31,7 +31,7 @@ function gap({ server, timeMs, sequence }: ServerEvent, missed: number): ServerE
   return { server, timeMs, sequence: sequence - 1, level: 'warn', kind: 'events-missing', message, fields: {} };
 }
 
-/** Servers tell of what has just happened: the place is near the end. */
+/** Searches from the end, because new events are almost in order. */
 function insert(events: Sequence<ServerEvent>, event: ServerEvent): Sequence<ServerEvent> {
   let at = events.length;
   while (at > 0 && compare(events.at(at - 1)!, event) > 0) at--;

@@ -5,7 +5,7 @@ import type { NodeCell } from './node-cell.js';
 import type { Reach } from './server-model.js';
 import type { FateRow } from './sets.js';
 
-/** What a feed delivers, and when: all that ever changes a model. */
+/** News from a feed, with its time. Nothing else changes a model. */
 export interface Input {
   /** Unix time, milliseconds. */
   readonly timeMs: number;
@@ -13,7 +13,7 @@ export interface Input {
 }
 
 export type News =
-  /** Which servers there are. Those that are known already keep what is known of them. */
+  /** The list of servers. Those that are already known keep their state. */
   | {
       readonly type: 'cluster';
       readonly cluster: string;
@@ -39,7 +39,7 @@ export type News =
   | { readonly type: 'decided'; readonly row: FateRow }
   /** A transfer of an earlier set left its queue. */
   | { readonly type: 'late'; readonly row: FateRow }
-  /** `stopped`: why it ended before its end; empty if it did not. */
+  /** `stopped` is why the set ended early; empty if it did not. */
   | { readonly type: 'set-ended'; readonly stopped: string }
   | { readonly type: 'command-began'; readonly number: number; readonly line: string }
   | {

@@ -1,4 +1,4 @@
-/** Remembers the last answer: models share what has not changed, so it is found again by identity. */
+/** Memoises the last result. Arguments are compared by identity, because models share their unchanged parts. */
 export function latest<A extends readonly unknown[], B>(make: (...from: A) => B): (...from: A) => B {
   let last: { readonly from: A; readonly made: B } | undefined;
   return (...from) => {

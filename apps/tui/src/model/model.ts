@@ -8,7 +8,10 @@ import type { ServerModel } from './server-model.js';
 import type { Plan, SetModel } from './sets.js';
 import { emptyTrace, type Trace } from './trace.js';
 
-/** All that the terminal knows of a cluster. It never changes: each input makes a new one that shares what is the same. */
+/**
+ * All that the terminal UI knows of a cluster. It is immutable: each input makes a new model that shares the unchanged
+ * parts.
+ */
 export interface Model {
   /** Unix time of the last input, milliseconds: the views have no other clock. */
   readonly nowMs: number;
@@ -51,12 +54,12 @@ export function topHeight({ servers, chain }: Model): number {
   return servers.reduce((top, { ledger }) => Math.max(top, ledger?.status.height ?? 0), chain.blocks.length);
 }
 
-/** Servers of the ledger. One that has not said yet what it serves may be one. */
+/** The servers of the ledger, including those that have not reported what they serve. */
 export function ledgerServers({ servers }: Model): readonly ServerModel[] {
   return servers.filter(({ ledger, registers }) => ledger !== undefined || registers === undefined);
 }
 
-/** Nodes of registers. One that has not said yet what it serves may be one. */
+/** The register nodes, including servers that have not reported what they serve. */
 export function registerNodes({ servers }: Model): readonly ServerModel[] {
   return servers.filter(({ ledger, registers }) => registers !== undefined || ledger === undefined);
 }

@@ -7,6 +7,6 @@ export interface NodeCell {
   readonly token: string | undefined;
   /** When it was written. */
   readonly tag: Tag;
-  /** For people; undefined: it was deleted. */
+  /** For display; undefined if it was deleted. */
   readonly value: string | undefined;
 }

@@ -1,7 +1,7 @@
-/** Seconds that are remembered. */
+/** How many seconds are kept. */
 const remembered = 120;
 
-/** How fast a server was, second by second. */
+/** A server's throughput, second by second. */
 export interface Rates {
   /** Unix time of the newest one, seconds. */
   readonly second: number;
@@ -11,10 +11,7 @@ export interface Rates {
 
 export const noRates: Rates = { second: 0, values: [] };
 
-/**
- * With the rate of this moment. A server reports each change of its rate: in seconds without a report it was the one
- * reported last.
- */
+/** Adds the current rate. Seconds without a report repeat the last rate, because a server reports every change. */
 export function addRate({ second, values }: Rates, timeMs: number, rate: number): Rates {
   const now = Math.floor(timeMs / 1000);
   if (values.length > 0 && now <= second) return { second, values: values.with(-1, rate) };

@@ -10,7 +10,7 @@ import { newServer, stateOf, type ServerModel } from './server-model.js';
 import { beginSet, decide } from './sets.js';
 import { addChange, addMessages } from './trace.js';
 
-/** The model after an input. Costs what has changed, not what is known. What concerns an unknown server changes nothing. */
+/** The model after an input. The cost depends on the change, not on the model's size. Unknown servers are ignored. */
 export function reduce(model: Model, { timeMs, news }: Input): Model {
   return { ...apply(model, timeMs, news), nowMs: Math.max(model.nowMs, timeMs) };
 }
@@ -21,9 +21,9 @@ function apply(model: Model, timeMs: number, news: News): Model {
       return withCluster(model, news);
     case 'reach':
       return change(model, news.server, timeMs, ({ reach, ending, rates: before }) => {
-        // From now on it does nothing, as far as can be seen, until it reports again.
+        // Show a rate of zero until it reports again.
         const rates = news.reach === 'answers' ? before : addRate(before, timeMs, 0);
-        // Of two that tell, one may know why: that stays until the server answers.
+        // Two feeds may report the same exit, and only one knows why. Keep that reason until the server responds.
         if (news.reach === 'unreachable' && ending) return { reach: 'down', reason: ending, ending: undefined, rates };
         if (news.reach === 'unreachable' && reach === 'down') return { rates };
         const isEarly = news.reach === 'down' && reach !== 'unreachable';
@@ -36,7 +36,7 @@ function apply(model: Model, timeMs: number, news: News): Model {
       const reported = change(model, id, timeMs, ({ rates }) => {
         return { reach: 'answers', reason: '', ledger: news.report, rates: addRate(rates, timeMs, rate) };
       });
-      // With another disk the whole cluster may have begun anew: what is known of its chain is fetched again.
+      // A new disk may mean a new cluster, so fetch the chain again.
       return { ...reported, chain: checkFork(before === disk ? model.chain : emptyChain, id, height, hash) };
     }
     case 'register-report': {
@@ -91,7 +91,7 @@ function withCluster(model: Model, { cluster, servers }: Extract<News, { readonl
   return { ...model, cluster, servers: all.sort((a, b) => compareNatural(a.id, b.id)) };
 }
 
-/** With something else known of one server. A change of its state is remembered for the timeline. */
+/** Updates one server. A change of its state is recorded for the timeline. */
 function change(
   model: Model,
   id: NodeId,
@@ -103,7 +103,7 @@ function change(
   if (!before) return model;
   const after = { ...before, ...changes(before) };
   const state = stateOf(after);
-  // That a server is up when it is seen for the first time is no change.
+  // A server that is up when first seen has not changed state.
   const isSame = state === stateOf(before) || (before.reach === 'unknown' && state === 'up');
   const trace = isSame ? model.trace : addChange(model.trace, { timeUs: timeMs * 1000, server: id, state });
   return { ...model, servers: model.servers.with(index, after), trace };

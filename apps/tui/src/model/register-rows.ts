@@ -9,7 +9,7 @@ export interface RegisterRow extends RegisterName {
   readonly writer: string | undefined;
   /** In natural order. */
   readonly replicas: readonly ReplicaCell[];
-  /** The one with the highest tag; undefined: never written. */
+  /** The cell with the highest tag; undefined if the register was never written. */
   readonly newest: NodeCell | undefined;
   /** How many replicas hold it. */
   readonly agreeing: number;
@@ -17,10 +17,10 @@ export interface RegisterRow extends RegisterName {
 
 export interface ReplicaCell {
   readonly server: NodeId;
-  /** Undefined: it holds none, or nobody knows. */
+  /** Undefined if it holds none, or its cells are unknown. */
   readonly cell: NodeCell | undefined;
   readonly standing: 'newest' | 'behind' | 'empty' | 'unknown';
-  /** It is silent about this register, in these phases. */
+  /** The phases in which it is silent about this register. */
   readonly silent: 'read' | 'write' | 'both' | undefined;
 }
 
@@ -50,7 +50,7 @@ export function registerNames(
   return [...names.values()].sort(compareNames);
 }
 
-/** How the nodes that should hold a register stand to it. */
+/** Compares the cells of a register's replicas. */
 export function registerRow(
   { key, token }: RegisterName,
   servers: readonly ServerModel[],
@@ -96,7 +96,7 @@ function silentAbout({ registers }: ServerModel, key: string): ReplicaCell['sile
   return phases.size > 1 ? 'both' : [...phases][0];
 }
 
-/** A key itself comes before all patterns, a longer pattern before a shorter one. */
+/** An exact key takes precedence over patterns, and a longer pattern over a shorter one. */
 function placeOf(key: string, token: string | undefined, layout: RegisterLayout | undefined) {
   if (token !== undefined) return layout?.tokens.find(({ id }) => id === token);
   const matching = (layout?.registers ?? []).filter((pattern) =>

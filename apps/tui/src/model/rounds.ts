@@ -16,7 +16,7 @@ export interface Round {
   readonly refused: readonly NodeId[];
 }
 
-/** With a message: rounds are known by their subject; the oldest are forgotten. */
+/** Adds a message to its round, which is identified by the subject. The oldest rounds are dropped. */
 export function addToRounds(rounds: readonly Round[], message: TracedMessage): readonly Round[] {
   const { sent, from, to, type, subject, timeUs } = message;
   const isOfLeader = leaderTypes.has(type) && sent;
@@ -25,8 +25,8 @@ export function addToRounds(rounds: readonly Round[], message: TracedMessage): r
   const leader = isReply ? to : from;
   const index = rounds.findLastIndex((round) => round.subject === subject && round.leader === leader);
   if (index < 0) {
-    if (type !== 'prepare') return rounds; // it began before anybody watched
-    // A server promises itself too; only what travels is traced.
+    if (type !== 'prepare') return rounds; // it began before the trace did
+    // The leader also promises itself, but only messages between servers are traced.
     const times = { beganUs: timeUs, endedUs: timeUs };
     const begun: Round = { subject, leader, ...times, phase: 'prepare', promised: [leader], accepted: [], refused: [] };
     return [...rounds, begun].slice(-keptRounds);

@@ -1,17 +1,17 @@
 import { invariant } from '@synod/kernel';
 
-/** Items that share one chunk: what a change copies at most. */
+/** The items in one chunk, which is the most that a change copies. */
 const chunkSize = 128;
 
 /**
- * A list that never changes: every change makes a new one that shares all but one chunk with it, so that a model of ten
- * thousand blocks can be replaced as a whole at each of them. Indices count from 0.
+ * An immutable list. A change makes a new list that shares all but one chunk, so that it stays cheap with ten thousand
+ * blocks. Indices count from 0.
  */
 export class Sequence<T> {
   /** All chunks but the last are full. */
   readonly #chunks: readonly (readonly T[])[];
   readonly length: number;
-  /** How many items were left out before the first: index and this together name an item for good. */
+  /** How many items were dropped from the front. Adding it to an index gives a stable position. */
   readonly dropped: number;
 
   private constructor(chunks: readonly (readonly T[])[], length: number, dropped: number) {
@@ -47,7 +47,7 @@ export class Sequence<T> {
     return this.#grown([...this.#chunks.slice(0, -1), [...last, item]]);
   }
 
-  /** With another item at an index that exists. */
+  /** Replaces the item at an existing index. */
   with(index: number, item: T): Sequence<T> {
     invariant(index >= 0 && index < this.length, 'only an existing item can be replaced');
     const at = Math.floor(index / chunkSize);
@@ -58,7 +58,7 @@ export class Sequence<T> {
     );
   }
 
-  /** With the item before `index`. Meant for places near the end: what follows is copied. */
+  /** Inserts an item before `index`. Meant for positions near the end, because what follows is copied. */
   insert(index: number, item: T): Sequence<T> {
     if (index >= this.length) return this.append(item);
     const at = Math.floor(index / chunkSize);
@@ -67,7 +67,7 @@ export class Sequence<T> {
     return this.#grown([...this.#chunks.slice(0, at), ...Sequence.of(rest).#chunks]);
   }
 
-  /** Without the oldest items, while there are more than `most`; a whole chunk at a time. */
+  /** Drops the oldest items beyond `most`, in whole chunks. */
   keepNewest(most: number): Sequence<T> {
     if (this.length < most + chunkSize) return this;
     const chunks = Math.floor((this.length - most) / chunkSize);

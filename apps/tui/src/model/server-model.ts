@@ -4,25 +4,25 @@ import type { RegisterReport } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
 import { noRates, type Rates } from './rates.js';
 
-/** How a server can be reached, as whoever asks it knows. */
+/** Whether a server is reachable, as its feed sees it. */
 export type Reach =
   /** Not asked yet. */
   | 'unknown'
   | 'answers'
-  /** Its process runs, as far as anybody knows, but nothing comes back. */
+  /** Its process seems to run, but does not respond. */
   | 'silent'
-  /** Its address takes no connection. */
+  /** Its address refuses connections. */
   | 'unreachable'
-  /** Its process has ended, as whoever runs it knows. */
+  /** The process that started it has seen it exit. */
   | 'down';
 
-/** All that is known of one server. What it reported stays when it goes down: it is marked as old by its state. */
+/** All that is known of one server. Its last reports are kept when it goes down; its state marks them as stale. */
 export interface ServerModel {
   readonly id: NodeId;
   /** `host:port` */
   readonly address: string;
   readonly reach: Reach;
-  /** Why it is down or silent, for people; empty otherwise. */
+  /** Why it is down or silent; empty otherwise. */
   readonly reason: string;
   /** Why its process ended, until its connection is seen to end too. A last report can arrive in between. */
   readonly ending?: string | undefined;
@@ -55,7 +55,7 @@ export function newServer(id: NodeId, address: string): ServerModel {
   };
 }
 
-/** One word for how a server stands; the first that applies of what an operator must know. */
+/** The server's state in one word. If several apply, the most important one. */
 export function stateOf(server: ServerModel): ServerState {
   const { reach, ledger, registers } = server;
   if (reach === 'unknown') return 'starting';
@@ -77,7 +77,7 @@ function isAlone({ ledger, registers, id }: ServerModel): boolean {
   return ledger !== undefined || registers !== undefined;
 }
 
-/** Money of the accounts that a server is home of: what is committed, and what can be spent. */
+/** The committed and spendable totals of the accounts whose home is this server. */
 export function fundsOf({ ledger }: ServerModel): { readonly committed: bigint; readonly spendable: bigint } {
   let committed = 0n;
   let spendable = 0n;

@@ -3,7 +3,7 @@ import { Sequence } from './sequence.js';
 
 export type Fate = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
 
-/** A transfer of the file and what became of it. */
+/** A transfer of the file and its disposition. */
 export interface FateRow {
   readonly id: string;
   /** `S1 → S3: 45` */
@@ -13,7 +13,7 @@ export interface FateRow {
   readonly reason: string;
 }
 
-/** The transaction file: how far it is played. */
+/** The progress through the transaction file. */
 export interface Plan {
   /** Sets in the file. */
   readonly sets: number;
@@ -22,20 +22,20 @@ export interface Plan {
   readonly source: string;
 }
 
-/** One set: being played, done, or stopped. */
+/** A set that is being played, is done or was stopped. */
 export interface SetModel {
   readonly name: string;
   readonly live: readonly NodeId[];
-  /** Transfers in it. */
+  /** The number of its transfers. */
   readonly total: number;
-  /** Those that are decided, in that order. */
+  /** The decided transfers, in the order of their decisions. */
   readonly fates: Sequence<FateRow>;
   readonly counts: Readonly<Partial<Record<Fate, number>>>;
   /** Transfers of earlier sets that left their queue in this one. */
   readonly late: readonly FateRow[];
-  /** Nothing more is coming. */
+  /** The set has ended. */
   readonly isDone: boolean;
-  /** Why it ended before its end; empty if it did not. */
+  /** Why it ended early; empty if it did not. */
   readonly stopped: string;
 }
 

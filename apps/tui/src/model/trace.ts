@@ -6,15 +6,15 @@ const keptMessages = 2_000;
 const keptBackground = 1_000;
 const keptChanges = 500;
 
-/** What is drawn on the timeline: the messages between servers, and how the servers stood meanwhile. */
+/** The data of the timeline: the messages between servers, and the changes of their states. */
 export interface Trace {
   /** By time. */
   readonly messages: Sequence<TracedMessage>;
-  /** Those that pass all the time, by time: apart, so that they do not drive the others out. */
+  /** Background messages, by time. They are kept separately so that they do not displace the others. */
   readonly background: Sequence<TracedMessage>;
   /** By time. */
   readonly changes: Sequence<StateChange>;
-  /** Messages that nobody told of, because the reader was too slow. */
+  /** How many messages were dropped because the reader was too slow. */
   readonly missed: number;
 }
 
@@ -32,7 +32,7 @@ export const emptyTrace: Trace = {
   missed: 0,
 };
 
-/** What servers tell one another without a round or an operation. */
+/** Messages that belong to no round or operation. */
 const backgroundTypes = new Set(['status', 'introduce', 'acquainted']);
 
 export function isBackground({ type }: { readonly type: string }): boolean {
@@ -57,7 +57,7 @@ export function addChange(trace: Trace, change: StateChange): Trace {
   return { ...trace, changes: insert(trace.changes, change).keepNewest(keptChanges) };
 }
 
-/** Servers tell of what has just happened: the place is near the end. */
+/** Searches from the end, because new items are almost in order. */
 function insert<T extends { readonly timeUs: number }>(items: Sequence<T>, item: T): Sequence<T> {
   let at = items.length;
   while (at > 0 && items.at(at - 1)!.timeUs > item.timeUs) at--;

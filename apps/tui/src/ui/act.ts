@@ -9,7 +9,7 @@ import { moveCursor, viewIds, type Motion, type Scene, type ViewState } from '..
 import { views } from '../views/views.js';
 import { withView, type Ui } from './ui.js';
 
-/** What an action asks of the world outside of the terminal. */
+/** A side effect that an action requests. */
 export type Effect =
   | { readonly type: 'run'; readonly number: number; readonly line: string }
   | { readonly type: 'export' }
@@ -86,7 +86,7 @@ function back(state: ViewState): ViewState {
   return state.isOpen ? { ...state, isOpen: false, left: 0 } : { ...state, filter: '', cursor: undefined };
 }
 
-/** All servers, then one after the other; where only one can be seen, all is left out. */
+/** Cycles through "all" and each server. A view that shows only one server skips "all". */
 function nextServer({ view, views: states }: Ui, { servers }: Model): string | undefined {
   const ids = servers.map(({ id }) => id);
   const choices = view === 'performance' ? ids : [undefined, ...ids];

@@ -38,7 +38,7 @@ function typed(ui: Ui, editor: Editor): Ui {
   return ui.mode === 'filter' ? withFilter(changed, editor.text) : changed;
 }
 
-/** A filter works while it is typed; what is seen begins anew. */
+/** Applies a filter as it is typed, and resets the cursor. */
 function withFilter(ui: Ui, filter: string): Ui {
   return withView(ui, { ...ui.views[ui.view], filter, cursor: undefined });
 }
@@ -47,7 +47,7 @@ function leave(ui: Ui): Ui {
   return { ...ui, mode: 'view', editor: emptyEditor, candidate: undefined, isRefused: false, typed: '' };
 }
 
-/** One candidate after the other; the only one is taken for good, so that the next Tab goes on behind it. */
+/** Cycles through the candidates. A single candidate is accepted, so that the next Tab completes the next word. */
 function completed(ui: Ui, by: 1 | -1, { rows }: Commands): Ui {
   const candidates = complete(ui.typed, rows);
   if (candidates.length === 0) return ui;
@@ -63,7 +63,7 @@ function submit(ui: Ui, commands: Commands): Acted {
   const word = line.toLowerCase();
   if (word === 'quit' || word === 'exit' || word === 'q') return { ui: leave(ui), effect: { type: 'quit' } };
   if (word === 'help' || word === '?') return { ui: { ...leave(ui), mode: 'help', helpScroll: 0 } };
-  // A line that is wrong stays, with what is wrong: it is to be corrected.
+  // An invalid line stays with its error, so that it can be corrected.
   if (!commands.check(line).ok) return { ui: { ...beginLine(ui, ui.editor.text), isRefused: true } };
   const number = ui.given + 1;
   const given = { ...leave(ui), given: number, history: remember(ui.history, line), result: { number, scroll: 0 } };

@@ -3,17 +3,17 @@ import { historyOf, type History } from '../input/history.js';
 import { emptyEditor, type Editor } from '../input/line-editor.js';
 import { freshView, viewIds, type ViewId, type ViewState } from '../views/view.js';
 
-/** Where the person at the keyboard is. */
+/** The state of the user interface. */
 export interface Ui {
   readonly view: ViewId;
   readonly views: Readonly<Record<ViewId, ViewState>>;
-  /** Who gets the keys. */
+  /** The part of the screen that receives the keys. */
   readonly mode: 'view' | 'command line' | 'filter' | 'help';
   /** The command line, or the filter, while it is typed. */
   readonly editor: Editor;
-  /** Which candidate of the completion is taken; undefined: none yet. */
+  /** The index of the selected completion; undefined if there is none yet. */
   readonly candidate: number | undefined;
-  /** The line was given, and can not be done as it is. */
+  /** The line was submitted, but is invalid. */
   readonly isRefused: boolean;
   /** The line as it was typed before candidates were tried. */
   readonly typed: string;
@@ -21,7 +21,7 @@ export interface Ui {
   /** The command whose result is shown. */
   readonly result: { readonly number: number; readonly scroll: number } | undefined;
   readonly helpScroll: number;
-  /** What the terminal itself has to say, such as where it wrote a file; empty: nothing. */
+  /** A message from the UI itself, such as the path of an exported file; empty if there is none. */
   readonly note: string;
   /** How many commands were given. */
   readonly given: number;
@@ -46,7 +46,7 @@ export function newUi(size: Size, history: readonly string[] = []): Ui {
   };
 }
 
-/** With another state of the view that is seen. */
+/** Replaces the state of the current view. */
 export function withView(ui: Ui, state: ViewState): Ui {
   return { ...ui, views: { ...ui.views, [ui.view]: state } };
 }

@@ -71,7 +71,7 @@ const columns: readonly Column[] = [
   { title: 'contributed by', grows: true, min: 24 },
 ];
 
-/** The cursor is a height; none: the newest block, whatever it is. */
+/** The cursor is a height. Without one, the newest block is selected. */
 function selectedHeight(model: Model, { cursor }: ViewState): number {
   const top = topHeight(model);
   return clamp(cursor ?? top, 1, Math.max(1, top));

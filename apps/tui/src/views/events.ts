@@ -31,7 +31,7 @@ export const eventsView: View = {
   want: () => undefined,
 };
 
-/** The indices of events that are shown, from `last` back, at most `most`: no more of the log is looked at. */
+/** The indices of up to `most` matching events, searching backwards from `last`. */
 function backwards(events: Sequence<ServerEvent>, state: ViewState, last: number, most: number): number[] {
   const found: number[] = [];
   for (let i = Math.min(last, events.length - 1); i >= 0 && found.length < most; i--) {
@@ -46,12 +46,12 @@ function isShown({ server, level, kind, message }: ServerEvent, state: ViewState
   return matches(state.filter, server, kind, message);
 }
 
-/** The cursor names an event for good, however many are forgotten before it. */
+/** The cursor is a stable position, which survives the dropping of older events. */
 function lastSeen(events: Sequence<ServerEvent>, { cursor }: ViewState): number {
   return cursor === undefined ? events.length - 1 : cursor - events.dropped;
 }
 
-/** The last event that is seen after a motion; undefined: the newest is followed. */
+/** The last visible event after a motion; undefined to follow the newest. */
 function moved(events: Sequence<ServerEvent>, state: ViewState, motion: Motion, { rows }: Size): number | undefined {
   if (motion === 'last') return undefined;
   const page = rows - 1;
@@ -59,11 +59,11 @@ function moved(events: Sequence<ServerEvent>, state: ViewState, motion: Motion, 
   const named = (index: number | undefined) => (index === undefined ? state.cursor : index + events.dropped);
   if (motion === 'first') return named(backwards(events, state, events.length - 1, events.length).at(-page));
   if (motion < 0) {
-    // As long as the screen stays full.
+    // Scroll up only as far as the screen stays full.
     const before = backwards(events, state, last, page - motion);
     return named(before[Math.max(0, Math.min(-motion, before.length - page))]);
   }
-  // One more than asked for: at the newest one new ones are followed.
+  // Look one event further, because reaching the newest one resumes following.
   let rest = motion;
   let reached: number | undefined;
   for (let i = last + 1; i < events.length; i++) {

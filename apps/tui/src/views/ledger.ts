@@ -24,7 +24,7 @@ export const ledgerView: View = {
     const head = heading('Ledger', about, showWindow(window, rows.length), size);
     if (all.length === 0) return [head, line('  Loading balances …', 'quiet')];
     if (rows.length === 0) return [head, line('  No matching accounts. Esc clears the filter.', 'quiet')];
-    // Columns are dropped from the right where there is no room: the arrow keys bring them in.
+    // Columns that do not fit are dropped from the right. The arrow keys scroll to them.
     const servers = model.servers.slice(clamp(state.left, 0, model.servers.length - 1));
     const drawn = rows
       .slice(window.from, window.to)

@@ -7,7 +7,7 @@ import { latest } from '../model/latest.js';
 import type { ServerModel } from '../model/server-model.js';
 import { heading, matches, moveTail, showFilter, type View, type ViewState } from './view.js';
 
-/** What one server holds that no block does. */
+/** A transfer that is in a server's local log or queue, and in no block. */
 interface LogRow {
   readonly server: string;
   /** Undefined: it is pending. */

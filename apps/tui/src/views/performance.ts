@@ -114,7 +114,7 @@ function drawHistogram({ requests: { recent } }: PerformanceReport, columns: num
   ];
 }
 
-/** Those that were called, the busiest first. */
+/** The methods that were called, by descending total time. */
 function methodsOf(report: PerformanceReport | undefined): readonly MethodStats[] {
   return (report?.methods ?? []).filter(({ count: calls }) => calls > 0).sort((a, b) => b.totalMs - a.totalMs);
 }

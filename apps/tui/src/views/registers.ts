@@ -79,7 +79,7 @@ function showValue(newest: RegisterRow['newest']): Line {
   return newest.value === undefined ? line('∅ deleted', 'quiet') : line(newest.value);
 }
 
-/** The selected one, replica by replica. */
+/** The selected register, replica by replica. */
 function drawDetail({ key, token, writer, replicas }: RegisterRow, model: Model): Line[] {
   const name = token === undefined ? key : `token ${token}`;
   const who = writer === undefined ? '' : writer === 'any' ? '  written by any replica' : `  written by ${writer}`;

@@ -1,7 +1,7 @@
 import { span, type Line, type Style } from '../layout/line.js';
 import { stateOf, type ServerModel, type ServerState } from '../model/server-model.js';
 
-/** What stands before a server's state: a sign of its own for each, so that no colour is needed. */
+/** Each state has its own symbol, so that colour is not needed. */
 export const stateSigns: Readonly<Record<ServerState, { readonly sign: string; readonly style: Style }>> = {
   starting: { sign: '○', style: 'quiet' },
   up: { sign: '●', style: 'good' },

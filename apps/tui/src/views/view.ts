@@ -18,9 +18,11 @@ export const viewIds = [
 ] as const;
 export type ViewId = (typeof viewIds)[number];
 
-/** What was done to a view with keys; each view reads of it what concerns it. */
+/** The state that keys change in a view. Each view reads the fields that it needs. */
 export interface ViewState {
-  /** The selected row, or the last row that is seen of what grows; undefined: the first, or whatever is newest. */
+  /**
+   * The selected row, or the last visible row of a growing list. Undefined for the first row, or to follow the newest.
+   */
   readonly cursor: number | undefined;
   /** Columns that are scrolled away to the left. */
   readonly left: number;
@@ -32,7 +34,7 @@ export interface ViewState {
   readonly level: EventLevel;
   /** The selected row is opened. */
   readonly isOpen: boolean;
-  /** From 0: how much detail. */
+  /** The level of detail, from 0. */
   readonly zoom: number;
   /** Background messages are shown too. */
   readonly background: boolean;
@@ -49,7 +51,7 @@ export const freshView: ViewState = {
   background: false,
 };
 
-/** What views show: the model, and the commands there are. */
+/** The input of views: the model and the available commands. */
 export interface Scene {
   readonly model: Model;
   readonly commands: readonly CommandRow[];
@@ -65,9 +67,9 @@ export interface View {
   readonly short: string;
   /** At most `size.rows` lines. */
   draw(scene: Scene, state: ViewState, size: Size): Line[];
-  /** Where a motion leads. */
+  /** The state after a motion. */
   move(model: Model, state: ViewState, motion: Motion, size: Size): ViewState;
-  /** What a feed should deliver for this view, beside what it always does. */
+  /** The extra data that the feed should deliver for this view. */
   want(model: Model, state: ViewState, size: Size): Want | undefined;
 }
 
@@ -82,13 +84,13 @@ export function showFilter({ filter }: ViewState): string {
   return filter === '' ? '' : `  filter ${JSON.stringify(filter)}`;
 }
 
-/** The cursor after a motion among so many rows. */
+/** The cursor after a motion in a list of `length` rows. */
 export function moveCursor(cursor: number, length: number, motion: Motion): number {
   if (motion === 'first') return 0;
   return clamp(motion === 'last' ? length - 1 : cursor + motion, 0, Math.max(0, length - 1));
 }
 
-/** As `moveCursor`, where the newest row is last: at the end new ones are followed. */
+/** As `moveCursor`, for a growing list. Returns undefined at the end, to follow new rows. */
 export function moveTail(cursor: number | undefined, length: number, motion: Motion): number | undefined {
   const moved = moveCursor(cursor ?? length - 1, length, motion);
   return moved >= length - 1 ? undefined : moved;
@@ -100,7 +102,7 @@ export function matches(filter: string, ...texts: readonly string[]): boolean {
   return texts.some((text) => text.toLowerCase().includes(wanted));
 }
 
-/** `>` before the selected row: a colour alone would not be seen by everybody. */
+/** `>` before the selected row, for users who cannot see the colour. */
 export function pointer(isSelected: boolean): string {
   return isSelected ? '>' : ' ';
 }

@@ -18,9 +18,9 @@ export interface Latencies {
 }
 
 export interface ProcessReport extends Pick<BenchProcess, 'name' | 'role'> {
-  /** In the measured time. */
+  /** CPU time used during the measurement. */
   readonly cpuSeconds: number;
-  /** Of one core. */
+  /** As a fraction of one core. */
   readonly cpuShare: number;
   readonly cpuMicrosecondsPerOperation: number;
   readonly peakBytes: number;
@@ -34,24 +34,24 @@ export interface BenchReport {
   readonly machine: MachineFacts;
   readonly disk: { readonly inMemory: boolean; readonly syncsPerSecond: number } | undefined;
   readonly seconds: number;
-  /** Those that did what they were asked for. */
+  /** The number of successful operations. */
   readonly operations: number;
   readonly perSecond: number;
   readonly latencies: Readonly<Record<string, Latencies>>;
-  /** By code. */
+  /** The number of failures, by error code. */
   readonly failed: Readonly<Record<string, number>>;
-  /** Arrivals whose turn had not come at the end. */
+  /** At a fixed rate: the operations that were due but had not begun at the end. */
   readonly waiting: number;
-  /** What the system counts itself, a second. */
+  /** The system's own counters, per second. */
   readonly rates: Readonly<Record<string, number>>;
   readonly processes: readonly ProcessReport[];
   readonly verified: Pick<Verification, 'checked' | 'lost'>;
   readonly notes: readonly string[];
 }
 
-/** Answers that say no: they took their time, and nothing was done. */
+/** Outcomes whose latency is reported, but which do not count as operations because nothing was executed. */
 const refusals: ReadonlySet<string> = new Set(['rejected', 'pending']);
-/** A process that uses more than this of a core may be what holds the others up. */
+/** A process that uses more than this fraction of a core may be the bottleneck. */
 const busyShare = 0.9;
 
 /** The usage of one process before and after the measured time. */
@@ -60,11 +60,11 @@ export interface MeasuredProcess extends BenchProcess {
   readonly after: ProcessUsage | undefined;
 }
 
-/** What was counted in one stretch of load. */
+/** The raw results of one measured period. */
 export interface Stretch {
   readonly results: readonly LoadResult[];
   readonly processes: readonly MeasuredProcess[];
-  /** By how much what the servers count has grown. */
+  /** The growth of the servers' counters. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
@@ -92,7 +92,7 @@ export function benchReport(measured: Measured): BenchReport {
   };
 }
 
-/** What a report says of one stretch of load. */
+/** Computes the report's figures for one measured period. */
 export function figuresOf(
   measured: Stretch,
 ): Omit<BenchReport, 'plan' | 'command' | 'date' | 'machine' | 'disk' | 'verified'> {

@@ -1,9 +1,9 @@
 import type { Verification } from './subject.js';
 
-/** More would say nothing that these do not. */
+/** Further findings are only counted. */
 const mostLines = 10;
 
-/** What turns out to be wrong with what was acknowledged, while it is measured and after. */
+/** Collects violations of acknowledged operations, during and after the measurement. */
 export class Findings {
   readonly #lost: string[] = [];
   #more = 0;

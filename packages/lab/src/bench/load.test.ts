@@ -42,7 +42,7 @@ const isSampled = (load: Load) => Promise.race([load.sampled().then(() => true),
 afterEach(() => void jest.useRealTimers());
 
 describe('one begins when one ends', () => {
-  test('so many are under way as were asked for, and no more', () => {
+  test('so many are in flight as were asked for, and no more', () => {
     const stub = new Stub();
     new Load(stub, { inFlight: 3, rate: undefined }).start();
     expect(stub.underWay).toHaveLength(3);
@@ -51,7 +51,7 @@ describe('one begins when one ends', () => {
     expect(stub.begun).toBe(4);
   });
 
-  test('what ended before it was measured, and after, does not count; what is under way at the end is waited for', async () => {
+  test('what ended before it was measured, and after, does not count; what is in flight at the end is waited for', async () => {
     const stub = new Stub();
     const load = new Load(stub, { inFlight: 2, rate: undefined });
     load.start();

@@ -3,32 +3,32 @@ import { Times, type RecordedTimes } from '@synod/metrics';
 import type { Subject } from './subject.js';
 
 export interface LoadOptions {
-  /** How many operations are under way at most. */
+  /** The limit on operations in flight. */
   readonly inFlight: number;
-  /** Arrivals a second; undefined: the next operation begins when one ends. */
+  /** Arrivals per second. If undefined, the next operation begins when one ends. */
   readonly rate: number | undefined;
 }
 
 /** What a load did between `measure` and `stop`, as plain data. */
 export interface LoadResult {
   readonly seconds: number;
-  /** Times of what succeeded, by kind of operation. */
+  /** Latencies of successful operations, by kind. */
   readonly times: Readonly<Record<string, RecordedTimes>>;
   /** How many failed, by code. */
   readonly failed: Readonly<Record<string, number>>;
-  /** Arrivals whose turn had not come at the end. */
+  /** At a fixed rate: the operations that were due but had not begun at the end. */
   readonly waiting: number;
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** How often arrivals at a fixed rate are looked at. */
+/** How often to check for due arrivals at a fixed rate. */
 const tickMs = 1;
-/** A server that refuses at once would be asked nothing but that. */
+/** A pause after each failure, so that a server that refuses at once is not flooded. */
 const afterFailureMs = 10;
 
 /**
- * Keeps operations under way. At a fixed rate the time of each counts from when it was due, not from when there was room for
- * it: a server that stands still delays everybody who would have come meanwhile. (Gil Tene, *How NOT to Measure Latency*:
+ * Keeps operations in flight. At a fixed rate, latency counts from when an operation was due, not from when it began,
+ * because a stalled server delays all that would have arrived meanwhile. (Gil Tene, *How NOT to Measure Latency*:
  * coordinated omission.)
  */
 export class Load {
@@ -65,7 +65,7 @@ export class Load {
     else this.#tick(this.#options.rate);
   }
 
-  /** What ends from now on counts. */
+  /** Starts counting the operations that end. */
   measure(): void {
     this.#times = new Map();
     this.#failed = new Map();
@@ -84,7 +84,7 @@ export class Load {
     return this.#sampled;
   }
 
-  /** What ends from now on does not count. Resolves when nothing is under way. */
+  /** Stops counting, and resolves when nothing is in flight. */
   async stop(): Promise<LoadResult> {
     const seconds = (performance.now() - this.#measuredFrom) / 1000;
     this.#state = 'stopped';

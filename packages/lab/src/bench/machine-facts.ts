@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';
 
-/** What a figure means nothing without. */
+/** The environment in which a figure was measured. */
 export interface MachineFacts {
   readonly synod: string;
   readonly node: string;
@@ -30,7 +30,7 @@ export function machineFacts(): MachineFacts {
   };
 }
 
-/** Whether what is synced there is in memory all the same. */
+/** Whether the directory is on tmpfs, where a sync makes nothing durable. */
 export async function isInMemory(directory: string): Promise<boolean> {
   return process.platform === 'linux' && (await statfs(directory)).type === tmpfsMagic;
 }

@@ -5,16 +5,16 @@ export const benchSystems = ['register', 'ledger', 'paxos', 'storage', 'transpor
 export type BenchSystem = (typeof benchSystems)[number];
 
 /**
- * What the ledger is asked for. `covered`: transfers that money suffices for. `shortage`: amounts that often exceed what
- * is there, answered once their block is committed. `round`: each takes all that the one before brought, so that each needs
- * a round of consensus.
+ * The workloads of the ledger. `covered`: funds always suffice. `shortage`: amounts often exceed the balance, and a
+ * transfer is acknowledged once its block is committed. `round`: each transfer spends all that the previous one
+ * brought, so each needs a round of consensus.
  */
 export const ledgerLoads = ['covered', 'shortage', 'round'] as const;
 export type LedgerLoad = (typeof ledgerLoads)[number];
 
 /**
- * Who writes registers. `any`: every server any key, in two phases. `each`: every server its own keys, in one phase. `one`:
- * the first server all keys, in one phase.
+ * Which servers write registers. `any`: every server writes any key, in two phases. `each`: every server writes its own
+ * keys, in one phase. `one`: the first server writes all keys, in one phase.
  */
 export const writerChoices = ['any', 'each', 'one'] as const;
 export type WriterChoice = (typeof writerChoices)[number];
@@ -23,32 +23,32 @@ export type WriterChoice = (typeof writerChoices)[number];
 export interface BenchPlan {
   readonly system: BenchSystem;
   readonly servers: number;
-  /** Servers that run already, `host:port`; undefined: new ones. */
+  /** The `host:port` of running servers; undefined to start new ones. */
   readonly connect: readonly string[] | undefined;
   /** Register replicas in one process, instead of servers. */
   readonly embedded: boolean;
-  /** Operations under way at a time, of all client processes together. */
+  /** Operations in flight, summed over all client processes. */
   readonly inFlight: number;
   readonly seconds: number;
   /** Not counted. */
   readonly warmUpSeconds: number;
   /** Client processes. */
   readonly clients: number;
-  /** Each process keeps to one core. */
+  /** Pin each process to one core. */
   readonly pin: boolean;
-  /** Arrivals a second, whatever was answered; undefined: an operation begins when one ends. */
+  /** Arrivals per second, regardless of responses. If undefined, an operation begins when one ends. */
   readonly rate: number | undefined;
-  /** One call an operation, instead of a session. */
+  /** Use one gRPC call per operation instead of a session. */
   readonly unary: boolean;
-  /** Registers, stored keys, or accounts. */
+  /** The number of registers, stored keys or accounts. */
   readonly keys: number;
   readonly readShare: number;
-  /** Whom the client asks. */
+  /** Where the client sends reads. */
   readonly readFrom: ReadSource;
   readonly valueBytes: number;
   readonly writer: WriterChoice;
   readonly load: LedgerLoad;
   readonly seed: number;
-  /** Where the servers' data goes for the time of the run; undefined: the system's temporary folder. */
+  /** Where the servers keep their data during the run; undefined for the system's temporary directory. */
   readonly data: string | undefined;
 }

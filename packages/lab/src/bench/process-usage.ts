@@ -3,17 +3,17 @@ import { readFileSync } from 'node:fs';
 /** What a process has used so far. */
 export interface ProcessUsage {
   readonly cpuSeconds: number;
-  /** The most memory it ever held. */
+  /** Peak resident memory. */
   readonly peakBytes: number;
 }
 
-/** Linux counts in hundredths of a second for whoever reads `/proc`, whatever it counts in itself: `USER_HZ`. */
+/** `USER_HZ`: `/proc` reports times in hundredths of a second, whatever the kernel's own tick rate. */
 const ticksPerSecond = 100;
-/** Of `/proc/<pid>/stat`, counted behind the name of the command, which may hold anything: proc(5). */
+/** Field indexes in `/proc/<pid>/stat`, counted after the command name, which may contain spaces: proc(5). */
 const userTime = 11;
 const systemTime = 12;
 
-/** Undefined where the system does not tell, or the process is gone. */
+/** Returns undefined on a system without `/proc`, or if the process is gone. */
 export function usageOf(pid: number): ProcessUsage | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');

@@ -2,7 +2,7 @@ import { table } from '../text/table.js';
 import type { BenchReport, Latencies, ProcessReport } from './bench-report.js';
 import type { BenchPlan } from './plan.js';
 
-/** A report as lines for people. */
+/** Renders a report as lines of text. */
 export function renderReport(report: BenchReport): string[] {
   const { plan, machine, disk, seconds, perSecond, operations, failed, waiting, rates, verified, notes } = report;
   const { synod, node, cores, processor } = machine;

@@ -18,16 +18,16 @@ import { singleStage } from './stages/single-stage.js';
 import type { Stage, BenchProcess } from './stages/stage.js';
 import { syncRate } from './sync-rate.js';
 
-/** How long the disk alone is measured, before and after. */
+/** How long the raw disk is measured, before and after the run. */
 const diskSeconds = 0.25;
 
 export interface BenchRun {
   readonly plan: BenchPlan;
-  /** What was typed, for the report. */
+  /** The command line, for the report. */
   readonly command: string;
-  /** Gives up the run when it rejects. */
+  /** Aborts the run when it rejects. */
   readonly interrupted: Promise<never>;
-  /** What is under way, for people. */
+  /** Receives progress messages. */
   readonly tell: (line: string) => void;
 }
 
@@ -62,7 +62,7 @@ async function runIn(directory: string, run: BenchRun): Promise<BenchReport> {
   });
 }
 
-/** Starts the processes of a plan, and ends them when `use` has ended, one of them has, or `interrupted` rejects. */
+/** Starts the processes of a plan. Stops them when `use` settles, a server exits or `interrupted` rejects. */
 export async function onStage<T>(
   plan: BenchPlan,
   directory: string,
@@ -82,7 +82,7 @@ export async function onStage<T>(
   }
 }
 
-/** One stretch of load: the warm-up, then the measured time. A stage is idle after it, and takes the next. */
+/** Runs the warm-up and one measured period. The stage is idle afterwards, and can be measured again. */
 export async function measure(
   stage: Stage,
   plan: BenchPlan,
@@ -118,9 +118,9 @@ export async function measure(
 }
 
 /**
- * Keeps each process with all its threads to one core, in turn, servers first. Processes that wake one another over
- * loopback are otherwise put on one core by the kernel, again and again, while another one idles. Rejects with `SynodError`
- * `config` where this can not be done.
+ * Pins each process and its threads to one core, round robin, servers first. Otherwise the kernel keeps moving
+ * processes that wake each other over loopback onto one core, while another idles. Rejects with `SynodError` `config`
+ * if pinning fails.
  */
 async function keepToCores(processes: readonly BenchProcess[]): Promise<void> {
   const servers = processes.filter(({ role }) => role !== 'client');
@@ -134,7 +134,7 @@ async function keepToCores(processes: readonly BenchProcess[]): Promise<void> {
   }
 }
 
-/** Starts what is measured and who measures it. Rejects with `SynodError`, leaving nothing but files in the directory. */
+/** Starts the system under test and its clients. Rejects with `SynodError`, leaving files but no processes. */
 function openStage(plan: BenchPlan, directory: string): Promise<Stage> {
   switch (plan.system) {
     case 'register':

@@ -1,25 +1,28 @@
 import type { SynodError } from '@synod/kernel';
 
-/** How one operation ended: of what kind it was, and why it failed if it did. */
+/** Called when an operation ends, with its kind and any error. */
 export type Ended = (kind: string, error?: SynodError) => void;
 
-/** What was looked at after the load, and what is wrong. */
+/** The result of the check after the load. */
 export interface Verification {
-  /** Acknowledged operations, or what holds their effects, that were looked at again. */
+  /** How many acknowledged operations, or records of their effects, were checked. */
   readonly checked: number;
-  /** One line for each thing that was acknowledged and is not so; the first few. */
+  /** One line for each of the first few violations. */
   readonly lost: readonly string[];
-  /** What others are compared with. */
+  /** Data to compare with that of other processes. */
   readonly facts: Readonly<Record<string, number | string>>;
 }
 
-/** What is put under load, in a process of its own. */
+/** The system under load, as a worker process drives it. */
 export interface Subject {
   /** Begins one operation. `ended` is called once, and not before this returns. */
   begin(ended: Ended): void;
-  /** Counts that only grow, such as groups of writes: what they grow by while it is measured is reported. */
+  /** Monotonic counters, such as groups of writes. Their growth during the measurement is reported. */
   counters?(): Readonly<Record<string, number>>;
-  /** Whether all that was acknowledged is so. Called when nothing is under way. `facts`: those of the process under load. */
+  /**
+   * Checks that no acknowledged operation was lost. Called when nothing is in flight. `facts` come from the process
+   * that generated the load.
+   */
   verify(facts?: Verification['facts']): Promise<Verification>;
   close(): Promise<void>;
 }

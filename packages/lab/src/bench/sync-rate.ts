@@ -2,10 +2,10 @@ import { fdatasync, write } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** As much as a small group of writes. */
+/** About the size of a small group of writes. */
 const bytes = 4096;
 
-/** How often a second this disk appends 4 KiB to a file and makes it durable, one after the other: what no store can beat. */
+/** Measures sequential synced appends of 4 KiB per second, which bounds the sync rate of any store on this disk. */
 export async function syncRate(directory: string, seconds: number): Promise<number> {
   const path = join(directory, 'sync-rate');
   const file = await open(path, 'w');

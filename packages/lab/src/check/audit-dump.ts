@@ -13,14 +13,14 @@ import type { ReadDump, ReadTransfer } from './read-dump.js';
 
 type Held = NonNullable<ReadDump['servers'][string]>;
 
-/** Holds a dump against what is always true of a ledger (docs/concepts/ledger.md); returns what is wrong. */
+/** Checks a dump against the ledger's invariants (docs/concepts/ledger.md), and returns the violations. */
 export function auditDump(dump: ReadDump, accounts: readonly Account[]): readonly string[] {
   const homes = new Map(accounts.map(({ id, home }) => [id, home]));
   const audit = new LedgerAudit(accounts);
   const logged = (written: ReadTransfer): LoggedTransfer => {
     return { owner: homes.get(written.from)!, sequence: written.seq ?? 0, value: transferOf(written) };
   };
-  // Who was sent a snapshot lacks blocks that others show.
+  // Complete chains go first, because a server that received a snapshot lacks some blocks.
   const wholeFirst = Object.entries(dump.servers).sort(([, a], [, b]) => Number(!!a?.missing) - Number(!!b?.missing));
   for (const [server, holdings] of wholeFirst) {
     for (const { seq, ballot, txs, ...block } of holdings?.blocks ?? []) {
@@ -33,7 +33,7 @@ export function auditDump(dump: ReadDump, accounts: readonly Account[]): readonl
   const vanished: string[] = [];
   for (const transfer of dump.acked) {
     const entry = logged(transfer);
-    // What stood only on a disk that is gone has no number any more.
+    // A transfer that was only on a lost disk has no sequence number.
     const isGone = !dump.servers[entry.owner] || replaced.has(entry.owner);
     if (transfer.seq !== null) audit.acknowledged(entry);
     else if (!isGone) vanished.push(`${showWithId(transfer)} was acknowledged but is not in any block or log`);
@@ -56,7 +56,7 @@ function heightOf({ blocks, missing }: Held): number {
   return Math.max(blocks.at(-1)?.seq ?? 0, missing?.[1] ?? 0);
 }
 
-/** What is executed under an id is what was submitted under it. */
+/** Checks that each executed transfer matches the one submitted under its id. */
 function changed({ servers, acked, submitted }: ReadDump): string[] {
   const asked = new Map(submitted.map((transfer) => [transferKey(transfer), transfer]));
   const held = Object.values(servers).flatMap((server) => server ?? []);
@@ -69,13 +69,13 @@ function changed({ servers, acked, submitted }: ReadDump): string[] {
   return [...new Set(found)];
 }
 
-/** Servers that have another disk than at first: what only the former one held is lost, refusals included. */
+/** The servers that were replaced. Whatever only their old disk held is lost, including rejections. */
 function replacedIn({ servers }: ReadDump): ReadonlySet<NodeId> {
   const blocks = Object.values(servers).flatMap((held) => held?.blocks ?? []);
   return new Set(blocks.flatMap(({ change }) => (change ? [change.server] : [])));
 }
 
-/** Every transfer that was submitted is in exactly one of the lists. */
+/** Checks that every submitted transfer is in exactly one of the lists. */
 function accountedFor({ submitted, acked, rejected, unknown }: ReadDump): string[] {
   const told = [...acked.map(({ id }) => id), ...rejected, ...unknown.map(({ id }) => id)].sort();
   const asked = submitted.map(({ id }) => id).sort();

@@ -6,16 +6,15 @@ import { inFile } from '../text/in-file.js';
 import { auditDump } from './audit-dump.js';
 import { readDump, type ReadDump } from './read-dump.js';
 
-/** What is found about one ledger dump; with `--json`, as it is printed (docs/reference/formats.md). */
+/** The result for one ledger dump, as `--json` prints it (docs/reference/formats.md). */
 export interface DumpJudgement {
   /** The file. */
   readonly dump: string;
   readonly verdict: 'sound' | 'violated';
   /** How many were submitted. */
   readonly transfers: number;
-  /** Of the longest chain. */
+  /** The length of the longest chain. */
   readonly blocks: number;
-  /** What is wrong. */
   readonly problems: readonly string[];
 }
 

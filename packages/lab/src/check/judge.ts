@@ -12,10 +12,12 @@ import {
 import { inFile } from '../text/in-file.js';
 import type { Finding, Judgement } from './judgement.js';
 
-/** So much is read at a time, into the same memory: it stays in the processor's cache. */
+/** The size of the read buffer, which is reused so that it stays in the CPU cache. */
 const pieceBytes = 64 * 1024;
 
-/** Reads a history from a file, or from stdin if it is `-`, and decides it. Rejects with `SynodError` `invalid_argument`. */
+/**
+ * Reads a history from a file, or from stdin if it is `-`, and checks it. Rejects with `SynodError` `invalid_argument`.
+ */
 export async function judge(history: string, options: CheckOptions & ReadOptions): Promise<Judgement> {
   const began = performance.now();
   const reader = new HistoryReader(options);
@@ -30,7 +32,7 @@ export async function judge(history: string, options: CheckOptions & ReadOptions
   return decide(history, operations, options, began);
 }
 
-/** Decides a history that was read already. `history`: where it came from; `began`: as `performance.now()` counts. */
+/** Checks a history that is already loaded. `history` is its source, and `began` is a `performance.now()` time. */
 export function decide(
   history: string,
   operations: PackedHistory,
@@ -67,7 +69,7 @@ export async function loadHistory(history: string, reader = new HistoryReader())
   }
 }
 
-/** On this thread: to wait for another one costs more than to read. */
+/** Reads synchronously, because handing each read to another thread costs more than the read. */
 function* piecesOf(path: string): Iterable<Uint8Array> {
   const memory = Buffer.allocUnsafe(pieceBytes);
   const file = openSync(path, 'r');

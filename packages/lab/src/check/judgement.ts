@@ -1,22 +1,22 @@
 import type { Operation, Verdict } from '@synod/linearizability';
 
-/** What is found about one history; with `--json`, as it is printed (docs/reference/formats.md). */
+/** The result for one history, as `--json` prints it (docs/reference/formats.md). */
 export interface Judgement {
   /** The file, or `-` for stdin. */
   readonly history: string;
   readonly verdict: Verdict;
   readonly operations: number;
   readonly keys: number;
-  /** Keys whose operations no order explains. */
+  /** Keys whose operations are not linearizable. */
   readonly violated: readonly Finding[];
-  /** Keys that the limit left undecided. */
+  /** Keys for which the search limit was reached. */
   readonly unknown: readonly string[];
   readonly tags: {
-    /** How many operations carry one. */
+    /** How many operations carry a tag. */
     readonly checked: number;
     readonly violated: readonly Finding[];
   };
-  /** Reading and deciding. */
+  /** The time to read and check the history. */
   readonly milliseconds: number;
 }
 
@@ -25,6 +25,6 @@ export interface Finding {
   readonly key: string;
   /** The fewest operations that show it, in order of their starts. */
   readonly operations: readonly Operation[];
-  /** For people: the reasons, and a time line. */
+  /** The reasons and a timeline, as text. */
   readonly explanation: string;
 }

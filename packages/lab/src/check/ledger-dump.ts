@@ -4,14 +4,14 @@ import type { Change } from '@synod/paxos';
 import type { LedgerView } from '../cluster/ledger-view.js';
 import { missingBlocks } from '../cluster/missing-blocks.js';
 
-/** What became of a transfer. */
+/** What became of a transfer: executed (`local`, `consensus`), queued, rejected, or never sent. */
 export type Fate = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
 
 export function isExecuted(fate: Fate): boolean {
   return fate === 'local' || fate === 'consensus';
 }
 
-/** A transfer as a dump holds it; `seq`: its owner's number, null if it was not executed. */
+/** A transfer in a dump. `seq` is its number in its owner's log, or null if it was not executed. */
 export interface DumpedTransfer {
   readonly id: string;
   readonly from: string;
@@ -26,14 +26,14 @@ export interface DumpedBlock {
   readonly hash: string;
   readonly previous: string;
   readonly txs: readonly DumpedTransfer[];
-  /** A server that is another from the next block on. */
+  /** The replacement of a server, which takes effect from the next block. */
   readonly change?: Change;
 }
 
-/** Everything a checker needs to judge a run: what every server holds, and what every client was told. */
+/** All that a checker needs to audit a run: every server's data, and every response that clients received. */
 export interface LedgerDump {
   readonly initial: Readonly<Record<string, bigint>>;
-  /** Of accounts that are not at home on the server of their name; absent if there are none. */
+  /** The homes of accounts that are not named after their home server; absent if there are none. */
   readonly homes?: Readonly<Record<string, NodeId>>;
   /** null: the disk is lost. */
   readonly servers: Readonly<Record<NodeId, DumpedServer | null>>;
@@ -49,18 +49,18 @@ export interface DumpedServer {
   /** Heights that a snapshot let it skip and that it has not filled in yet; absent if there are none. */
   readonly missing?: readonly [from: number, to: number];
   readonly local: readonly DumpedTransfer[];
-  /** Spendable of its own accounts, committed of the others. */
+  /** Spendable balances for its own accounts, committed balances for the others. */
   readonly balances: Readonly<Record<string, bigint>>;
 }
 
-/** A transfer that was submitted, and what its client was told of it. */
+/** A submitted transfer, and the disposition that its client received. */
 export interface ToldTransfer {
   readonly transfer: Transfer;
-  /** Pending also where nobody knows. */
+  /** `pending` also stands for an unknown outcome. */
   readonly fate: Fate;
 }
 
-/** `lost`: servers whose disks are. */
+/** Dumps every server's ledger and the submitted transfers. `lost` names the servers whose disks are lost. */
 export async function dumpLedger(
   view: LedgerView,
   told: Iterable<ToldTransfer>,

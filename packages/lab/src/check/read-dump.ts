@@ -2,11 +2,11 @@ import { escapeLine, SynodError } from '@synod/kernel';
 import { z } from 'zod';
 
 const notWhole = 'is not a whole number';
-/** Above 2^53 − 1 whole numbers are text. */
+/** Numbers above 2^53 − 1 are written as strings. */
 const whole = z
   .union([z.int().nonnegative(), z.string().regex(/^\d{1,20}$/, notWhole)], { error: notWhole })
   .transform(BigInt);
-/** A balance may be wrong, and below 0. */
+/** Allows negative balances, so that the audit can report them. */
 const balance = z.union([z.int(), z.string().regex(/^-?\d{1,20}$/, notWhole)], { error: notWhole }).transform(BigInt);
 const height = z.int().positive();
 

@@ -83,7 +83,7 @@ function read(path: string): string {
     return readFileSync(path, 'utf8');
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // Whoever puts the key itself into SYNOD_KEY must not find it in a log.
+    // Keep a key out of the logs if it was put into SYNOD_KEY in place of its path.
     if (/-----BEGIN|\n/.test(path) || path.length > 200)
       throw new SynodError('config', 'expected the path of a PEM file, not its content');
     throw new SynodError(

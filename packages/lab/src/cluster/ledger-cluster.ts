@@ -5,10 +5,10 @@ import type { AdminConnection, ServerAddress } from '@synod/transport/client';
 import { naming } from './out-of-reach.js';
 import { StatusBoard } from './status-board.js';
 
-/** How long running servers may take to link up, to catch up, or to say what they know. */
+/** How long running servers may take to connect, catch up or respond. */
 export const waitLimitMs = 10_000;
 
-/** What is to be known of a ledger before its servers are reached. */
+/** What must be known of a ledger before connecting to it. */
 export interface KnownLedger {
   /** The cluster's id. */
   readonly id: string;
@@ -18,22 +18,22 @@ export interface KnownLedger {
   readonly homes: ReadonlyMap<AccountId, NodeId>;
 }
 
-/** What an account began with. */
+/** The initial balance of an account. */
 export interface InitialBalance {
   readonly id: AccountId;
   readonly initial: bigint;
 }
 
-/** A ledger on its servers, whoever started them: what they report, their links, and the chain they hold. */
+/** A running ledger, local or remote: its servers' reports, their links and their chain. */
 export abstract class LedgerCluster {
   /** In natural order. */
   readonly servers: readonly NodeId[];
-  /** As they were when they started. */
+  /** The addresses at startup. */
   readonly addresses: KnownLedger['servers'];
   readonly homes: ReadonlyMap<AccountId, NodeId>;
   readonly board: StatusBoard<ServerReport>;
   readonly client: SynodClient;
-  /** Who each server may be linked to. */
+  /** The peers that each server may be linked to. */
   readonly #links = new Map<NodeId, readonly NodeId[]>();
 
   constructor({ id, servers, homes }: KnownLedger) {
@@ -50,10 +50,10 @@ export abstract class LedgerCluster {
   /** Throws `SynodError` `unavailable` if the server can not be reached at all. */
   abstract admin(server: NodeId): AdminConnection;
 
-  /** In natural order of the accounts. Rejects with `SynodError` if nobody can tell. */
+  /** In natural order of the accounts. Rejects with `SynodError` if no server can supply them. */
   abstract initialBalances(): Promise<readonly InitialBalance[]>;
 
-  /** Asks the ledger of a server that does not run; undefined where its data is out of reach. */
+  /** Queries the data directory of a stopped server. Undefined if the data is not on this machine. */
   readonly askOffline?: (server: NodeId, command: LedgerCommand) => Promise<LedgerResult>;
 
   get ledger(): LedgerClient {
@@ -87,9 +87,9 @@ export abstract class LedgerCluster {
   }
 
   /**
-   * Gives every server the links that `allowed` names, links that end first, so that no block takes a way that exists
-   * neither before nor after. Waits until all of them stand, and those linked hold the same chain. Rejects with `SynodError`
-   * that names the server if one runs but does not answer.
+   * Gives every server the links that `allowed` names. Links are cut before others are added, so that no block takes a
+   * path that exists neither before nor after. Waits until the links are up and linked servers hold the same chain.
+   * Rejects with `SynodError`, naming the server, if one runs but does not respond.
    */
   async setLinks(allowed: (server: NodeId) => readonly NodeId[]): Promise<void> {
     const isSo = (server: NodeId) => sameNames(this.allowedLinks(server), allowed(server)) && this.#hasLinks(server);
@@ -104,9 +104,9 @@ export abstract class LedgerCluster {
   }
 
   /**
-   * Waits until these servers have the links they should have, and each holds all blocks that those it is linked to
-   * hold by then. A server that ends meanwhile is not waited for, nor for its blocks. Rejects with `SynodError`
-   * `unavailable` if either takes longer than `withinMs`.
+   * Waits until these servers have their intended links, and each has the blocks that its linked peers held at that
+   * point. Ignores a server that exits meanwhile, and its blocks. Rejects with `SynodError` `unavailable` if either
+   * step takes longer than `withinMs`.
    */
   async settle(servers: readonly NodeId[], withinMs = waitLimitMs): Promise<void> {
     await this.board.until(servers, (_, server) => this.#hasLinks(server), 'connect', withinMs);
@@ -126,24 +126,24 @@ export abstract class LedgerCluster {
     await this.board.until(servers, ({ status }) => status.height >= height, `reach block ${height}`, waitLimitMs);
   }
 
-  /** The reports of a server as they change, wherever it is by now. */
+  /** Streams a server's reports from its current address. */
   protected reportsOf(server: NodeId, signal: AbortSignal): AsyncIterable<ServerReport> {
     return this.ledger.watchStatus(server, signal);
   }
 
-  /** Takes the links that servers were found with for those they are meant to have. */
+  /** Adopts the links that a server was found with as its intended links. */
   protected foundLinks(server: NodeId, peers: readonly NodeId[]): void {
     this.#links.set(server, peers);
   }
 
-  /** Tells those of these servers that run which links they may have. */
+  /** Sends the allowed links to those of `servers` that are running. */
   protected async tellLinks(servers: readonly NodeId[], allowed: (server: NodeId) => readonly NodeId[]): Promise<void> {
     await Promise.all(
       this.running(servers).map((server) => naming(server, this.admin(server).setLinks(allowed(server)))),
     );
   }
 
-  /** Whether a server says that it has the links it is meant to have: somebody else may have cut some. */
+  /** Whether a server reports its intended links. Another client may have cut some. */
   #hasLinks(server: NodeId): boolean {
     return !this.isRunning(server) || this.board.get(server)?.status.connected.join() === this.linksOf(server).join();
   }

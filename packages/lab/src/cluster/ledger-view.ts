@@ -3,13 +3,13 @@ import type { AccountId, BalanceMap, LedgerBlock, LedgerCommand, LedgerResult, L
 import type { InitialBalance, LedgerCluster } from './ledger-cluster.js';
 import { naming, outOfReach } from './out-of-reach.js';
 
-/** How a server stands: answers are marked with it. */
+/** The state of a server, shown beside its data. */
 export type ServerState = 'up' | 'disconnected' | 'crashed';
 
 /** How long a server may take to show that it is alive. */
 const probeMs = 2000;
 
-/** Looks at any server's ledger: alive through its client service, dead through its data directory if it is here. */
+/** Reads a server's ledger: through its client service if it runs, otherwise from its local data directory. */
 export class LedgerView {
   readonly #cluster: LedgerCluster;
 
@@ -35,8 +35,8 @@ export class LedgerView {
   }
 
   /**
-   * Rejects with `SynodError` in short time if the server runs, but does not answer (a process that is stopped, say), or
-   * if nothing can be told of it.
+   * Rejects quickly with `SynodError` if the server runs but does not respond (for example after SIGSTOP), or if it is
+   * down and its data is not on this machine.
    */
   async probe(server: NodeId): Promise<void> {
     if (!this.#cluster.isRunning(server)) {
@@ -46,7 +46,7 @@ export class LedgerView {
     await naming(server, this.#cluster.ledger.status(server, { timeoutMs: probeMs }));
   }
 
-  /** The last `recent` transfers one by one; undefined if it does not run: figures are not kept on disk. */
+  /** Statistics, with the last `recent` transfers. Undefined if the server is down: they are not kept on disk. */
   async performance(server: NodeId, recent: number): Promise<PerformanceReport | undefined> {
     await this.probe(server);
     return this.#cluster.isRunning(server) ? this.#cluster.client.performance(server, { recent }) : undefined;
@@ -66,7 +66,7 @@ export class LedgerView {
     return expectResult(await this.#offline(server, { type: 'log', after }), 'log').log;
   }
 
-  /** In order of height, but for those that the server has skipped and not filled in yet. */
+  /** Yields blocks in order of height, except those that the server has skipped and not filled in yet. */
   async *blocks(server: NodeId, from = 1): AsyncIterable<LedgerBlock> {
     if (this.#cluster.isRunning(server)) {
       yield* this.#cluster.ledger.blocks(server, { from });

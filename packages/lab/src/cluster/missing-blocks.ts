@@ -1,8 +1,8 @@
 import type { HeightRange, LedgerBlock } from '@synod/ledger';
 
 /**
- * Heights up to `height` of which a server told no block: a snapshot let it skip them, and it has not filled them in
- * yet. `blocks`: all it told, in order; what it fills in meanwhile it fills in from above.
+ * The heights up to `height` that a server skipped with a snapshot and has not filled in yet. `blocks` are all that it
+ * returned, in order. A server fills the gap from the top, so there is only one.
  */
 export function missingBlocks(blocks: readonly Pick<LedgerBlock, 'height'>[], height: number): HeightRange | undefined {
   const above = blocks.find((block, i) => block.height !== i + 1);

@@ -1,11 +1,11 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 
-/** Why nothing is told of a server that was started elsewhere. */
+/** The error for a server that was started elsewhere and does not respond. */
 export function outOfReach(server: NodeId): SynodError {
   return new SynodError('unavailable', `${server} is not responding, and its data is not on this machine`);
 }
 
-/** Waits for an answer of a server. If none comes it is named: what gRPC says of it tells an operator nothing. */
+/** Awaits a server's response. If none comes, the error names the server, which gRPC's own message does not. */
 export async function naming<T>(server: NodeId, answer: Promise<T>): Promise<T> {
   try {
     return await answer;

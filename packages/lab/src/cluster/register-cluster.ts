@@ -4,21 +4,21 @@ import type { Cell } from '@synod/register';
 import type { AdminConnection, RegisterLayout, RegisterReport, ServerConnection } from '@synod/transport/client';
 import { StatusBoard } from './status-board.js';
 
-/** What is to be known of registers before their servers are reached. */
+/** What must be known of a register cluster before connecting to it. */
 export interface KnownRegisters {
   /** The cluster's id. */
   readonly id: string;
   readonly layout: RegisterLayout;
 }
 
-/** Registers and tokens on their servers, whoever started them: what they report, their links, and what they hold. */
+/** A running register cluster, local or remote: its servers' reports, their links and their data. */
 export abstract class RegisterCluster {
   readonly layout: RegisterLayout;
   /** In natural order. */
   readonly servers: readonly NodeId[];
   readonly board: StatusBoard<RegisterReport>;
   readonly client: SynodClient;
-  /** Who each server may be linked to. */
+  /** The peers that each server may be linked to. */
   readonly #links = new Map<NodeId, readonly NodeId[]>();
 
   constructor({ id, layout }: KnownRegisters) {
@@ -34,7 +34,7 @@ export abstract class RegisterCluster {
   /** All services of a server. Throws `SynodError` `unavailable` if it can not be reached at all. */
   abstract connection(server: NodeId): ServerConnection;
 
-  /** What a server that does not run holds, by key; undefined where its data is out of reach. */
+  /** Reads cells from the data directory of a stopped server. Undefined if the data is not on this machine. */
   readonly offlineCells?: (server: NodeId, keys: readonly string[]) => Promise<ReadonlyMap<string, Cell | undefined>>;
 
   /** The servers that are known to refuse faults. */
@@ -60,7 +60,7 @@ export abstract class RegisterCluster {
     return this.#links.get(server) ?? [];
   }
 
-  /** Keeps a running server's links to these peers alone, itself among them or not, also when it is started again. */
+  /** Limits a running server's links to `peers`, which may include the server itself. Also applies after a restart. */
   async setLinks(server: NodeId, peers: readonly NodeId[]): Promise<void> {
     this.#links.set(server, peers);
     await this.admin(server).setLinks(peers);
@@ -71,12 +71,12 @@ export abstract class RegisterCluster {
     return this.setLinks(server, []);
   }
 
-  /** The server may be linked to all others again. */
+  /** Allows all links of the server again. */
   rejoin(server: NodeId): Promise<void> {
     return this.setLinks(server, this.servers);
   }
 
-  /** From now on the server says nothing to anybody, but for how it is. */
+  /** Makes the server stop sending anything but its status. */
   silence(server: NodeId): Promise<void> {
     return this.admin(server).silence({ phase: undefined, afterMs: 0 });
   }
@@ -91,7 +91,7 @@ export abstract class RegisterCluster {
     return this.connection(server).registers.watchStatus({ signal });
   }
 
-  /** Takes the links that a server was found with for those it is meant to have. */
+  /** Adopts the links that a server was found with as its intended links. */
   protected foundLinks(server: NodeId, peers: readonly NodeId[]): void {
     this.#links.set(server, peers);
   }

@@ -3,42 +3,43 @@ import { SynodError, type ErrorCode } from '@synod/kernel';
 import { ServerConnection, type NodeDescription, type Replaced } from '@synod/transport/client';
 import { areOfOtherHistories } from './other-history.js';
 
-/** Who took a server's place; as it is printed with `--json` (docs/reference/formats.md). */
+/** The result of `synod cluster replace`, as `--json` prints it (docs/reference/formats.md). */
 export interface ReplaceAnswer {
   readonly server: string;
   /** `host:port` of the new server. */
   readonly address: string;
   /** The identity of its disk: 16 hexadecimal digits. */
   readonly disk: string;
-  /** What says so. */
+  /** The block or configuration that records the replacement. */
   readonly by: Replaced;
-  /** The new server takes part already. */
+  /** The new server is ready already. */
   readonly takesPart: boolean;
 }
 
-/** Between two rounds of asking. */
+/** Between two rounds of attempts. */
 const pauseMs = 500;
-/** A server that does not say who it is in this time is not there. */
+/** A server that does not describe itself in this time counts as down. */
 const waitLimitMs = 2_000;
 
 export interface ReplaceOrder {
   readonly server: string;
   /** `host:port` of the server that takes its place. */
   readonly address: string;
-  /** Whom to ask, `host:port` each; by default all that the new one is configured with. */
+  /** The `host:port` of the servers to ask. Default: all peers in the new server's configuration. */
   readonly ask: readonly string[] | undefined;
   readonly timeoutMs: number;
 }
 
 export interface ReplaceOutcome {
   readonly answer: ReplaceAnswer;
-  /** The cluster serves a ledger, which answers transfers before a block holds them. */
+  /** The cluster serves a ledger, which acknowledges transfers before they are in a block. */
   readonly hasLedger: boolean;
 }
 
 /**
- * Asks the new server for its disk, then one live server after the other to give it the place, and waits until it takes
- * part. Rejects with `SynodError`: what can not be, at once; `no_quorum`, indefinite, if no majority was found in time.
+ * Asks the new server for its disk id, asks the live servers in turn to accept it, and waits until it is ready. Rejects
+ * with `SynodError`: at once if the replacement is impossible, or with an indefinite `no_quorum` if no majority
+ * responded in time.
  */
 export async function replaceServer({ server, address, ask, timeoutMs }: ReplaceOrder): Promise<ReplaceOutcome> {
   const end = performance.now() + timeoutMs;
@@ -91,7 +92,10 @@ function refuseOther(next: NodeDescription, server: string, address: string, has
   throw wrong(`${id} was not started as a replacement; start it on an empty data directory, with ${option}`);
 }
 
-/** Whoever still runs would be ended, and what it answers until then lost. One that nobody can reach is taken for gone. */
+/**
+ * Refuses to replace a server that still runs: it would be stopped, and what it acknowledged meanwhile would be lost.
+ * An unreachable server counts as gone.
+ */
 async function refuseAlive(
   { cluster, server, servers, disk }: NodeDescription,
   address: string,
@@ -129,8 +133,8 @@ async function untilReplaced(
 }
 
 /**
- * Another server, or the same one later, may do it: and it is done once, however often it is asked. One that shares no
- * register with the replaced server knows nothing of it.
+ * Errors after which another server, or a later attempt, may succeed. Retries are safe, because a replacement is
+ * idempotent. `unknown_server` comes from a server that shares no register with the replaced one.
  */
 const passing: readonly ErrorCode[] = [
   'unavailable',

@@ -1,18 +1,18 @@
 import { SynodError, type NodeId } from '@synod/kernel';
 
-/** How long after its stream ended a server is asked for a new one. */
+/** The delay before a status stream that ended is reopened. */
 const againMs = 20;
 
-/** The latest report of every running server, from their status streams: the place to wait for a state. */
+/** Keeps the latest status report of every running server, and lets callers wait for a state. */
 export class StatusBoard<Report> {
   readonly #watch: (server: NodeId, signal: AbortSignal) => AsyncIterable<Report>;
   readonly #latest = new Map<NodeId, Report>();
-  /** Those whose stream stands. */
+  /** The servers whose stream is open. */
   readonly #answering = new Set<NodeId>();
   readonly #watches = new Map<NodeId, AbortController>();
   readonly #waiting = new Set<{ check(): void; giveUp(error?: SynodError): void }>();
 
-  /** `watch`: the reports of one server as they change; ends with the signal. */
+  /** `watch` streams the reports of one server until the signal aborts. */
   constructor(watch: (server: NodeId, signal: AbortSignal) => AsyncIterable<Report>) {
     this.#watch = watch;
   }
@@ -21,7 +21,7 @@ export class StatusBoard<Report> {
     return this.#latest.get(server);
   }
 
-  /** Whether the server's reports come in now; the latest stays when they end. */
+  /** Whether the server's stream is open. Its latest report is kept when the stream ends. */
   isAnswering(server: NodeId): boolean {
     return this.#answering.has(server);
   }
@@ -79,7 +79,7 @@ export class StatusBoard<Report> {
     });
   }
 
-  /** Follows nobody any more, and ends every wait with `cancelled`. */
+  /** Stops following all servers, and rejects every wait with `cancelled`. */
   close(): void {
     for (const server of [...this.#watches.keys()]) this.forget(server);
     for (const waiting of [...this.#waiting]) waiting.giveUp();
@@ -98,7 +98,7 @@ export class StatusBoard<Report> {
           this.#check();
         }
       } catch (error) {
-        // The server is starting, or gone: the stream is asked for again until somebody stops following it.
+        // The server is starting or down, so keep retrying until `forget` is called.
         if (!(error instanceof SynodError)) throw error;
         if (error.code === 'permission_denied') {
           this.#answering.delete(server);

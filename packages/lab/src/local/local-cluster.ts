@@ -10,7 +10,7 @@ import { binOf } from './bin-of.js';
 import { LocalServers, type Ending } from './local-servers.js';
 import { askOfflineLedger } from './offline-ledger.js';
 
-/** How long processes may take to start, on a machine that has other things to do. */
+/** How long processes may take to start on a busy machine. */
 const startTimeoutMs = 60_000;
 
 const require = createRequire(import.meta.url);
@@ -23,7 +23,7 @@ export interface LocalClusterOptions {
   readonly directory: string;
   /** Flags for every server, as `synod-paxos-server --help` names them. Faults are always allowed. */
   readonly serverFlags?: readonly string[];
-  /** Gives up the start when it rejects. */
+  /** Aborts the start when it rejects. */
   readonly interrupted?: Promise<never>;
 }
 
@@ -48,7 +48,7 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
   readonly #processes: LocalServers;
   readonly #restarts = new Set<Promise<void>>();
 
-  /** Starts all servers and waits until they are linked and take part. */
+  /** Starts all servers, and waits until they are linked and ready. */
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
     const local = new LocalCluster(options);
     try {
@@ -87,7 +87,7 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
     return this.#processes.directoryOf(server);
   }
 
-  /** Resolves when the server's process ends without being asked to: with its last word on stderr, or how it ended. */
+  /** Resolves when the server exits unasked, with its last message on stderr or else its exit status. */
   ended(server: NodeId): Promise<string> {
     return this.#processes.ended(server);
   }
@@ -106,17 +106,17 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
     return this.#processes.crash(server);
   }
 
-  /** SIGSTOP: the process stands still, its connections stay open. */
+  /** Sends SIGSTOP. The connections stay open. */
   pause(server: NodeId): void {
     this.#processes.pause(server);
   }
 
-  /** SIGCONT: the process goes on where it stood. */
+  /** Sends SIGCONT. */
   resume(server: NodeId): void {
     this.#processes.resume(server);
   }
 
-  /** Starts a server on its data directory; waits for nothing. */
+  /** Starts a server on its data directory, without waiting for it. */
   launch(server: NodeId, flags: readonly string[] = []): void {
     this.#processes.start(server, flags);
     this.board.follow(server);
@@ -149,17 +149,17 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
     return restart;
   }
 
-  /** A server that is being started anew is waited for: it can not be told anything yet. */
+  /** Waits for restarts first, because a server that is starting cannot receive requests yet. */
   override async setLinks(allowed: (server: NodeId) => readonly NodeId[]): Promise<void> {
     await Promise.allSettled(this.#restarts);
     await super.setLinks(allowed);
   }
 
   async #restart(server: NodeId): Promise<void> {
-    // Two servers without links, both started anew, would otherwise find each other.
+    // Start without links, or two disconnected servers that both restart would link to each other.
     this.launch(server, ['--links', 'none']);
     await this.#untilUp([server]);
-    // Those it links to may know better, and end it: that another has its place.
+    // It may exit once it is linked, if its peers report that it was replaced.
     await this.#processes.untilReady([server], this.#relink(server));
     this.#processes.refuseEnded(server);
   }
@@ -182,12 +182,12 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
     await this.settle(this.servers);
   }
 
-  /** Of its process: another that has taken the server's place, wherever that is, is none of these. */
+  /** Streams the reports of our own process, never those of a replacement at another address. */
   protected override reportsOf(server: NodeId, signal: AbortSignal): AsyncIterable<ServerReport> {
     return this.#processes.connection(server).ledger.watchStatus({ signal });
   }
 
-  /** Waits until servers answer and take part; a process that ends meanwhile says why. */
+  /** Waits until the servers are ready. If one exits meanwhile, rejects with its reason. */
   #untilUp(servers: readonly NodeId[]): Promise<void> {
     const ready = this.board.until(servers, ({ status }) => status.ready, 'start', startTimeoutMs);
     return this.#processes.untilReady(servers, ready);

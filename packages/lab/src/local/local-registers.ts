@@ -9,7 +9,7 @@ import { binOf } from './bin-of.js';
 import { LocalServers, type Ending } from './local-servers.js';
 import { offlineCells } from './offline-registers.js';
 
-/** How long processes may take to start, on a machine that has other things to do. */
+/** How long processes may take to start on a busy machine. */
 const startTimeoutMs = 60_000;
 /** How long a start waits for the tokens that the configuration gives a name and a domain. */
 const initialTimeoutMs = 10_000;
@@ -17,15 +17,15 @@ const initialTimeoutMs = 10_000;
 const require = createRequire(import.meta.url);
 
 export interface LocalRegistersOptions {
-  /** Servers that listen where it says: on this machine. */
+  /** Its servers' addresses must be on this machine. */
   readonly config: RegisterConfig;
-  /** Where it was read from: `cluster.yaml`, or a replication scheme, for the servers. */
+  /** The `cluster.yaml` or replication scheme that `config` was read from. The servers read it too. */
   readonly configFile: string;
   /** Holds one data directory per server. */
   readonly directory: string;
   /** Flags for every server, as `synod-register-server --help` names them. Faults are always allowed. */
   readonly serverFlags?: readonly string[];
-  /** Gives up the start when it rejects. */
+  /** Aborts the start when it rejects. */
   readonly interrupted?: Promise<never>;
 }
 
@@ -47,15 +47,15 @@ export function registerProcesses({
   });
 }
 
-/** Registers and tokens on real server processes on this machine, and what can go wrong with those. */
+/** Registers and tokens on real server processes on this machine. */
 export class LocalRegisters extends RegisterCluster implements LocalMachines {
   readonly config: RegisterConfig;
-  /** Rejects with `SynodError` `unavailable` when a server ends without being asked to; who does not care need not look. */
+  /** Rejects with `SynodError` `unavailable` when a server exits unexpectedly. It is safe to ignore. */
   readonly failed: Promise<never>;
   readonly #processes: LocalServers;
   #fail!: (error: SynodError) => void;
 
-  /** Starts all servers and waits until they take part. */
+  /** Starts all servers, and waits until they are ready. */
   static async start(options: LocalRegistersOptions): Promise<LocalRegisters> {
     const local = new LocalRegisters(options);
     try {
@@ -101,7 +101,7 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
     return this.#processes.connection(server);
   }
 
-  /** Resolves when the server's process ends without being asked to: with its last word on stderr, or how it ended. */
+  /** Resolves when the server exits unasked, with its last message on stderr or else its exit status. */
   ended(server: NodeId): Promise<string> {
     return this.#processes.ended(server);
   }
@@ -115,15 +115,15 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
     return this.#processes.onEnd(listener);
   }
 
-  /** Starts a server on its data directory, without links if it may not have all; waits for nothing. */
+  /** Starts a server on its data directory, without waiting for it. If its links are limited, it starts with none. */
   launch(server: NodeId, flags: readonly string[] = []): void {
-    // Two servers without links, both started anew, would otherwise find each other.
+    // Start without links, or two disconnected servers that both restart would link to each other.
     this.#processes.start(server, this.#hasAllLinks(server) ? flags : ['--links', 'none', ...flags]);
     this.board.follow(server);
     void this.ended(server).then((how) => this.#fail(new SynodError('unavailable', `server ${server} exited: ${how}`)));
   }
 
-  /** Waits until these servers take part in all that they should; a process that ends meanwhile says why. */
+  /** Waits until these servers are ready. If one exits meanwhile, rejects with its reason. */
   untilReady(servers: readonly NodeId[]): Promise<void> {
     return this.#until(servers, ({ ready }) => ready, 'become ready');
   }
@@ -136,7 +136,7 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
     return this.board.until([server], ({ ready }) => ready, 'become ready', startTimeoutMs);
   }
 
-  /** Starts a crashed server on its data, with the links it should have now, and waits until it takes part. */
+  /** Starts a crashed server on its data, with the links it should have now, and waits until it is ready. */
   async restart(server: NodeId): Promise<void> {
     this.launch(server);
     if (!this.#hasAllLinks(server)) {
@@ -152,12 +152,12 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
     return this.#processes.crash(server);
   }
 
-  /** SIGSTOP: the process stands still, its connections stay open. */
+  /** Sends SIGSTOP. The connections stay open. */
   pause(server: NodeId): void {
     this.#processes.pause(server);
   }
 
-  /** SIGCONT: the process goes on where it stood. */
+  /** Sends SIGCONT. */
   resume(server: NodeId): void {
     this.#processes.resume(server);
   }

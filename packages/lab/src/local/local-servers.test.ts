@@ -44,14 +44,14 @@ test('crash kills it at once, without a word, and it can be started again', asyn
   expect(obedient.ended.map(({ server }) => server)).toEqual(['S1']);
 });
 
-test('one that ends by itself is told of, with its last word', async () => {
+test('one that ends by itself is reported, with its last message', async () => {
   servers.start('S1', ['--fail']);
   expect(await servers.ended('S1')).toBe('RangeError: no such thing');
   expect(servers.isRunning('S1')).toBe(false);
   expect(obedient.ended.map(({ server }) => server)).toEqual(['S1']);
 });
 
-test('whoever waits for servers is told which one could not start, and why', async () => {
+test('a wait for servers reports which one could not start, and why', async () => {
   await obedient.start('S1');
   servers.start('S2', ['--fail']);
   await expect(servers.untilReady(['S1', 'S2'], new Promise(() => {}))).rejects.toMatchObject({
@@ -103,7 +103,7 @@ describe('a paused server', () => {
   });
 });
 
-test('stop ends all, in good order, and nobody is told that they are gone', async () => {
+test('stop ends all, in good order, and no listener is notified', async () => {
   const lives = [await obedient.start('S1'), await obedient.start('S3')];
   const words = lives.map(({ says }) => says());
   await servers.stop();

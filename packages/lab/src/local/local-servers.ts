@@ -17,13 +17,13 @@ export interface LocalServersOptions {
 /** A server's process that ended, or is about to. */
 export interface Ending {
   readonly server: NodeId;
-  /** For people: `killed (SIGKILL)`, or its last word. */
+  /** For display: `killed (SIGKILL)`, or its last message on stderr. */
   readonly reason: string;
   /** Undefined if a signal ended it. */
   readonly exitCode?: number | undefined;
 }
 
-/** Server processes on this machine, of whatever kind: started, killed, paused and ended by this process. */
+/** Starts, kills, pauses and stops server processes of any kind on this machine. */
 export class LocalServers {
   readonly #addresses: Map<NodeId, string>;
   readonly #options: LocalServersOptions;
@@ -74,12 +74,12 @@ export class LocalServers {
     return serverDirectory(this.#options.directory, server);
   }
 
-  /** Of its process; undefined if it does not run. */
+  /** Undefined if the server is not running. */
   pidOf(server: NodeId): number | undefined {
     return this.#processes.get(server)?.pid;
   }
 
-  /** To this incarnation of the server. Throws `SynodError` `unavailable` if it was never started. */
+  /** The connection to the server's current process. Throws `SynodError` `unavailable` if it was never started. */
   connection(server: NodeId): ServerConnection {
     const connection = this.#connections.get(server);
     if (!connection) throw notRunning(server);
@@ -91,14 +91,14 @@ export class LocalServers {
     return this.connection(server).admin;
   }
 
-  /** Resolves when the server's process ends without being asked to: with its last word on stderr, or how it ended. */
+  /** Resolves when the server exits unasked, with its last message on stderr or else its exit status. */
   ended(server: NodeId): Promise<string> {
     return this.#process(server).ended;
   }
 
   /**
-   * Tells of each process that ends, before its end is waited for: killed, or by itself; not of `stop`. First of those
-   * that have ended and were not started again. Until the returned function is called.
+   * Calls `listener` for each process that exits by itself or is about to be killed, but not at `stop`. It is first
+   * called for the servers that are already down. Returns a function that unsubscribes.
    */
   onEnd(listener: (ending: Ending) => void): () => void {
     for (const ending of this.#endings.values()) listener(ending);
@@ -106,7 +106,7 @@ export class LocalServers {
     return () => this.#listeners.delete(listener);
   }
 
-  /** How the server's process ended that ran last; undefined while one runs. */
+  /** How the server's last process ended; undefined while one runs. */
   lastEnd(server: NodeId): Ending | undefined {
     return this.#endings.get(server);
   }
@@ -119,7 +119,7 @@ export class LocalServers {
 
   /** Starts a server on its data directory, with more flags at the end of its command line. */
   start(server: NodeId, flags: readonly string[] = []): void {
-    // Whoever was about to start it when all were stopped would leave it behind.
+    // A start that races with `stop` would leave an orphan process.
     if (this.#stopped) throw new SynodError('cancelled', 'the servers were stopped');
     if (this.isRunning(server)) throw new SynodError('invalid_argument', `${server} is already running`);
     const directory = this.directoryOf(server);
@@ -151,13 +151,13 @@ export class LocalServers {
     await process.kill();
   }
 
-  /** SIGSTOP: the process stands still, its connections stay open. */
+  /** Sends SIGSTOP. The connections stay open. */
   pause(server: NodeId): void {
     this.#process(server).pause();
     this.#paused.add(server);
   }
 
-  /** SIGCONT: the process goes on where it stood. */
+  /** Sends SIGCONT. */
   resume(server: NodeId): void {
     this.#process(server).resume();
     this.#paused.delete(server);
@@ -187,7 +187,7 @@ export class LocalServers {
     for (const listener of this.#listeners) listener(ending);
   }
 
-  /** A connection that saw its server die would be a while in finding it again. */
+  /** Uses a new connection, because the old one would back off before it reconnects. */
   #renewConnection(server: NodeId): void {
     this.#connections.get(server)?.close();
     this.#connections.set(server, new ServerConnection(this.#addresses.get(server)!));

@@ -3,9 +3,8 @@ import { Recovery, SynodError, type Machine, type MachineDefinition, type Protoc
 import { Inspection } from '@synod/storage';
 
 /**
- * Asks the machine of a server that does not run, from a copy of its data directory: the same machine answers that
- * would have answered alive, and nothing of the directory changes. One result for each command, in order. Rejects with
- * `SynodError` if there is no store.
+ * Runs commands on the state machine of a stopped server, recovered from a copy of its data directory. The results, one
+ * for each command, are those that the running server would give. Rejects with `SynodError` if there is no store.
  */
 export async function askOffline<P extends Protocol>(
   directory: string,

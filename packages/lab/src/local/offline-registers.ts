@@ -4,8 +4,8 @@ import { replicationIn, type RegisterConfig } from '@synod/tokens';
 import { askOffline } from './offline-machine.js';
 
 /**
- * What a server that does not run holds of these registers; undefined where it holds nothing. Rejects with `SynodError`
- * if there is no store, or one of them is not its to hold.
+ * Reads these registers from a stopped server's data; an empty one is undefined. Rejects with `SynodError` if there is
+ * no store, or the server is not a replica of one of them.
  */
 export async function offlineCells(
   config: RegisterConfig,

@@ -3,8 +3,8 @@ import { createServer } from 'node:net';
 import { SynodError } from '@synod/kernel';
 
 /**
- * Makes sure that servers can listen at their addresses: whoever listens there already would be taken for them. Rejects
- * with `SynodError` `config`.
+ * Checks that the servers' addresses are free, because another listener would be mistaken for the server. Rejects with
+ * `SynodError` `config`.
  */
 export async function refuseTaken(
   servers: readonly { readonly id: string; readonly address: string }[],

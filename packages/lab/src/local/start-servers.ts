@@ -13,17 +13,17 @@ import { useLocalTls } from '../cluster/client-tls.js';
 export interface Place {
   /** Holds their data. */
   readonly directory: string;
-  /** Gives up whatever is done there when it rejects. */
+  /** Aborts the work when it rejects. */
   readonly interrupted: Promise<never>;
 }
 
-/** Registers, and the file that says so: `cluster.yaml`, or a replication scheme. */
+/** A register configuration and its file: `cluster.yaml` or a replication scheme. */
 export interface RegisterSetup {
   readonly config: RegisterConfig;
   readonly configFile: string;
 }
 
-/** What runs: one of the two, or both. */
+/** The running systems: a ledger, registers or both. */
 export interface Started {
   readonly ledger: LocalCluster | undefined;
   readonly registers: LocalRegisters | undefined;
@@ -32,7 +32,7 @@ export interface Started {
 
 /**
  * Starts the servers of a ledger that plays files, and keeps its `cluster.yaml` for a later run on the same data.
- * Rejects with `SynodError` `config` if an address can not be had.
+ * Rejects with `SynodError` `config` if an address is not available.
  */
 export async function startLedger(cluster: Cluster, { directory, interrupted }: Place): Promise<LocalCluster> {
   useLocalTls(cluster);
@@ -43,12 +43,12 @@ export async function startLedger(cluster: Cluster, { directory, interrupted }: 
   try {
     return await LocalCluster.start({ cluster, configFile, directory, serverFlags, interrupted });
   } catch (error) {
-    await restore(); // the data may be another cluster's, or in use: whose file that is needs it
+    await restore(); // the directory may belong to another cluster, which needs its own file
     throw error;
   }
 }
 
-/** Writes it, unless a file that says the same is there already: it may be an operator's own. Returns what undoes that. */
+/** Writes the configuration unless the file is equivalent, as it may be an operator's own. Returns an undo function. */
 export async function keepConfig(path: string, cluster: Cluster): Promise<() => Promise<void>> {
   const before = existsSync(path) ? await readFile(path, 'utf8') : undefined;
   if (before !== undefined && says(before, cluster)) return async () => {};
@@ -65,8 +65,8 @@ function says(text: string, cluster: Cluster): boolean {
 }
 
 /**
- * Starts what there is: the ledger first. Nothing is left of it if the registers can not be started. Rejects with
- * `SynodError` `config`, having started nothing, if an address can not be had.
+ * Starts the ledger and then the registers, each if given. Stops the ledger if the registers fail to start. Rejects
+ * with `SynodError` `config`, having started nothing, if an address is not available.
  */
 export async function startAll(
   { cluster, registers: setup }: { readonly cluster?: Cluster; readonly registers?: RegisterSetup },
@@ -84,7 +84,7 @@ export async function startAll(
   }
 }
 
-/** In a folder of their own: a ledger of an earlier run may have left servers of the same names. */
+/** Uses a subdirectory, because an earlier ledger may have left data under the same server names. */
 async function startRegisters(
   setup: RegisterSetup,
   { directory: parent, interrupted }: Place,

@@ -11,7 +11,10 @@ export interface TemporaryLedger {
   readonly accounts?: readonly { readonly id: string; readonly home: string; readonly initial: number }[];
 }
 
-/** Is given servers that were not started yet, as often as it asks, and ends those that it started. */
+/**
+ * A hook that runs before the cluster starts. Each call of `processes` returns a new set of unstarted servers, and the
+ * hook must stop those that it starts.
+ */
 export type BeforeStart = (processes: () => LocalServers) => Promise<void>;
 
 export interface TemporaryStart extends Pick<LocalClusterOptions, 'serverFlags' | 'interrupted'> {
@@ -32,7 +35,7 @@ export interface TemporaryCluster {
   readonly close: () => Promise<void>;
 }
 
-/** All that a cluster of servers S1 to S`count` needs to start, in a temporary folder. */
+/** Creates a temporary directory with the configuration for servers S1 to S`count`. */
 export async function temporaryFolder(count: number, ledger: TemporaryLedger): Promise<TemporaryFolder> {
   const directory = await mkdtemp(join(tmpdir(), 'synod-cluster-'));
   const servers = (await freePorts(count)).map((port, i) => ({ id: `S${i + 1}`, address: `127.0.0.1:${port}` }));
@@ -44,8 +47,8 @@ export async function temporaryFolder(count: number, ledger: TemporaryLedger): P
 }
 
 /**
- * Such a cluster, running; its servers start rounds for their queues by themselves. `before`: what is done with the
- * processes of its servers before they are started. Rejects with `SynodError`, leaving nothing.
+ * Starts a cluster in a temporary directory. Its servers start rounds for their queues by themselves. Rejects with
+ * `SynodError`, leaving nothing behind.
  */
 export async function temporaryCluster(
   count: number,

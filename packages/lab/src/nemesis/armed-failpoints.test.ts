@@ -9,7 +9,7 @@ const never = new AbortController().signal;
 /** A test that fails ends all the same, ms. */
 const timeoutMs = 30_000;
 
-/** Servers that only remember what they were told. */
+/** Fake servers that only record the failpoints they receive. */
 function setUp({ isUp = () => true, knows = () => true }: { isUp?: () => boolean; knows?: () => boolean } = {}) {
   const told: string[] = [];
   const arm = async (server: string, { name, action }: Failpoint) => {
@@ -30,13 +30,13 @@ test('a server that dies at its failpoint is counted, and free again', async () 
   expect(failpoints.isFree('S1')).toBe(true);
 });
 
-test('a server that dies without having been told to is not', () => {
+test('a server that dies without an armed failpoint is not', () => {
   const { failpoints } = setUp();
   expect(failpoints.caught('S1')).toBe(false);
   expect(failpoints.hits.size).toBe(0);
 });
 
-test('one that does not reach it in time is told so; until it knows, its death counts', async () => {
+test('one that does not reach it in time is disarmed; until it confirms, its death counts', async () => {
   let knows = false;
   const { told, failpoints } = setUp({ knows: () => knows });
   const set = failpoints.set('S1', 'nack:before-write', 1, never);
@@ -48,7 +48,7 @@ test('one that does not reach it in time is told so; until it knows, its death c
   expect(await failpoints.set('S1', 'nack:before-write', 1, never)).toBe(false);
 });
 
-test('one that can not be told any more is not waited for when the servers end', async () => {
+test('one that cannot be reached any more is not waited for when the servers end', async () => {
   const { told, failpoints } = setUp({ knows: () => false });
   const set = failpoints.set('S1', 'nack:before-write', 1, never);
   await until(() => told.includes('S1 nack:before-write off'));

@@ -5,34 +5,36 @@ import { pause } from '../record/pause.js';
 
 export interface ArmedFailpointsOptions {
   readonly isUp: (server: NodeId) => boolean;
-  /** Resolves with whether the server knows; not if it is down, or stands still. */
+  /** Sends the failpoint to the server. Resolves to false if the server is down or paused. */
   readonly arm: (server: NodeId, failpoint: Failpoint) => Promise<boolean>;
-  /** Resolves when the server that was caught runs again. */
+  /** Resolves when a server that died at a failpoint runs again. */
   readonly relaunched: (server: NodeId) => Promise<void>;
 }
 
-/** One server is to die at one failpoint. */
+/** A failpoint that is armed on one server. */
 interface Armed {
   readonly name: string;
   readonly over: (caught: boolean) => void;
 }
 
-/** For how long a server may be on its way back from a lost disk before it is no longer waited for at a failpoint, ms. */
+/** How long a failpoint stays armed during the recovery from a lost disk. */
 const recoveryMs = 15_000;
-/** How soon a server is told again, ms. */
+/** The delay between attempts to disarm a failpoint. */
 const againMs = 100;
 const never = new AbortController().signal;
 
-/** Failpoints at which servers are told to die, at most one of each server at a time, and who did. */
+/** Tracks the failpoints that are armed to kill a server, at most one per server, and counts the hits. */
 export class ArmedFailpoints {
   /** How often servers died at each failpoint. */
   readonly hits = new Map<string, number>();
-  /** Failpoints that are reached only where a disk was lost: at the server that lost it, and at those it copies from. */
+  /**
+   * Failpoints that are reached only after a disk was lost: on the recovering server, and on the peers it copies from.
+   */
   ofRecovery: { readonly atServer: readonly string[]; readonly atPeers: readonly string[] } = {
     atServer: [],
     atPeers: [],
   };
-  /** Is told of each server that died. */
+  /** Called for each server that dies at a failpoint. */
   onCaught: (server: NodeId, name: string) => void = () => {};
   readonly #options: ArmedFailpointsOptions;
   readonly #set = new Map<NodeId, Armed>();
@@ -44,7 +46,7 @@ export class ArmedFailpoints {
     this.#options = options;
   }
 
-  /** Whether a server runs, and is to die nowhere yet. */
+  /** Whether a server is up and has no armed failpoint. */
   isFree(server: NodeId): boolean {
     return !this.#isSuspended && this.#options.isUp(server) && !this.#set.has(server);
   }
@@ -65,14 +67,16 @@ export class ArmedFailpoints {
     }
   }
 
-  /** Waits until a free server dies at a failpoint, and is up again: true. False if it did not in time. */
+  /**
+   * Arms a failpoint on a free server. Resolves to true once it has died there and restarted, or to false on timeout.
+   */
   async set(server: NodeId, name: string, withinMs: number, signal: AbortSignal): Promise<boolean> {
     const over = this.#waitFor(server, name, withinMs, signal);
     await this.#options.arm(server, { name, action: 'kill', hits: 1 });
     return over;
   }
 
-  /** The server ended by SIGKILL. Returns whether it was told to. */
+  /** Call when a server has died of SIGKILL. Returns whether an armed failpoint explains it. */
   caught(server: NodeId): boolean {
     const armed = this.#set.get(server);
     if (!armed) return false;
@@ -82,19 +86,19 @@ export class ArmedFailpoints {
     return true;
   }
 
-  /** The server was killed otherwise: it starts without. */
+  /** Call when a server was killed for another reason. It restarts without its failpoint. */
   gone(server: NodeId): void {
     this.#end(server, this.#set.get(server), false);
   }
 
-  /** Nobody is told to die any more, and nobody waits for it: the servers are about to end. */
+  /** Forgets all failpoints and ends the waits for them. Call before the servers are stopped. */
   close(): void {
     for (const [server, armed] of [...this.#set]) this.#end(server, armed, false);
   }
 
   /**
-   * Before a server starts on an empty disk: tells its peers to die when they are asked for copies, each at another
-   * failpoint. Resolves with the flags for the server.
+   * Call before a server starts on an empty disk. Arms a different recovery failpoint on each peer, and returns the
+   * flags that arm one on the server itself.
    */
   async beforeRecovery(server: NodeId, peers: readonly NodeId[]): Promise<string[]> {
     const { atServer, atPeers } = this.ofRecovery;
@@ -105,7 +109,7 @@ export class ArmedFailpoints {
       while (this.#set.has(peer) && this.#options.isUp(peer)) await this.#tryDisarm(peer, this.#set.get(peer)!);
       if (this.#set.has(peer)) continue;
       const over = this.#waitFor(peer, name, recoveryMs, never);
-      over.catch(() => {}); // then the server is down, and everybody knows
+      over.catch(() => {}); // a failure to restart is reported elsewhere
       await this.#options.arm(peer, { name, action: 'kill', hits: 1 });
     }
     const name = this.#leastTried(atServer);
@@ -121,7 +125,7 @@ export class ArmedFailpoints {
     return least;
   }
 
-  /** Whoever waits for it is told that the server did not die. Until the server knows, it may. */
+  /** Disarms the server's failpoint, and resolves its wait to false. The server may still die until it confirms. */
   async #disarm(server: NodeId): Promise<void> {
     const armed = this.#set.get(server);
     while (armed && this.#set.get(server) === armed) await this.#tryDisarm(server, armed);

@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { tablesInUse } from '@synod/storage';
 
 /**
- * Damages the store of a process that does not run, in a way that a start must notice: not the last thing that was
- * written, which a crash may have torn. Returns what was done, for people.
+ * Damages the store of a stopped server in a way that startup must detect. It avoids the last write, which a crash may
+ * legitimately tear. Returns a description of the damage.
  */
 export async function damage(store: string, how: 'bit-flip' | 'truncation'): Promise<string> {
   return how === 'bit-flip' ? flipBit(store) : truncate(store);
 }
 
-/** In the header of that file of the journal which was written last. */
+/** Flips a bit in the header of the most recently written journal file. */
 async function flipBit(store: string): Promise<string> {
   const files = (await readdir(store)).filter((file) => file.startsWith('journal-'));
   const times = await Promise.all(files.map(async (file) => (await stat(join(store, file))).mtimeMs));
@@ -18,7 +18,7 @@ async function flipBit(store: string): Promise<string> {
   return change(store, last, (content) => flip(content, 0));
 }
 
-/** Of a table half is left; where there is none, nothing of the manifest's name. */
+/** Cuts a table file in half. If there is none, empties `CURRENT`, which names the manifest. */
 async function truncate(store: string): Promise<string> {
   const [table] = await tablesInUse(store);
   if (table === undefined) return change(store, 'CURRENT', () => Buffer.alloc(0));

@@ -2,7 +2,7 @@ import { quorumSize, type NodeId, type Random } from '@synod/kernel';
 import { drawIndex } from '@synod/simulator';
 import { faultClasses, type Fault, type FaultClass, type FaultKind, type LinkFailure } from './fault.js';
 
-/** Draws a fault of servers that are all there are: each class is as likely as any other, and so is each kind in it. */
+/** Draws a fault of these servers. All classes are equally likely, and so are the kinds within a class. */
 export function drawFault(random: Random, classes: readonly FaultClass[], servers: readonly NodeId[]): Fault {
   const kinds: readonly FaultKind[] = faultClasses[drawOne(random, classes)];
   const kind = drawOne(random, kinds);
@@ -29,7 +29,7 @@ export function drawOne<T>(random: Random, items: readonly T[]): T {
   return items[drawIndex(random, items.length)]!;
 }
 
-/** All of them, in any order. */
+/** Returns a shuffled copy. */
 export function shuffled<T>(random: Random, items: readonly T[]): T[] {
   const left = [...items];
   return items.map(() => left.splice(drawIndex(random, left.length), 1)[0]!);

@@ -10,21 +10,21 @@ export interface FailpointHuntOptions {
   readonly servers: readonly NodeId[];
   /** Failpoints that servers reach while they work. */
   readonly names: readonly string[];
-  /** The same seed: failpoints are tried in the same order. */
+  /** Determines the order in which failpoints are tried. */
   readonly seed: number;
-  /** No server is told to die after it. */
+  /** No failpoint is armed after it aborts. */
   readonly signal: AbortSignal;
 }
 
 /** How long a server may take to reach a failpoint before another one is tried, ms. */
 const timeoutMs = 4000;
-/** Between two of them, ms; longer when servers have died at all of them. */
+/** The pause between two failpoints. It is longer once all of them have been hit. */
 const betweenMs = 200;
 const betweenLaterMs = 3000;
 
 /**
- * Kills servers at one failpoint after the other, first where none has died yet, again and again. At any time a majority
- * waits for its failpoints, or comes back from them: some are reached only where others are away.
+ * Kills servers at one failpoint after another, preferring those not yet hit. A majority of the servers is armed or
+ * restarting at any time, because some failpoints are reached only while other servers are down.
  */
 export class FailpointHunt {
   readonly #options: FailpointHuntOptions;
@@ -55,7 +55,7 @@ export class FailpointHunt {
     }
   }
 
-  /** The last ones that are open are waited for at several servers: some are reached rarely, and at one server only. */
+  /** Picks the next failpoint. The last ones without a hit get armed on several servers, because they are rare. */
   #next(): string {
     const open = this.#queue.findIndex((name) => !this.#options.failpoints.hits.has(name));
     const [name] = this.#queue.splice(Math.max(open, 0), 1);

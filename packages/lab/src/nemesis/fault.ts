@@ -1,23 +1,23 @@
 import { quorumSize, type NodeId } from '@synod/kernel';
 
-/** How links fail: their streams are closed, which both ends see, or messages vanish while the links stand. */
+/** How links fail. `cut`: their streams close, which both ends notice. `drop`: they stay open but lose messages. */
 export type LinkFailure = 'cut' | 'drop';
 
-/** Something that is done to servers, in the words of the simulator, until it is healed. */
+/** A fault that lasts until it is healed. The names are those of the simulator. */
 export type Fault =
   /** SIGKILL. */
   | NodeFault<'crash'>
   /** SIGSTOP. */
   | NodeFault<'pause'>
-  /** It says nothing to anybody. */
+  /** The server sends no messages. */
   | NodeFault<'silence'>
   /** No other server reaches it; clients do. */
   | (NodeFault<'isolate'> & { readonly how: LinkFailure })
   /** Only servers of one group reach each other; the first is a majority. */
   | { readonly kind: 'partition'; readonly groups: readonly (readonly NodeId[])[]; readonly how: LinkFailure }
-  /** Every server reaches its two neighbours in this order only; of three, the ends are no neighbours. */
+  /** Each server reaches only its two neighbours in this order. With three servers, the ends are not linked. */
   | { readonly kind: 'ring'; readonly nodes: readonly NodeId[]; readonly how: LinkFailure }
-  /** Nothing that `from` sends reaches `to`, and neither sees it. */
+  /** Messages from `from` to `to` are lost, and neither server notices. */
   | { readonly kind: 'one-way'; readonly from: NodeId; readonly to: NodeId }
   /** SIGKILL, and its store is gone. */
   | NodeFault<'lost-disk'>
@@ -25,7 +25,7 @@ export type Fault =
   | NodeFault<'bit-flip'>
   /** SIGKILL, and a file of its store is shorter: it must refuse to start. */
   | NodeFault<'truncation'>
-  /** SIGKILL and a backup; later starts on an empty disk, on that backup and on the former disk, of which one may take part. */
+  /** SIGKILL and a backup. It later starts on an empty disk, the backup and its former disk; only one may serve. */
   | NodeFault<'swapped-disk'>;
 
 export type FaultKind = Fault['kind'];
@@ -35,7 +35,7 @@ interface NodeFault<K> {
   readonly node: NodeId;
 }
 
-/** What can be asked for, and what it may then be. */
+/** The classes of faults that a user can choose, and the kinds in each. */
 export const faultClasses = {
   kill: ['crash'],
   pause: ['pause'],
@@ -48,20 +48,20 @@ export type FaultClass = keyof typeof faultClasses;
 
 export const faultClassNames = Object.keys(faultClasses) as readonly FaultClass[];
 
-/** In the order in which they are told. */
+/** All kinds, in the order in which reports list them. */
 export const faultKinds: readonly FaultKind[] = Object.values(faultClasses).flat();
 
-/** Whether it is about links. They are one thing, which fails in one way at a time. */
+/** Whether it is a network fault. Only one of those can be in force at a time. */
 export function isOfLinks({ kind }: Fault): boolean {
   return (faultClasses.partition as readonly FaultKind[]).includes(kind);
 }
 
-/** Whether a store is gone with it. */
+/** Whether the fault destroys or swaps a store. */
 export function isOfDisk({ kind }: Fault): boolean {
   return (faultClasses.disk as readonly FaultKind[]).includes(kind);
 }
 
-/** The fewest servers without which no link has failed and no server: all others are a sound majority. */
+/** The smallest set of servers that covers the fault. The remaining servers and their links are intact. */
 export function touchedBy(fault: Fault): readonly NodeId[] {
   switch (fault.kind) {
     case 'partition':
@@ -75,7 +75,7 @@ export function touchedBy(fault: Fault): readonly NodeId[] {
   }
 }
 
-/** Whether a message from one server does not reach another while the links fail like this. */
+/** Whether this fault drops messages from `from` to `to`. */
 export function loses(fault: Fault, from: NodeId, to: NodeId): boolean {
   switch (fault.kind) {
     case 'isolate':
@@ -96,7 +96,7 @@ function areNeighbours(ring: readonly NodeId[], a: NodeId, b: NodeId): boolean {
   return steps === 1 || (steps === ring.length - 1 && ring.length > 3);
 }
 
-/** For people, in a few words. */
+/** A short description of the fault. */
 export function showFault(fault: Fault): string {
   switch (fault.kind) {
     case 'partition':

@@ -14,13 +14,13 @@ import { ArmedFailpoints } from './armed-failpoints.js';
 
 export interface FaultyServersOptions {
   readonly local: LocalMachines;
-  /** What a server does that lost its disk: it copies what it held from its peers, or it refuses to start, for good. */
+  /** Whether a server that lost its disk recovers from its peers, or permanently refuses to start. */
   readonly lostDisk: 'recovers' | 'stays out';
-  /** Of what damage hits, and how long a server is down that fell at a failpoint. */
+  /** Determines how long a server stays down before it is restarted. */
   readonly seed: number;
 }
 
-/** How often a server is told that does not answer, and after how many ms again. */
+/** How often a request to an unresponsive server is tried, and the delay between attempts. */
 const mostTries = 20;
 const againMs = 100;
 /** `unknown_server`: a peer was removed just now. */
@@ -37,28 +37,28 @@ const outdatedWords = / remembers |this disk has lost acknowledged writes/;
 const downMs = [0, 300] as const;
 
 /**
- * Server processes of this machine to which faults are done. What is done to one of them happens in order, so that it may
- * be killed at a failpoint, and started again, at any time.
+ * Injects faults into server processes on this machine. Actions on one server run in sequence, so that it can die at a
+ * failpoint and be restarted at any time.
  */
 export class FaultyServers implements Breakable {
-  /** Failpoints at which servers were told to die. */
+  /** The failpoints that are armed to kill servers. */
   readonly failpoints: ArmedFailpoints;
   /** @deprecated Use {@link failpoints}. */
   readonly snares: ArmedFailpoints;
-  /** Rejects with `SynodError` when a server ends that nobody ended, or does not end that must. */
+  /** Rejects with `SynodError` when a server exits unexpectedly, or fails to exit when it must. */
   readonly failed: Promise<never>;
-  /** Those that lost their disks for good. */
+  /** The servers that lost their disks permanently. */
   readonly lost = new Set<NodeId>();
   readonly #local: LocalMachines;
   readonly #lostDisk: FaultyServersOptions['lostDisk'];
   readonly #random: Random;
   readonly #turns = new Map<NodeId, Promise<unknown>>();
-  /** Killed until that is healed. */
+  /** The servers that stay down until their fault is healed. */
   readonly #out = new Set<NodeId>();
   readonly #paused = new Set<NodeId>();
-  /** Their disks are being swapped: a failpoint that was asked for now would be armed in a later process. */
+  /** The servers whose disks are being swapped. A failpoint requested now would be armed in a later process. */
   readonly #swapping = new Set<NodeId>();
-  /** Those that must end by themselves. */
+  /** The servers that are expected to exit, and what to call when they do. */
   readonly #ending = new Map<NodeId, (how: string) => void>();
   #links: Fault | undefined;
   #fail!: (error: unknown) => void;
@@ -139,7 +139,7 @@ export class FaultyServers implements Breakable {
     });
   }
 
-  /** Resolves when no server is about to be started any more. */
+  /** Resolves when no restart is pending. */
   async settled(): Promise<void> {
     await settleAll(this.#local.servers.map((server) => this.#inTurn(server, async () => {})));
   }
@@ -174,12 +174,12 @@ export class FaultyServers implements Breakable {
     again.catch((error: unknown) => this.#fail(error));
   }
 
-  /** What is done to one server happens one after the other. */
+  /** Runs `work` after the earlier actions on this server. */
   #inTurn<T>(server: NodeId, work: () => Promise<T>): Promise<T> {
     const turn = (this.#turns.get(server) ?? Promise.resolve()).then(work);
     this.#turns.set(
       server,
-      turn.catch(() => {}), // who asked for it knows
+      turn.catch(() => {}), // the caller gets the error
     );
     return turn;
   }
@@ -190,7 +190,7 @@ export class FaultyServers implements Breakable {
     if (this.#local.isRunning(server)) await this.#local.crash(server);
   }
 
-  /** It has no links before it has those that it may have now. */
+  /** Starts the server if it should be running. It starts without links, and then gets those that faults allow. */
   async #ensureRuns(server: NodeId, flags: readonly string[] = []): Promise<void> {
     if (this.#local.isRunning(server) || this.#out.has(server)) return;
     this.#launch(server, ['--links', 'none', ...flags]);
@@ -203,7 +203,7 @@ export class FaultyServers implements Breakable {
     this.#watch(server);
   }
 
-  /** It may be killed at a failpoint on its way. */
+  /** Waits until the server is ready, and restarts it if it dies at a failpoint meanwhile. */
   async #untilTakingPart(server: NodeId): Promise<void> {
     do {
       await this.#ensureRuns(server);
@@ -274,7 +274,7 @@ export class FaultyServers implements Breakable {
     await this.#expectRefusal(server, exitCodes.diskLost, /starts with a disk that/, 'its disk is empty');
   }
 
-  /** `late`: when it is too late for the refusal; by default when the server takes part. */
+  /** Starts the server and expects it to exit. `late` is the deadline; by default, the moment it becomes ready. */
   async #expectRefusal(server: NodeId, code: number, words: RegExp, why: string, late?: Promise<void>): Promise<void> {
     const ended = new Promise<string>((resolve) => this.#ending.set(server, resolve));
     this.#launch(server);
@@ -295,7 +295,7 @@ export class FaultyServers implements Breakable {
     await settleAll(this.#local.servers.map((server) => this.#inTurn(server, () => this.#applyLinks(server))));
   }
 
-  /** A server that stands still is told when it goes on. */
+  /** Applies the current network fault to a server. A paused server gets it when it resumes. */
   async #applyLinks(server: NodeId): Promise<void> {
     if (!this.#local.isRunning(server) || this.#paused.has(server)) return;
     const fault = this.#links;
@@ -314,8 +314,8 @@ export class FaultyServers implements Breakable {
   }
 
   /**
-   * Resolves with whether it was told. One that is killed at a failpoint meanwhile needs not be: it is started anew. One
-   * that stands still hears nothing.
+   * Sends an admin request, with retries. Resolves to false if the server is paused, or is down and so will restart
+   * without the setting.
    */
   async #tell(server: NodeId, what: (admin: AdminConnection) => Promise<void>): Promise<boolean> {
     for (let tries = 1; this.#local.isRunning(server) && !this.#paused.has(server); tries++) {
@@ -325,7 +325,7 @@ export class FaultyServers implements Breakable {
       } catch (error) {
         const isPassing = error instanceof SynodError && passing.includes(error.code);
         if (!isPassing || tries === mostTries) throw error;
-        await sleep(againMs); // by then it is known whether it has ended
+        await sleep(againMs); // by then we know whether it has exited
       }
     }
     return false;

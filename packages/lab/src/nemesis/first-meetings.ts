@@ -3,13 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { LocalServers } from '../local/local-servers.js';
 
-/** How long servers may take to meet, on a machine that has other things to do, ms. */
+/** How long the first handshakes may take on a busy machine. */
 const timeoutMs = 120_000;
 
 /**
- * Kills servers while they meet for the first time, each at another one of these failpoints, and starts them again;
- * then the next ones on fresh disks, until each failpoint has had its server. What the last ones left is a new
- * cluster's data. Rejects with `SynodError` if a server ended otherwise, or never reached its failpoint.
+ * Kills servers during their first handshakes, each at a different failpoint, and restarts them. Repeats on fresh disks
+ * until every failpoint was hit. The last round leaves valid data for a new cluster. Rejects with `SynodError` if a
+ * server exits in another way, or never reaches its failpoint.
  */
 export async function killAtFirstMeetings(
   names: readonly string[],

@@ -1,12 +1,12 @@
 import type { NodeId } from '@synod/kernel';
 import type { AdminConnection } from '@synod/transport/client';
 
-/** Servers that are processes of this machine, whatever they serve. */
+/** Server processes of any kind on this machine. */
 export interface LocalMachines {
   /** In natural order. */
   readonly servers: readonly NodeId[];
   isRunning(server: NodeId): boolean;
-  /** Starts it on its data directory; waits for nothing. */
+  /** Starts the server on its data directory, without waiting for it. */
   launch(server: NodeId, flags?: readonly string[]): void;
   /** SIGKILL. */
   crash(server: NodeId): Promise<void>;
@@ -16,17 +16,17 @@ export interface LocalMachines {
   resume(server: NodeId): void;
   admin(server: NodeId): AdminConnection;
   directoryOf(server: NodeId): string;
-  /** Resolves when the server's process ends without being asked to: with its last word on stderr, or how it ended. */
+  /** Resolves when the server exits unasked, with its last message on stderr or else its exit status. */
   ended(server: NodeId): Promise<string>;
-  /** Of the process that ended last, if it was not killed. */
+  /** The exit code of the server's last process; undefined if a signal ended it. */
   exitCodeOf(server: NodeId): number | undefined;
-  /** Resolves when the server tells how it is, or has ended before. */
+  /** Resolves when the server reports its status, or has exited. */
   untilAnswering(server: NodeId): Promise<void>;
-  /** Resolves when the server takes part in all that it should, or has ended before. */
+  /** Resolves when the server is ready, or has exited. */
   untilTakingPart(server: NodeId): Promise<void>;
-  /** Resolves when the server has written to its disk since this call. Clients must be at work. */
+  /** Resolves when the server has written to its disk since this call. Clients must be writing. */
   untilWritten?(server: NodeId): Promise<void>;
-  /** Where members change: the peers that the server knows now. */
+  /** For clusters whose membership changes: the peers that the server knows now. */
   peersKnownTo?(server: NodeId): Promise<NodeId[]>;
   /** Whether the server's last process ended because it was removed from the cluster on purpose. */
   wasRemoved?(server: NodeId): boolean;

@@ -74,7 +74,7 @@ describe.each([0, 1, 2, 3].map((i) => firstSeed + i))('SEED=%i', (seed) => {
     expect(replicaSets.map((set) => patients.most.get(set))).toEqual([1, 1, 2]);
   });
 
-  test('if told, it takes the majority, and gives it back', async () => {
+  test('if allowed, it takes the majority, and gives it back', async () => {
     const { patients } = await rage(200, { mayTakeMajority: true, seed });
     expect(patients.most.get(five)).toBe(5);
     expect([...patients.wrong]).toEqual([]);
@@ -114,7 +114,7 @@ test('a replica set that has no minority is left alone', async () => {
   expect([...touched].sort()).toEqual(['S3', 'S4', 'S5']);
 });
 
-test('a fault that can not be made ends it, the others are healed, and it is told', async () => {
+test('a fault that can not be made ends it, the others are healed, and it is reported', async () => {
   const patients = new Patients([five]);
   const log: string[] = [];
   const make = (fault: Fault) => {

@@ -6,14 +6,14 @@ import { settleAll } from '../settle-all.js';
 import { drawFault, shuffled } from './draw-fault.js';
 import { isOfDisk, isOfLinks, showFault, touchedBy, type Fault, type FaultClass } from './fault.js';
 
-/** Servers to which faults can be done, and undone. Each resolves when it is so. */
+/** Servers on which faults can be injected and healed. Each method resolves when the change is in effect. */
 export interface Breakable {
   make(fault: Fault): Promise<void>;
-  /** Resolves when the servers take part again. */
+  /** Resolves when the servers are ready again. */
   heal(fault: Fault): Promise<void>;
 }
 
-/** Something that was done to servers. */
+/** A fault that was injected or healed. */
 export interface FaultEvent {
   readonly step: 'made' | 'healed';
   readonly fault: Fault;
@@ -22,14 +22,14 @@ export interface FaultEvent {
   readonly ended: bigint;
 }
 
-/** For people, in a few words. */
+/** A short description of the event. */
 export function showEvent({ step, fault }: FaultEvent): string {
   return `${step === 'made' ? '' : 'healed: '}${showFault(fault)}`;
 }
 
 export interface NemesisOptions {
   readonly breakable: Breakable;
-  /** Which faults; at least one. */
+  /** The classes of faults to inject; at least one. */
   readonly classes: readonly FaultClass[];
   /** Of each of these groups a majority stays untouched; a server may be in several. */
   readonly replicaSets: readonly (readonly NodeId[])[];
@@ -37,9 +37,9 @@ export interface NemesisOptions {
   readonly mayTakeMajority?: boolean;
   /** Returns a server that the next faults should include, such as the leader; undefined leaves it to chance. */
   readonly target?: () => NodeId | undefined;
-  /** The same seed: the same faults in the same order, at the same distances. */
+  /** Determines the faults, their order and the pauses between them. */
   readonly seed: number;
-  /** No fault begins after it, and those that are there are healed. */
+  /** When it aborts, no more faults begin and the current ones are healed. */
   readonly signal: AbortSignal;
   /** Milliseconds between the end of one change and the next one. */
   readonly betweenMs?: Range;
@@ -47,10 +47,10 @@ export interface NemesisOptions {
 }
 
 const defaultBetweenMs: Range = [100, 2000];
-/** How often a fault is drawn anew that can not be now, before that is given up. */
+/** How many draws to make in search of faults that are allowed now. */
 const draws = 20;
 
-/** A plan of faults: it breaks servers and links, one or several at a time, and heals them, and leaves none broken. */
+/** Injects and heals random faults of servers and links, one or several at a time. It heals all of them at the end. */
 export class Nemesis {
   readonly #options: NemesisOptions;
   readonly #random: Random;
@@ -82,7 +82,7 @@ export class Nemesis {
     }
   }
 
-  /** Faults that may all be made now, beside those in force: one to as many as there are servers. */
+  /** Draws faults that can be added to those in force: at most as many as there are servers. */
   #drawFaults(): Fault[] {
     const count = 1 + drawIndex(this.#random, this.#servers.length);
     const faults: Fault[] = [];
@@ -97,7 +97,8 @@ export class Nemesis {
   }
 
   /**
-   * One disk at a time: who copies its registers needs all others, none of which may be copying (docs/concepts/registers.md).
+   * Allows only one disk fault at a time, because a server that recovers its registers needs all its peers, and none of
+   * them may be recovering (docs/concepts/registers.md).
    */
   #mayMake(fault: Fault, others: readonly Fault[]): boolean {
     const { replicaSets, mayTakeMajority = false } = this.#options;
@@ -111,7 +112,7 @@ export class Nemesis {
     return mayTakeMajority || replicaSets.every((set) => set.filter(isSound).length >= quorumSize(set.length));
   }
 
-  /** Some of those in force, all if there is a disk among them: a server that lost it needs the others to come back. */
+  /** Draws faults to heal. If one is a disk fault, returns all, because that server needs its peers to recover. */
   #drawHealable(): Fault[] {
     const all = shuffled(this.#random, [...this.#inForce]);
     const some = all.slice(0, 1 + drawIndex(this.#random, all.length));
@@ -127,7 +128,7 @@ export class Nemesis {
     );
   }
 
-  /** A fault is in force until it is healed. */
+  /** Heals disk faults last, because their recovery needs the other servers. */
   async #heal(faults: readonly Fault[]): Promise<void> {
     const heal = async (fault: Fault) => {
       await this.#do('healed', fault);

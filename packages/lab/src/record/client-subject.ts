@@ -4,7 +4,7 @@ import type { Subject } from './workload.js';
 /** What the keys of a recording name. */
 export type KeyKind = 'register' | 'token';
 
-/** Registers or tokens through the client library. */
+/** A subject that reads and writes registers or tokens through the client library. */
 export function clientSubject(client: SynodClient, kind: KeyKind): Subject {
   return kind === 'register' ? registerSubject(client) : tokenSubject(client);
 }
@@ -19,7 +19,7 @@ function registerSubject(client: SynodClient): Subject {
   };
 }
 
-/** As short as a search can be: what is checked is the register below. */
+/** The smallest domain, because the check is of the underlying register and not of the search. */
 const domain = { low: 0n, mid: 1n, high: 2n };
 
 /** A token as a register whose value is the token's name. */

@@ -3,26 +3,26 @@ import { SynodError } from '@synod/kernel';
 import { ServerConnection, type RegisterLayout } from '@synod/transport/client';
 import type { KeyKind } from './client-subject.js';
 
-/** Keys of a cluster that runs, to be worked on. */
+/** The keys to use on a running cluster. */
 export interface FoundKeys {
   readonly kind: KeyKind;
   readonly keys: readonly string[];
-  /** Those of them that may hold something already. */
+  /** The keys that may have a value already. */
   readonly used: readonly string[];
 }
 
-/** How long a server may take to say what it holds. */
+/** How long a server may take to return its layout. */
 const waitLimitMs = 3000;
 
 /**
- * Asks one of these servers after the other which registers there are, and takes `count` keys of those, new ones where
- * there are patterns; where there are only tokens, up to `count` of these. Rejects with `SynodError`.
+ * Chooses up to `count` keys from the layout of the first server that responds. Patterns yield new keys, and tokens are
+ * used only if there are no registers. Rejects with `SynodError`.
  */
 export async function findKeys(addresses: readonly string[], count: number): Promise<FoundKeys> {
   return keysIn(await firstLayout(addresses), count, randomBytes(4).toString('hex'));
 }
 
-/** `run`: a name that no other recording on this cluster has. */
+/** `run` makes the new keys unique to this recording. */
 export function keysIn({ registers, tokens }: RegisterLayout, count: number, run: string): FoundKeys {
   if (registers.length === 0) {
     const ids = tokens.slice(0, count).map(({ id }) => id);

@@ -1,4 +1,4 @@
-/** Nanoseconds on the one clock that histories and faults are written with; it never goes back. */
+/** Nanoseconds on the monotonic clock that histories and fault events share. */
 export function monotonicTime(): bigint {
   return process.hrtime.bigint();
 }

@@ -8,22 +8,22 @@ import { findKeys } from './found-keys.js';
 import { temporaryRegisters, type TemporaryRegisters, type TemporaryRegistersOptions } from './temporary-registers.js';
 import type { Subject } from './workload.js';
 
-/** An operation that takes longer is given up, so that nothing hangs whatever the servers do. */
+/** The timeout of each operation, so that a recording never hangs. */
 const timeoutMs = 3000;
-/** Each has its own connections, and its own idea of which servers answer; more would only hold more connections. */
+/** The limit on client instances. Each has its own connections and its own view of which servers respond. */
 const mostClients = 8;
 
-/** Servers that run, and all that a recording needs to work on them. */
+/** A running cluster, with all that a recording needs. */
 export interface RecordedCluster {
-  /** In words. */
+  /** For display. */
   readonly name: string;
   readonly subjects: readonly Subject[];
   readonly keys: readonly string[];
-  /** Those of the keys that may hold something already. */
+  /** The keys that may have a value already. */
   readonly used: readonly string[];
-  /** What can go wrong; undefined: nothing that this program could do. */
+  /** Where to inject faults; undefined if the servers were started elsewhere. */
   readonly breakable: Pick<NemesisOptions, 'breakable' | 'replicaSets'> | undefined;
-  /** Rejects with `SynodError` when a server ended that nobody has ended. */
+  /** Rejects with `SynodError` when a server exits unexpectedly. */
   readonly failed: Promise<never>;
   /** Ends what was started. */
   readonly close: () => Promise<void>;
@@ -31,16 +31,16 @@ export interface RecordedCluster {
 
 export interface OwnClusterOptions extends TemporaryRegistersOptions {
   readonly clients: number;
-  /** Of what is done to the servers. */
+  /** The seed for `FaultyServers`. */
   readonly seed: number;
 }
 
-/** Servers of this machine, which may be broken. */
+/** Servers on this machine, into which faults can be injected. */
 export interface OwnCluster extends RecordedCluster, Pick<TemporaryRegisters, 'local' | 'directory' | 'stop'> {
   readonly faulty: FaultyServers;
 }
 
-/** Starts servers of its own. Rejects with `SynodError`. */
+/** Starts a temporary register cluster. Rejects with `SynodError`. */
 export async function ownCluster(options: OwnClusterOptions): Promise<OwnCluster> {
   const { local, keys, directory, stop, close } = await temporaryRegisters(options);
   const { config, servers } = local;
@@ -76,7 +76,7 @@ export interface FoundClusterOptions {
   readonly keys: number;
 }
 
-/** Finds the keys of a cluster that runs. Rejects with `SynodError`. */
+/** Connects to a running cluster and chooses its keys. Rejects with `SynodError`. */
 export async function foundCluster({ addresses, clients, keys: count }: FoundClusterOptions): Promise<RecordedCluster> {
   const { kind, keys, used } = await findKeys(addresses, count);
   if (keys.length === 0)
@@ -88,7 +88,7 @@ export async function foundCluster({ addresses, clients, keys: count }: FoundClu
 
 function clientsOf(kind: KeyKind, count: number, options: ConnectOptions) {
   const clients = Array.from({ length: Math.min(count, mostClients) }, (_, i) => {
-    // Every other one reads from the replicas itself.
+    // Every second client reads directly from the replicas.
     return connect({ ...options, timeoutMs, readFrom: i % 2 === 0 ? 'server' : 'replicas' });
   });
   return {

@@ -100,7 +100,7 @@ test('while the stream is full everybody waits, and then everybody goes on', asy
   expect(went).toBe(3);
 });
 
-test('a stream that fails is told to whoever waits, whoever comes later, and at the end', async () => {
+test('a stream that fails is reported to whoever waits, whoever comes later, and at the end', async () => {
   const failing = () =>
     new Writable({ highWaterMark: 1, write: (_chunk, _encoding, done) => setImmediate(done, new Error('disk full')) });
   const recorder = new Recorder(failing());

@@ -7,8 +7,8 @@ import type { Operation, Outcome, Tag } from '@synod/linearizability';
 import { monotonicTime } from './monotonic-time.js';
 
 /**
- * Writes what clients of registers do, as it happens, as a history (docs/reference/formats.md): an operation begins in it before
- * it is asked for, and ends in it after its answer.
+ * Writes the operations of register clients as a history (docs/reference/formats.md). An invocation is recorded before
+ * the request is sent, and a completion after the response.
  */
 export class Recorder {
   readonly #output: Writable;
@@ -17,14 +17,14 @@ export class Recorder {
   #failure: Error | undefined;
   #draining: Promise<void> | undefined;
 
-  /** `now`: nanoseconds, never going back. */
+  /** `now` returns monotonic nanoseconds. */
   constructor(output: Writable, now = monotonicTime) {
     this.#output = output;
     this.#now = now;
     output.on('error', (error) => (this.#failure = error));
   }
 
-  /** One more client. */
+  /** Adds a client to the history. */
   client(): RecordedClient {
     return new RecordedClient(
       () => this.#processes++,
@@ -33,8 +33,8 @@ export class Recorder {
   }
 
   /**
-   * Resolves when the stream takes more. Whoever waits for it before each operation keeps the memory small, whatever
-   * the disk does. Rejects with the stream's error: what goes on then is not recorded.
+   * Resolves when the stream can take more. Await it before each operation to bound memory on a slow disk. Rejects with
+   * the stream's error, after which nothing is recorded.
    */
   async drained(): Promise<void> {
     if (this.#failure) throw this.#failure;
@@ -43,7 +43,7 @@ export class Recorder {
     await this.#draining;
   }
 
-  /** Ends the stream; resolves when it has taken everything, rejects with its error. */
+  /** Ends the stream. Resolves when it is flushed, or rejects with its error. */
   async end(): Promise<void> {
     this.#output.end();
     await finished(this.#output);
@@ -80,19 +80,19 @@ export class RecordedClient {
     this.#process = newProcess();
   }
 
-  /** An operation begins. `value`: what is to be written, null for a read. */
+  /** Records an invocation. `value` is the value to write, or null for a read. */
   invoke(f: Operation['f'], key: string, value: RecordedValue): void {
     invariant(!this.#open, 'a client must have at most one operation in flight');
     this.#open = { f, key, value };
     this.#write({ process: this.#process, type: 'invoke', ...this.#open });
   }
 
-  /** It happened. `value`: what was written, or read. */
+  /** Records success. `value` is the value written or read. */
   ok(value: RecordedValue, tag?: Tag): void {
     this.#end({ type: 'ok', value, tag });
   }
 
-  /** It did not happen. */
+  /** Records that the operation had no effect. */
   fail(): void {
     this.#end({ type: 'fail' });
   }
@@ -102,7 +102,7 @@ export class RecordedClient {
     this.#end({ type: 'fail', mismatch: true });
   }
 
-  /** Nobody knows: it may have happened, or may still happen. */
+  /** Records an unknown outcome: the operation may have taken effect, or still may. */
   info(): void {
     this.#end({ type: 'info' });
     this.#process = this.#newProcess();

@@ -45,7 +45,7 @@ test('keys that may hold something are written before anything else', async () =
   expect(registers.asked[0]).toBe('write y first y');
 });
 
-test('a key that can not be written first is told, and nothing else is done', async () => {
+test('a key that can not be written first is reported, and nothing else is done', async () => {
   const asked: string[] = [];
   const refusing = {
     read: async (key: string) => ({ value: String(asked.push(key)) }),
@@ -71,14 +71,14 @@ describe('a nemesis', () => {
     expect(done.filter((deed) => deed.startsWith('made'))).toHaveLength(done.length / 2);
   });
 
-  test('that can not do something ends the recording, and that is told', async () => {
+  test('that can not do something ends the recording, and that is reported', async () => {
     const breakable = { ...obedient([]), make: () => Promise.reject(new Error('it does not die')) };
     const nemesis = { breakable, classes: ['kill'], replicaSets, betweenMs: [0, 1] } as const;
     await expect(recorded(Infinity, { nemesis })).rejects.toThrow('it does not die');
   });
 });
 
-test('a history that can not be written ends the recording, and that is told', async () => {
+test('a history that can not be written ends the recording, and that is reported', async () => {
   const output = new Writable({ write: (_chunk, _encoding, done) => setImmediate(done, new Error('disk full')) });
   await expect(recorded(Infinity, { output })).rejects.toThrow('disk full');
 });

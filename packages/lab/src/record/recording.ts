@@ -6,29 +6,29 @@ import { settleAll } from '../settle-all.js';
 import { readRecorded, Workload, writeRecorded, type Subject, type WorkloadOptions } from './workload.js';
 
 export interface RecordingOptions extends Omit<WorkloadOptions, 'recorder'> {
-  /** Takes the history, and is ended. */
+  /** Receives the history, and is closed at the end. */
   readonly output: Writable;
-  /** Keys that may hold something already: they are written before anything else, once each. */
+  /** Keys that may have a value already. Each is written once before the clients start. */
   readonly used?: readonly string[];
-  /** Without it nothing is broken. */
+  /** Without it, no faults are injected. */
   readonly nemesis?: Omit<NemesisOptions, 'seed' | 'signal'>;
-  /** What else is done until the signal comes, to servers or by clients that the recorder gives. */
+  /** Further tasks that run until the signal aborts, such as other faults or other recorded clients. */
   readonly beside?: readonly ((signal: AbortSignal, recorder: Recorder) => Promise<void>)[];
-  /** Resolves when the servers have come to rest after the last fault. */
+  /** Resolves when the servers have settled after the last fault. */
   readonly atRest?: () => Promise<void>;
-  /** Who is asked for every key when all is healed. Default: the first of the subjects. */
+  /** The subjects that read every key after all faults are healed. Default: the first of `subjects`. */
   readonly last?: readonly Subject[];
 }
 
 /**
- * One more client: when all others wait for the one writer of a key, somebody still sees whether registers answer.
- * It only reads, at a moderate pace, until all is healed.
+ * An extra client that reads at a moderate rate until all is healed. It shows whether registers respond while all other
+ * clients wait for the single writer of a key.
  */
 const lookout = { clients: 1, readShare: 1, perSecond: 20 } as const;
 
 /**
- * Lets clients work, and a nemesis rage, until the signal comes; then all is healed, and every key is read once more.
- * Resolves when the history is written, with what was broken and healed; rejects if something could not be.
+ * Runs clients and a nemesis until the signal aborts, then heals all faults and reads every key once more. Resolves to
+ * the fault events when the history is written. Rejects if a fault could not be injected or healed.
  */
 export async function record(options: RecordingOptions): Promise<readonly FaultEvent[]> {
   const { output, used = [], nemesis, beside = [], seed } = options;
@@ -61,7 +61,7 @@ export async function record(options: RecordingOptions): Promise<readonly FaultE
   return faults;
 }
 
-/** What a key held before is of no interest then. */
+/** Overwrites the keys, so that their earlier values cannot appear in the history. */
 async function writeFirst(keys: readonly string[], recorder: Recorder, { subjects }: RecordingOptions): Promise<void> {
   const client = recorder.client();
   for (const key of keys) {
@@ -70,7 +70,7 @@ async function writeFirst(keys: readonly string[], recorder: Recorder, { subject
   }
 }
 
-/** An acknowledged write that is lost is seen also where no client has read after it. */
+/** Reads every key, so that a lost write is detected even if no client read after it. */
 async function readLast(
   recorder: Recorder,
   { subjects, keys, last = subjects.slice(0, 1) }: RecordingOptions,

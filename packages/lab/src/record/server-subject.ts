@@ -3,12 +3,12 @@ import { replicationIn } from '@synod/tokens';
 import type { LocalRegisters } from '../local/local-registers.js';
 import type { Subject } from './workload.js';
 
-/** A server that does not answer is given up after this time. */
+/** The timeout of each request. */
 const timeoutMs = 3000;
 
 /**
- * Registers as one server gives them, asked directly, again nowhere. What only another server may write goes there: so
- * keys that all may write have several writers at once, which the client library avoids.
+ * A subject that uses one server directly, without retries. Writes to a key with a single writer go to that writer.
+ * Other keys get concurrent writers this way, which the client library avoids.
  */
 export function serverSubject(local: LocalRegisters, server: NodeId): Subject {
   const replicationOf = replicationIn(local.config);

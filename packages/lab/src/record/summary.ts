@@ -43,7 +43,7 @@ export function countFaults(faults: readonly FaultEvent[]): RecordingSummary['fa
   return Object.fromEntries(faultKinds.map((kind) => [kind, count(kind)])) as Record<FaultKind, number>;
 }
 
-/** Milliseconds: how long it lasted, and the longest part of that in which nothing was completed. */
+/** The duration of the history and its longest gap without a successful operation, in milliseconds. */
 function timesOf(history: History): Pick<RecordingSummary, 'milliseconds' | 'longestGapMs'> {
   const starts = history.map(({ start }) => BigInt(start));
   const began = starts.reduce((least, start) => (start < least ? start : least), starts[0] ?? 0n);

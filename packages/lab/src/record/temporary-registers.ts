@@ -14,11 +14,11 @@ export interface TemporaryRegistersOptions extends Pick<LocalRegistersOptions, '
   readonly keys: number;
   /** More keys that all may write, such as `gone/*`. */
   readonly patterns?: readonly string[];
-  /** What is done with the processes of the servers before they are started. */
+  /** Runs before the servers are started. */
   readonly before?: BeforeStart;
 }
 
-/** Registers on servers of this machine, in a folder that goes with them. */
+/** Register servers on this machine, in a temporary directory. */
 export interface TemporaryRegisters {
   readonly local: LocalRegisters;
   readonly keys: readonly string[];
@@ -29,7 +29,7 @@ export interface TemporaryRegisters {
   readonly close: () => Promise<void>;
 }
 
-/** Starts servers, and waits until they take part. Rejects with `SynodError`, leaving nothing. */
+/** Starts the servers, and waits until they are ready. Rejects with `SynodError`, leaving nothing behind. */
 export async function temporaryRegisters(options: TemporaryRegistersOptions): Promise<TemporaryRegisters> {
   const servers = (await freePorts(options.servers)).map((port, i) => ({
     id: `S${i + 1}`,
@@ -60,7 +60,7 @@ export async function temporaryRegisters(options: TemporaryRegistersOptions): Pr
   }
 }
 
-/** In turn one with one writer, each time another server, and one that every server may write. */
+/** Alternates between keys with a single writer, which rotates over the servers, and keys that any server may write. */
 function registersOf(keys: number, servers: readonly NodeId[]) {
   return Array.from({ length: keys }, (_, i) => ({
     key: `r${i + 1}`,

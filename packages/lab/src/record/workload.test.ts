@@ -141,7 +141,7 @@ describe('a failure', () => {
     expect(output.history).toMatchObject([{ outcome }]);
   });
 
-  test('that is a mistake in the subject ends the work of all clients, and is told', async () => {
+  test('that is a mistake in the subject ends the work of all clients, and is reported', async () => {
     const registers = new MemoryRegisters(seededRandom(1));
     const broken = { read: () => Promise.reject(new TypeError('broken')), write: registers.write.bind(registers) };
     const { workload } = workloadOn(broken);
@@ -149,7 +149,7 @@ describe('a failure', () => {
   });
 });
 
-test('what is under way at the end is waited for', async () => {
+test('what is in flight at the end is waited for', async () => {
   const output = new MemoryHistory();
   let calls = 0;
   const slow = async () => {
@@ -180,7 +180,7 @@ test('a history that is written slowly holds the clients back', async () => {
   await run;
 });
 
-test('a history that can not be written ends the work, and is told', async () => {
+test('a history that can not be written ends the work, and is reported', async () => {
   const output = new Writable({ write: (_chunk, _encoding, done) => done(new Error('disk full')) });
   const { workload } = workloadOn(new MemoryRegisters(seededRandom(1)), { output });
   await expect(workload.run()).rejects.toThrow('disk full');

@@ -17,22 +17,22 @@ export interface Subject {
 
 export interface WorkloadOptions {
   readonly recorder: Recorder;
-  /** Who the clients ask: the first client the first of them, and so on, around and around. */
+  /** The subjects are assigned to the clients round robin. */
   readonly subjects: readonly Subject[];
-  /** How many work at the same time. */
+  /** The number of concurrent clients. */
   readonly clients: number;
   readonly keys: readonly string[];
-  /** The part of all operations that are reads, from 0 to 1. */
+  /** The fraction of operations that are reads, from 0 to 1. */
   readonly readShare: number;
-  /** The same seed: the same operations of each client, in the same order. */
+  /** Determines each client's operations and their order. */
   readonly seed: number;
-  /** No operation begins after it; those under way are waited for. */
+  /** When it aborts, no more operations begin. Those in flight are awaited. */
   readonly signal: AbortSignal;
-  /** At most so many operations a second, of all clients together; by default no limit. */
+  /** The limit on operations per second, over all clients. Default: none. */
   readonly perSecond?: number;
 }
 
-/** A server that refuses at once would fill the history with refusals. */
+/** A pause after each failure, so that a server that refuses at once does not flood the history. */
 const afterFailureMs = 10;
 
 /** Clients that read and write registers, one operation after the other, and whose history is recorded. */
@@ -95,7 +95,7 @@ export class Workload {
   }
 }
 
-/** A read by a client. One that fails changed nothing, and returned nothing: it is known not to matter. */
+/** Records a read. A failed read has no effect, so it is always recorded as `fail`. */
 export async function readRecorded(subject: Subject, recorded: RecordedClient, key: string): Promise<Outcome> {
   recorded.invoke('read', key, null);
   try {
@@ -109,7 +109,7 @@ export async function readRecorded(subject: Subject, recorded: RecordedClient, k
   }
 }
 
-/** A write by a client. `value` is written by this operation alone, so that whoever reads it tells which write it saw. */
+/** Records a write. `value` must be unique, so that a read identifies the write that it saw. */
 export function writeRecorded(
   subject: Subject,
   recorded: RecordedClient,
@@ -119,7 +119,7 @@ export function writeRecorded(
   return changeRecorded(recorded, key, value, () => subject.write(key, value));
 }
 
-/** What a client changes, however: to a value, or with `null` to nothing. */
+/** Records any change of a key as a write of `value`. `null` stands for a deletion. */
 export async function changeRecorded(
   recorded: RecordedClient,
   key: string,

@@ -4,10 +4,9 @@ import { Worker } from 'node:worker_threads';
 import { addCoverage, noCoverage, type Coverage, type PlanOptions } from '@synod/simulator';
 import type { FoundViolation, SeedReport, SeedTask } from './seed-worker.js';
 
-/** The compiled worker, also when the sources run by themselves: threads load plain JavaScript. */
+/** The compiled worker, even when the parent runs from source, because threads load plain JavaScript. */
 const workerFile = createRequire(import.meta.url).resolve('@synod/lab/seed-worker');
 
-/** So many at a time go to one thread. */
 const seedsPerTask = 10;
 
 type Finished = Exclude<SeedReport, { kind: 'failed' }>;
@@ -19,13 +18,13 @@ export interface SeedRange {
 
 export interface SeedsResult {
   readonly coverage: Coverage;
-  /** That of the lowest seed among those that were found. */
+  /** The violation with the lowest seed among those found. */
   readonly violation: FoundViolation | undefined;
 }
 
 /**
- * Runs seeds on all processors. Ends at the first violation, when what is under way is done: of those found the lowest
- * seed counts. Rejects if a run was too little to count, or `interrupted` does.
+ * Runs seeds on all cores. After the first violation it finishes the tasks in flight, and reports the lowest violating
+ * seed. Rejects if a run did too little to be meaningful, or if `interrupted` rejects.
  */
 export async function simulateSeeds(
   system: string,

@@ -17,7 +17,7 @@ export interface SeedTask {
   readonly options: PlanOptions;
 }
 
-/** What became of them: what those did that went well, and the first violation or complaint. */
+/** The result of a task: the coverage of its clean seeds, and its first violation or error. */
 export type SeedReport =
   | { readonly kind: 'done'; readonly coverage: Coverage }
   | { readonly kind: 'violated'; readonly coverage: Coverage; readonly violation: FoundViolation }
@@ -29,11 +29,11 @@ export interface FoundViolation {
   readonly what: string;
   /** Virtual ms from the start of the run. */
   readonly timeMs: number;
-  /** The shortest that was found. */
+  /** The shortest schedule found that reproduces it. */
   readonly schedule: Schedule;
 }
 
-/** Runs them one after the other, to the first that is wrong. */
+/** Runs the seeds in order, and stops at the first failure. */
 export async function runSeeds({ system: name, from, to, options }: SeedTask): Promise<SeedReport> {
   const coverage = noCoverage();
   const system = systemNamed(name);

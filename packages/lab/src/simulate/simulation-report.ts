@@ -8,12 +8,12 @@ export interface SimulationReport extends Coverage {
   readonly range: SeedRange;
   /** Wall-clock time. */
   readonly seconds: number;
-  /** What never occurred and should have, by name. Empty if there were too few seeds to tell. */
+  /** The names of expected events that never occurred. Empty if there were too few seeds to judge. */
   readonly never: readonly string[];
   readonly violation: (FoundViolation & { readonly file: string; readonly replay: string }) | undefined;
 }
 
-/** For people. */
+/** Renders a report as lines of text. */
 export function renderSimulation(report: SimulationReport): string[] {
   const { system, range, seeds, simulatedMs, operations, events, seconds, never, violation } = report;
   const hours = (simulatedMs / 3_600_000).toFixed(1);

@@ -1,8 +1,8 @@
 import { escapeLine, SynodError } from '@synod/kernel';
 
 /**
- * An error that was met with a file, as one that names the file: it need not be one that was named. `needed`: what
- * the file should have been.
+ * Adds the file's path to an error, because it may be a default that the user never named. `needed` describes the
+ * expected file.
  */
 export function inFile(path: string, error: unknown, needed: string): unknown {
   const name = escapeLine(path);

@@ -1,11 +1,11 @@
 import { escapeControls } from '@synod/kernel';
 
-/** Text in quotes, all of it, safe for one line of a terminal. */
+/** Quotes text in full, escaped so that it is safe on one line of a terminal. */
 export function quoted(text: string): string {
   return escapeControls(JSON.stringify(text));
 }
 
-/** The name of a register or token: as it is where nothing in it could be misread, otherwise in quotes. */
+/** The name of a register or token, quoted only if it could be misread. */
 export function shownName(name: string): string {
   return /^[\p{L}\p{N}\p{P}\p{S}]+$/u.test(name) && !/["\\]/.test(name) ? name : quoted(name);
 }

@@ -1,4 +1,4 @@
-/** A plain text table: columns aligned, those in `right` to the right, two spaces between. Nothing without rows. */
+/** Renders a plain text table, with the columns in `right` aligned to the right. Returns no lines without rows. */
 export function table(
   header: readonly string[],
   rows: readonly (readonly string[])[],

@@ -1,20 +1,20 @@
 import { SynodError } from '@synod/kernel';
 import { ServerConnection, type NodeDescription, type ServerAddress } from '@synod/transport/client';
 
-/** How long a server may take to say who it is. */
+/** How long a server may take to describe itself. */
 const waitLimitMs = 5000;
 
-/** Which servers were named; `cluster`: whose they should be, if that is known. */
+/** The servers that the user named, and the id of their cluster if it is known. */
 export interface NamedServers {
   /** `host:port` */
   readonly addresses: readonly string[];
   readonly cluster?: string;
 }
 
-/** A cluster that runs. */
+/** A running cluster. */
 export interface FoundCluster {
   readonly id: string;
-  /** All of them, in natural order. */
+  /** All its servers, in natural order. */
   readonly servers: readonly ServerAddress[];
   /** The given addresses at which it responded. */
   readonly reachedAt: readonly string[];
@@ -25,8 +25,8 @@ export interface FoundCluster {
 }
 
 /**
- * The clusters that these servers are of: one that answers tells of the others. Rejects with `SynodError` `unavailable` if
- * none answers, `config` if one is of another cluster.
+ * Finds the clusters that these servers belong to. One responding server is enough to discover its peers. Rejects with
+ * `SynodError` `unavailable` if none responds, or `config` if one belongs to another cluster than `cluster`.
  */
 export async function findClusters(
   { addresses, cluster }: NamedServers,
@@ -45,7 +45,7 @@ export async function findClusters(
     const known = found.get(id)?.servers ?? servers;
     found.set(id, {
       id,
-      // The way by which a server was reached holds, whatever the cluster says of it.
+      // Prefer the address at which a server was reached to the one that the cluster advertises.
       servers: known.map((one) => (one.id === server ? { id: server, address: addresses[i]! } : one)),
       reachedAt: [...(found.get(id)?.reachedAt ?? []), addresses[i]!],
       hasLedger: services.includes('synod.ledger.v1.LedgerService'),

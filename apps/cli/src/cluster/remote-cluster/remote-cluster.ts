@@ -3,7 +3,7 @@ import { twoClusters, type FoundCluster } from './find-clusters.js';
 import { RemoteLedger } from './remote-ledger.js';
 import { RemoteRegisters } from './remote-registers.js';
 
-/** What was found running: a ledger, registers, or both. */
+/** The running systems that were found: a ledger, registers, or both. */
 export interface RemoteCluster {
   readonly ledger: RemoteLedger | undefined;
   readonly registers: RemoteRegisters | undefined;
@@ -26,7 +26,7 @@ export async function openClusters(found: readonly FoundCluster[]): Promise<Remo
   }
 }
 
-/** A name in a command means one server. */
+/** Refuses two ledgers, two register clusters or a shared server name, because commands would be ambiguous. */
 function refuseTwo(found: readonly FoundCluster[]): void {
   for (const serves of ['hasLedger', 'hasRegisters'] as const) {
     const [one, other] = found.filter((cluster) => cluster[serves]);

@@ -5,14 +5,14 @@ import { LedgerCluster, type InitialBalance, type KnownLedger } from '@synod/lab
 import type { FoundCluster } from './find-clusters.js';
 import { followAll, RemoteServers } from './remote-servers.js';
 
-/** A ledger whose servers were started elsewhere: those run that answer. */
+/** A ledger whose servers were started elsewhere. A server counts as running if it responds. */
 export class RemoteLedger extends LedgerCluster {
   readonly #remote: RemoteServers;
-  /** The links of each server that answered at first. */
+  /** The links of each server that responded when the ledger was opened. */
   readonly #found = new Map<NodeId, readonly NodeId[]>();
   #hasSetLinks = false;
 
-  /** Rejects with `SynodError` if no server tells of its accounts. */
+  /** Rejects with `SynodError` if no server returns the accounts. */
   static async open({ id, servers }: Pick<FoundCluster, 'id' | 'servers'>): Promise<RemoteLedger> {
     const remote = new RemoteLedger({ id, servers, homes: await homesAt(id, servers) });
     await followAll(remote.board, remote.servers);
@@ -33,7 +33,7 @@ export class RemoteLedger extends LedgerCluster {
     return this.#remote.connection(server).admin;
   }
 
-  /** What the blocks of a server moved is taken back from what it holds as committed. */
+  /** Computes the initial balances by undoing a server's blocks on its committed balances. */
   override async initialBalances(): Promise<readonly InitialBalance[]> {
     const heightOf = (server: NodeId) => this.board.get(server)?.status.height ?? 0;
     const whole = this.running().filter((server) => !this.board.get(server)?.status.missing);
@@ -59,8 +59,8 @@ export class RemoteLedger extends LedgerCluster {
   }
 
   /**
-   * Gives the servers the links that they were found with, if others were set from here: what else has changed is somebody
-   * else's. Rejects with `SynodError` if that can not be done.
+   * Restores the links that the servers had at first, but only if `setLinks` was called: other changes are not ours to
+   * undo. Rejects with `SynodError` on failure.
    */
   async restoreLinks(): Promise<void> {
     if (this.#hasSetLinks) await this.setLinks((server) => this.#found.get(server) ?? this.servers);
@@ -72,7 +72,7 @@ export class RemoteLedger extends LedgerCluster {
     this.#remote.close();
   }
 
-  /** Somebody may have cut links before: what answers and is not linked is not meant to be. */
+  /** Records the current links. Two servers that respond but are not linked are assumed to be cut off on purpose. */
   #findLinks(): void {
     for (const server of this.running()) {
       const connected = this.board.get(server)?.status.connected ?? [];

@@ -5,15 +5,15 @@ import { RegisterCluster, type KnownRegisters } from '@synod/lab';
 import type { FoundCluster } from './find-clusters.js';
 import { followAll, RemoteServers } from './remote-servers.js';
 
-/** How long a server may take to tell something about itself. */
+/** How long a server may take to respond to a query about itself. */
 const waitLimitMs = 2000;
 
-/** Registers whose servers were started elsewhere: those run that answer. */
+/** Registers whose servers were started elsewhere. A server counts as running if it responds. */
 export class RemoteRegisters extends RegisterCluster {
   readonly #remote: RemoteServers;
   readonly #refusing = new Set<NodeId>();
 
-  /** Rejects with `SynodError` if no server tells of its layout. */
+  /** Rejects with `SynodError` if no server returns the layout. */
   static async open({ id, servers }: FoundCluster): Promise<RemoteRegisters> {
     const registers = new RemoteRegisters({ id, layout: { ...(await layoutAt(id, servers)), nodes: servers } });
     await followAll(registers.board, registers.servers);
@@ -57,7 +57,7 @@ export class RemoteRegisters extends RegisterCluster {
     }
   }
 
-  /** A server that allows faults tells of its failpoints; asking changes nothing. */
+  /** Finds out whether a server allows faults by listing its failpoints, which changes nothing. */
   async #learnFaults(server: NodeId): Promise<void> {
     try {
       await this.admin(server).failpoints({ timeoutMs: waitLimitMs });

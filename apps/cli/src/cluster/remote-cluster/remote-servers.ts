@@ -3,15 +3,15 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import { ServerConnection } from '@synod/transport/client';
 import type { StatusBoard } from '@synod/lab/internal/cluster';
 
-/** How long servers may take to show themselves before it is taken that they are down. */
+/** How long a server may take to send its first report before it counts as down. */
 const timeoutMs = 2000;
 
-/** Connections to servers that were started elsewhere, each to where the server is by now. */
+/** Connections to servers that were started elsewhere. Each follows its server's current address. */
 export class RemoteServers {
   readonly #client: SynodClient;
   readonly #connections = new Map<NodeId, ServerConnection>();
 
-  /** `client`: knows where the servers are. */
+  /** `client` supplies the current addresses. */
   constructor(client: SynodClient) {
     this.#client = client;
   }
@@ -31,7 +31,7 @@ export class RemoteServers {
   }
 }
 
-/** Follows all of these servers from now on; waits a while for the first report of each. */
+/** Starts to follow these servers, and waits a limited time for the first report of each. */
 export async function followAll<Report>(board: StatusBoard<Report>, servers: readonly NodeId[]): Promise<void> {
   for (const server of servers) board.follow(server);
   try {

@@ -1,14 +1,14 @@
 import type { RegisterValue, Tag } from '@synod/client';
 import { quoted, shownName, shownTag } from '@synod/lab/internal/text';
 
-/* What is found about registers: as it is printed with `--json` (docs/reference/formats.md), and as lines for people. */
+/* Results of the register commands, as `--json` prints them (docs/reference/formats.md) and as text. */
 
 /** What a register holds. */
 export interface ValueAnswer {
   readonly key: string;
-  /** null: it holds none, or none that is text. */
+  /** null if there is no value, or it is not UTF-8 text. */
   readonly value: string | null;
-  /** The value, if it is no text: its bytes in base64. */
+  /** The value in base64, if it is not UTF-8 text. */
   readonly base64?: string;
   /** null: it was never written. */
   readonly tag: Tag | null;
@@ -20,7 +20,7 @@ export interface WrittenAnswer {
   readonly tag: Tag;
 }
 
-/** A register whose value went into a file. */
+/** A register whose value was saved to a file. */
 export interface SavedAnswer extends WrittenAnswer {
   readonly file: string;
 }

@@ -1,9 +1,12 @@
 import type { ReplaceAnswer } from '@synod/lab/internal/cluster';
 
-/** `hasLedger`: the cluster serves one. Any other replicated log answers what a majority holds already. */
+/**
+ * `hasLedger`: the cluster serves a ledger, which can lose acknowledged transfers with a disk. Other replicated logs
+ * acknowledge only what a majority has stored.
+ */
 export function renderReplaced({ server, address, disk, by, takesPart }: ReplaceAnswer, hasLedger: boolean): string[] {
   const progress = takesPart ? 'it is ready' : 'it is catching up';
-  // At height 0, a founder has moved with its disk.
+  // Height 0 means that an original member has moved to a new address with its disk.
   if (by.type === 'configuration' || by.height === 0)
     return [`${server} is at ${address}, on disk ${disk}; ${progress}`];
   const { height, sequence } = by;

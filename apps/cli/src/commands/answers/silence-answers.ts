@@ -1,6 +1,9 @@
 import { shownName } from '@synod/lab/internal/text';
 
-/** What a server keeps to itself; as it is printed with `--json` (docs/reference/formats.md). At most one of `token` and `key`. */
+/**
+ * What a silence applies to, as `--json` prints it (docs/reference/formats.md). At most one of `token` and `key` is
+ * set.
+ */
 export interface SubjectAnswer {
   /** `host:port` */
   readonly server: string;

@@ -6,7 +6,7 @@ const partial = { x: 4n, hash: 2207634929195471568n };
 const final = { x: 70n, hash: 60570345165277511n };
 const domain = { low: 0n, mid: 10n, high: 100n };
 
-describe('a token is told in one line', () => {
+describe('a token is printed in one line', () => {
   test('as it was read: with both states, their hashes, and the tag', () => {
     expect(renderToken(tokenAnswer({ id: '101', name: 'abc', domain, partial, final }, tag))).toEqual([
       'token 101 "abc" [0, 10, 100)  partial x=4 (hash 2207634929195471568)  final x=70 (hash 60570345165277511)  ' +

@@ -1,9 +1,9 @@
 import type { Domain, Hashed, Tag, Token } from '@synod/client';
 import { table, shownName, shownTag, quoted } from '@synod/lab/internal/text';
 
-/* What is found about tokens: as it is printed with `--json` (docs/reference/formats.md), and as lines for people. */
+/* Results of the token commands, as `--json` prints them (docs/reference/formats.md) and as text. */
 
-/** A token that was written, or read: then with its final state. */
+/** A token that was written or read. Only a read has `final`. */
 export interface TokenAnswer {
   readonly id: string;
   readonly name: string;
@@ -20,12 +20,11 @@ export interface ChangeAnswer {
   readonly tag: Tag;
 }
 
-/** Where a cluster was asked, also who may do what with each token. */
+/** The tokens. `writer` and `replicas` are set if a cluster was asked rather than one server. */
 export interface ListAnswer {
   readonly tokens: readonly { readonly id: string; readonly writer?: string; readonly replicas?: readonly string[] }[];
 }
 
-/** `token` is what was read, or what was written. */
 export function tokenAnswer(token: Omit<Token, 'final'> & Partial<Pick<Token, 'final'>>, tag: Tag): TokenAnswer {
   const { id, name, domain, partial = null, final } = token;
   return { id, name, domain, partial, final, tag };
@@ -38,7 +37,7 @@ export function renderToken({ id, final, tag, ...content }: TokenAnswer): string
   return [[...parts, shownTag(tag)].join('  ')];
 }
 
-/** What a replica can hold of it: `"abc" [0, 10, 100)  partial x=4 (hash 22…)` */
+/** The part of a token that a replica stores: `"abc" [0, 10, 100)  partial x=4 (hash 22…)` */
 export function renderContent({ name, domain, partial }: Pick<TokenAnswer, 'name' | 'domain' | 'partial'>): string {
   const { low, mid, high } = domain;
   return `${quoted(name)} [${low}, ${mid}, ${high})  partial ${partial ? renderState(partial) : 'none'}`;

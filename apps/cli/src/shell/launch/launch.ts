@@ -4,10 +4,10 @@ import { constants } from 'node:os';
 import { launchedVariable, type Told } from './launched.js';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** Colours off, pastes like keys again, cursor shown, the ordinary screen back. */
+/** Resets colours, turns off bracketed paste, shows the cursor and leaves the alternate screen. */
 const restoreScreen = '\u001b[0m\u001b[?2004l\u001b[?25h\u001b[?1049l';
 
-/** Whether these arguments open the terminal interface here. Where they are wrong, the process they go to says so. */
+/** Whether these arguments open the terminal UI. They are validated later, by the child process. */
 export function opensTerminal(args: readonly string[]): boolean {
   const [command] = args;
   if (!process.stdin.isTTY || !process.stdout.isTTY || process.env['TERM'] === 'dumb') return false;
@@ -16,8 +16,8 @@ export function opensTerminal(args: readonly string[]): boolean {
 }
 
 /**
- * Runs `synod` as a child on this terminal: SIGKILL leaves a process no time to clean up, so somebody else must be there
- * who does. Returns its exit code, 128+n if a signal ended it.
+ * Runs `synod` as a child on this terminal, so that the parent can clean up even if the child gets SIGKILL. Returns the
+ * child's exit code, or 128+n if signal n ended it.
  */
 export async function launch(script: string, args: readonly string[]): Promise<number> {
   const child = spawn(process.execPath, [...process.execArgv, script, ...args], {
@@ -30,7 +30,7 @@ export async function launch(script: string, args: readonly string[]): Promise<n
   child.on('message', (told: Told) => Object.assign(left, told));
   passSignals(child);
   const { code, signal } = await exitOf(child);
-  // That keys are echoed and taken line by line is restored by Node itself, at the end of this process.
+  // Node itself restores echo and line mode when this process exits.
   if (left.hasScreen) process.stdout.write(restoreScreen);
   if (left.temporary !== null) await rm(left.temporary, { recursive: true, force: true, maxRetries: 5 });
   if (signal === null) return code ?? 1;
@@ -39,8 +39,8 @@ export async function launch(script: string, args: readonly string[]): Promise<n
 }
 
 /**
- * A terminal gives Ctrl-C to both processes: what is passed on as a message can not count twice. The second signal is
- * passed on as one, and ends the child at once.
+ * Forwards signals to the child. The first goes as a message, because the terminal sends Ctrl-C to both processes and
+ * it must not count twice. The second goes as a real signal, and ends the child at once.
  */
 function passSignals(child: ChildProcess): void {
   const passed = new Set<NodeJS.Signals>();

@@ -3,26 +3,26 @@ export const launchedVariable = 'SYNOD_LAUNCHED';
 
 /** What the launching process must know to clean up after this one. */
 export interface Told {
-  /** A folder that goes when this process does; null: none. */
+  /** A temporary directory to remove when this process exits; null for none. */
   readonly temporary?: string | null;
-  /** The screen is taken. */
+  /** The terminal UI is on the screen. */
   readonly hasScreen?: boolean;
 }
 
-/** Tells the launching process, if there is one. */
+/** Notifies the launching process, if there is one. */
 export function tellLauncher(told: Told): void {
-  if (isLaunched()) process.send?.(told, undefined, undefined, () => {}); // it may be gone meanwhile
+  if (isLaunched()) process.send?.(told, undefined, undefined, () => {}); // it may have exited
 }
 
 /**
- * Tells which signal the launching process passes on, and that it is gone or the terminal is. Keeps this process from
- * ending no longer than it would anyway.
+ * Calls `listener` when the launching process forwards a signal or exits, or when the terminal is lost. Does not keep
+ * this process alive.
  */
 export function onLauncher(tell: (what: string) => void): void {
   if (!isLaunched()) return;
   process.on('message', ({ signal }: { readonly signal: NodeJS.Signals }) => tell(signal));
   process.on('disconnect', () => tell('the exit of its parent process'));
-  // Without it this process belongs to no job of the shell any more: then the terminal gives it no more keys (EIO).
+  // Without its parent, this process is no longer part of a shell job, and reading the terminal fails with EIO.
   process.stdin.on('error', () => tell('the loss of its terminal'));
   process.channel?.unref();
 }

@@ -7,34 +7,34 @@ export interface Argument {
   readonly kind: ArgumentKind;
   /** As in the menu: `<server> or all`. */
   readonly shown: string;
-  /** `all` is possible. */
+  /** The argument accepts `all`. */
   readonly all?: boolean;
   /** It can be left out. */
   readonly optional?: boolean;
 }
 
-/** One command of the menu: a row of the one table behind every face. */
+/** One command of the menu. All front ends share one table of these. */
 export interface Command {
-  /** As printed in the menu; undefined for the later ones. */
+  /** Its number in the menu, if it has one. */
   readonly number: number | undefined;
   readonly name: string;
-  /** What must run for it; undefined: either. */
+  /** The system that must be running; undefined if either will do. */
   readonly of: System | undefined;
   readonly arguments: readonly Argument[];
   readonly summary: string;
-  /** Why it can not be used here, whatever stands behind it; undefined: it can. */
+  /** Returns why the command cannot be used here with any arguments, or undefined if it can. */
   unavailable?(operator: Operator): string | undefined;
   /**
-   * What it would do if it were given now, in one line. Throws `SynodError` if it is known to be refused. `values`: one
-   * for each argument, names as they are configured; undefined for one that was left out.
+   * Previews in one line what the command would do now. Throws `SynodError` if it is certain to be refused. `values`
+   * has one entry for each argument: the name as configured, or undefined if it was omitted.
    */
   forecast(operator: Operator, values: readonly (string | undefined)[]): string;
-  /** Does it. */
+  /** Runs the command. */
   run(operator: Operator, values: readonly (string | undefined)[], options: CommandOptions): Promise<Facts>;
 }
 
 export interface CommandOptions {
-  /** Print facts as JSON; `Performance` then tells of every request that is kept. */
+  /** Print the result as JSON. `Performance` then lists all recorded requests. */
   readonly json: boolean;
 }
 
@@ -42,7 +42,7 @@ type ValuesOf<Arguments extends readonly Argument[]> = {
   readonly [I in keyof Arguments]: Arguments[I] extends { readonly optional: true } ? string | undefined : string;
 };
 
-/** A row of the table, whose functions get exactly the values that its arguments stand for. */
+/** Defines a command, and infers the types of its values from its arguments. */
 export function command<const Arguments extends readonly Argument[]>(
   row: Omit<Command, 'arguments' | 'forecast' | 'run'> & {
     readonly arguments: Arguments;
@@ -53,7 +53,7 @@ export function command<const Arguments extends readonly Argument[]>(
   return row;
 }
 
-/** The servers or accounts that are meant. */
+/** Expands `all` to every server or account. */
 export function each(target: string, all: readonly NodeId[]): readonly NodeId[] {
   return target === 'all' ? all : [target];
 }

@@ -4,5 +4,5 @@ import { numberedCommands } from './numbered-commands.js';
 import { outageCommands } from './outage-commands.js';
 import { tokenCommands } from './token-commands.js';
 
-/** The one table behind every face, in the order of the menu. */
+/** All menu commands, in the order of the menu. Every front end uses this table. */
 export const commands: readonly Command[] = [...numberedCommands, ...outageCommands, allCommand, ...tokenCommands];

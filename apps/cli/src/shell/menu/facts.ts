@@ -7,7 +7,7 @@ import type { ChangeAnswer, TokenAnswer } from '../../commands/answers/token-ans
 import type { FateRow } from '../play/fates.js';
 import type { SetResult } from '../play/run-result.js';
 
-/** What a command found out: data that every face (text, JSON, terminal UI) shows in its own way. */
+/** The result of a command, which each front end (text, JSON, terminal UI) renders in its own way. */
 export type Facts =
   | (Inspected & { readonly kind: 'balances'; readonly rows: readonly BalanceRow[] })
   | (Inspected & { readonly kind: 'logs'; readonly servers: readonly LogFacts[] })
@@ -32,9 +32,9 @@ export type Facts =
   | { readonly kind: 'all'; readonly parts: readonly { readonly command: string; readonly facts: Facts }[] }
   | { readonly kind: 'said'; readonly text: string };
 
-/** What servers were asked for. */
+/** The part common to all results that come from querying servers. */
 export interface Inspected {
-  /** Servers that run but do not answer, and why nothing is told of them. */
+  /** Servers that run but did not respond, with the reason. */
   readonly silent: readonly SilentServer[];
 }
 
@@ -49,7 +49,7 @@ export interface SetFacts {
   readonly crashed: readonly NodeId[];
   readonly result: SetResult;
   readonly transfers: readonly FateRow[];
-  /** Lines of the menu that the file asks for when the set is done. */
+  /** Menu commands that the file lists after this set. */
   readonly commands: readonly string[];
 }
 
@@ -103,7 +103,7 @@ export interface TokenFacts {
   readonly writer: NodeId;
   /** The nodes that hold it, in natural order: the writer and its readers. */
   readonly replicas: readonly ReplicaFacts[];
-  /** Of the newest cell that any replica tells of; undefined if none does. */
+  /** The tag of the newest cell that any replica reported; undefined if none reported one. */
   readonly newest: Tag | undefined;
 }
 
@@ -113,9 +113,9 @@ export interface ReplicaFacts {
   readonly state: ServerState;
   /** The silences that concern this token. */
   readonly silences: readonly SilenceReport[];
-  /** Undefined: it does not tell. */
+  /** Undefined if the replica did not report this token. */
   readonly holds: HeldToken | undefined;
-  /** It holds the newest cell that any replica tells of. */
+  /** It holds the newest cell that any replica reported. */
   readonly isNewest: boolean;
 }
 

@@ -10,15 +10,15 @@ import type { Operator } from './operator.js';
 import { parseLine } from './parse.js';
 import { render } from './render.js';
 
-/** What became of a line: `failed` if it was not understood, or could not be done. */
+/** The outcome of a line: `failed` if it could not be parsed or run. */
 export type Taken = 'done' | 'failed' | 'nothing' | 'quit';
 
-/** Is told lines of text as they come. In one array: the stack does not hold a long answer as arguments. */
+/** Receives lines of output. They come as an array, because a long result would overflow the stack as arguments. */
 export type Tell = (lines: readonly string[]) => void;
 
 const forecasts = { help: 'lists all commands', quit: 'quits and stops any servers started here', nothing: '' };
 
-/** From a line to lines, behind every face: it is parsed, done, and what was found is told. */
+/** Parses a menu line, runs it and renders its result. Every front end uses it. */
 export class Interpreter {
   readonly #operator: Operator;
 
@@ -30,17 +30,17 @@ export class Interpreter {
     return this.#operator.names;
   }
 
-  /** The rows of the table that concern what runs here. */
+  /** The commands that apply to the running systems. */
   get commands(): readonly Command[] {
     return commands.filter(({ of }) => runs(of, this.names));
   }
 
-  /** Why a command can not be used here, whatever stands behind it; undefined: it can. */
+  /** Returns why a command cannot be used here with any arguments, or undefined if it can. */
   whyUnavailable(command: Command): string | undefined {
     return command.unavailable?.(this.#operator);
   }
 
-  /** What a line would do if it were given now, in one line; or what is wrong with it. Does nothing. */
+  /** Previews in one line what `line` would do now, or what is wrong with it. Has no effect. */
   forecast(line: string): { readonly ok: boolean; readonly text: string } {
     try {
       const parsed = parseLine(line, this.names);
@@ -53,8 +53,8 @@ export class Interpreter {
   }
 
   /**
-   * Does what one line asks. What can not be done is told, and so is a mistake of the program: the servers that run
-   * behind it go on. Rejects with `cancelled` when the cluster is stopped.
+   * Runs one line. Errors, including bugs, are printed instead of thrown, so that the servers keep running. Rejects
+   * with `cancelled` when the cluster is stopped.
    */
   async take(line: string, tell: Tell): Promise<Taken> {
     try {
@@ -73,14 +73,16 @@ export class Interpreter {
     }
   }
 
-  /** Plays the next set and the commands behind it; undefined after the last. Rejects if the set can not be played. */
+  /**
+   * Plays the next set and the commands after it. Returns undefined after the last set, and rejects if the set fails.
+   */
   async playSet(tell: Tell): Promise<SetResult | undefined> {
     const facts = await this.#operator.ledger.nextIteration();
     if (facts) await this.#show(facts, { json: false }, tell);
     return facts?.result;
   }
 
-  /** `S1-3` of the file instead of the id on the wire. */
+  /** Maps a transfer's id on the wire to its id in the file, such as `S1-3`. */
   shortId(id: string): string {
     return this.#operator.shortId(id);
   }
@@ -88,7 +90,7 @@ export class Interpreter {
   async #show(facts: Facts, { json }: CommandOptions, tell: Tell): Promise<void> {
     tell(json ? [toJson(plain(facts))] : render(facts, (id) => this.shortId(id)));
     if (facts.kind !== 'set') return;
-    // No line can be taken in between: nothing was waited for since the set ended.
+    // No other line can run in between, because nothing was awaited since the set ended.
     await this.#operator.ledger.behindSet(facts.result.set, async () => {
       for (const line of facts.commands) {
         tell([`> ${line}`]);
@@ -98,7 +100,7 @@ export class Interpreter {
   }
 }
 
-/** A mistake of the program, and where it was made. */
+/** The stack trace of an unexpected error. */
 function whereMade(error: unknown): string[] {
   return String(error instanceof Error ? error.stack : error).split('\n');
 }

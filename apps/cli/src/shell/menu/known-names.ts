@@ -1,36 +1,35 @@
 import type { NodeId } from '@synod/kernel';
 import type { AccountId } from '@synod/ledger';
 
-/** What stands behind a command's name: names of things that are there, or text of one's own. */
+/** The type of an argument: the name of something that exists, or free text. */
 export type ArgumentKind =
   'account' | 'server' | 'ledger server' | 'register server' | 'server or account' | 'token' | 'text';
 
-/** What must run for a command. */
+/** A system that a command may need. */
 export type System = 'ledger' | 'registers';
 
-/** The names that a line of the menu may use: of what runs. Names of servers of the two do not overlap. */
+/** The names that a menu line may use. The ledger and the registers never share a server name. */
 export interface KnownNames {
   readonly ledger: { readonly servers: readonly NodeId[]; readonly accounts: readonly AccountId[] } | undefined;
   readonly registers: RegisterNames | undefined;
   readonly hints?: Hints;
 }
 
-/** What would have to be done so that a system which does not run here did; where nothing helps, none. */
+/** How to start a system that is not running here, if there is a way. */
 export type Hints = Readonly<Partial<Record<System, string>>>;
 
 export interface RegisterNames {
   /** A server is also known by its address. */
   readonly nodes: readonly { readonly id: NodeId; readonly address: string }[];
-  /** Ids. */
   readonly tokenIds: readonly string[];
 }
 
-/** Whether what a command needs runs here; undefined: it needs neither of the two. */
+/** Whether the system that a command needs is running here. A command with `undefined` runs with either. */
 export function runs(system: System | undefined, names: KnownNames): boolean {
   return system === undefined || names[system] !== undefined;
 }
 
-/** What may stand for an argument, in the order in which it is told. */
+/** The valid values of an argument, in the order in which they are listed. */
 export function choicesFor(kind: ArgumentKind, { ledger, registers }: KnownNames): readonly string[] {
   const { servers = [], accounts = [] } = ledger ?? {};
   const nodes = registers?.nodes.map(({ id }) => id) ?? [];
@@ -53,8 +52,8 @@ export function choicesFor(kind: ArgumentKind, { ledger, registers }: KnownNames
 }
 
 /**
- * The name that a word means, case ignored if nothing is called exactly so; undefined: nothing is, or several are.
- * `clientN` and `serverN` mean SN unless such a name is configured.
+ * Resolves a word to a name, ignoring case unless there is an exact match. Returns undefined if no name or several
+ * match. `clientN` and `serverN` mean SN unless such a name is configured.
  */
 export function find(word: string, kind: ArgumentKind, names: KnownNames): string | undefined {
   const choices = choicesFor(kind, names);

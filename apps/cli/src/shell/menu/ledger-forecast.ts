@@ -11,13 +11,13 @@ export interface LedgerForecastOptions {
   readonly cluster: LedgerCluster;
   readonly player: Player | undefined;
   readonly hasProcesses: boolean;
-  /** Whatever changes links. */
+  /** Held by commands that change links. */
   readonly turns: OneAtATime;
-  /** What the file asks for behind a set. */
+  /** Held while the commands after a set run. */
   readonly fileCommands: OneAtATime;
 }
 
-/** What commands of the ledger would do now, in one line each. They throw `SynodError` for what would be refused. */
+/** One-line previews of the ledger commands. Each throws `SynodError` if the command would be refused. */
 export class LedgerForecast implements ServerForecast {
   readonly #cluster: LedgerCluster;
   readonly #player: Player | undefined;
@@ -99,7 +99,7 @@ export class LedgerForecast implements ServerForecast {
       : `enables the links of ${server}; no other server is connected`;
   }
 
-  /** What there is to say of those that do not run. */
+  /** A note on those of `servers` that are not running; empty if all are. */
   #absent(servers: readonly NodeId[]): string {
     const absent = servers.filter((server) => !this.#cluster.isRunning(server));
     if (absent.length === 0) return '';
@@ -114,7 +114,7 @@ export class LedgerForecast implements ServerForecast {
   }
 }
 
-/** Why there is no next set. `hasProcesses`: the servers were started here. */
+/** The error for a missing transaction file. `hasProcesses`: the servers were started here. */
 export function noFile(hasProcesses: boolean): SynodError {
   const command = hasProcesses ? 'synod up' : 'synod tui --connect …';
   return new SynodError('unavailable', `no transaction file to play; pass one, as in ${command} FILE`);

@@ -17,13 +17,13 @@ import { lineOf } from './words.js';
 
 export interface LedgerOperatorOptions {
   readonly cluster: LedgerCluster;
-  /** Undefined: its servers were started elsewhere. */
+  /** Undefined if the servers were started elsewhere. */
   readonly processes?: Processes;
-  /** Undefined: there is no file to play. */
+  /** Undefined if there is no file to play. */
   readonly player?: Player;
 }
 
-/** Does what the commands of the ledger ask, on a ledger that runs and the file that is played on it. */
+/** Runs the ledger commands on a running ledger and its transaction file. */
 export class LedgerOperator implements ServerCommands {
   readonly accounts: readonly AccountId[];
   readonly forecast: LedgerForecast;
@@ -31,9 +31,9 @@ export class LedgerOperator implements ServerCommands {
   readonly #processes: Processes | undefined;
   readonly #player: Player | undefined;
   readonly #view: LedgerView;
-  /** Whatever changes links. */
+  /** Held by commands that change links. */
   readonly #turns = new OneAtATime();
-  /** What the file asks for behind a set: it may change links itself. */
+  /** Held while the commands after a set run. Separate from `#turns`, because they may change links themselves. */
   readonly #fileCommands = new OneAtATime();
 
   constructor({ cluster, processes, player }: LedgerOperatorOptions) {
@@ -59,12 +59,12 @@ export class LedgerOperator implements ServerCommands {
     return this.#processes !== undefined;
   }
 
-  /** Why there is no next set; undefined: there is, or was. */
+  /** Why no sets can be played; undefined if there is a transaction file. */
   get whyNoSets(): string | undefined {
     return this.#player ? undefined : noFile(this.hasProcesses).message;
   }
 
-  /** `S1-3` of the file instead of the id on the wire. */
+  /** Maps a transfer's id on the wire to its id in the file, such as `S1-3`. */
   shortId(id: string): string {
     return this.#player?.shortId(id) ?? id;
   }
@@ -122,7 +122,7 @@ export class LedgerOperator implements ServerCommands {
     });
   }
 
-  /** Does what the file asks for behind a set. The next set can begin when that is done. */
+  /** Runs the commands that the file lists after a set. The next set cannot begin until they are done. */
   behindSet(set: string, work: () => Promise<void>): Promise<void> {
     return this.#fileCommands.run('NextIteration', `the commands after set ${set} are running`, work);
   }

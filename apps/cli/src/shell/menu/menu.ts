@@ -8,7 +8,7 @@ import { menuLines } from './menu-text.js';
 export class Menu {
   readonly #interpreter: Interpreter;
   readonly #screen: Screen;
-  /** As one text: the stack does not hold a long answer as arguments. */
+  /** Prints the lines as one string, because a long result would overflow the stack as arguments. */
   readonly #tell: Tell = (lines) => lines.length > 0 && this.#screen.print(lines.join('\n'));
 
   constructor(interpreter: Interpreter, screen: Screen) {
@@ -16,7 +16,7 @@ export class Menu {
     this.#screen = screen;
   }
 
-  /** Takes lines until `quit` or the end of the input. Returns how many commands were given. */
+  /** Runs lines until `quit` or the end of the input. Returns the number of commands. */
   async run(input: NodeJS.ReadableStream, isTerminal: boolean): Promise<number> {
     const lines = createInterface({ input, output: isTerminal ? process.stdout : undefined, terminal: isTerminal });
     let isBusy = false;
@@ -36,11 +36,13 @@ export class Menu {
       if (taken === 'quit') return given;
       prompt();
     }
-    if (isTerminal) process.stdout.write('\n'); // what comes next does not belong behind the prompt
+    if (isTerminal) process.stdout.write('\n'); // leave the line of the prompt
     return given;
   }
 
-  /** Plays the next set and the commands behind it; undefined after the last. Rejects if the set can not be played. */
+  /**
+   * Plays the next set and the commands after it. Returns undefined after the last set, and rejects if the set fails.
+   */
   playSet(): Promise<SetResult | undefined> {
     return this.#interpreter.playSet(this.#tell);
   }

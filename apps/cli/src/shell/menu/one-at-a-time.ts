@@ -1,15 +1,15 @@
 import { SynodError } from '@synod/kernel';
 
-/** What would disturb one another is done one at a time. The second is refused; it does not wait. */
+/** A lock for commands that would disturb each other. A second command is refused instead of queued. */
 export class OneAtATime {
   #underWay: string | undefined;
 
-  /** What is being done: `set 3 is being played`. */
+  /** Describes the running work, such as `set 3 is being played`. */
   get underWay(): string | undefined {
     return this.#underWay;
   }
 
-  /** Throws `SynodError` `unavailable` if something is being done. `name`: the command that would like to begin. */
+  /** Throws `SynodError` `unavailable` if work is running. `name` is the command that wants to begin. */
   require(name: string): void {
     if (this.#underWay === undefined) return;
     throw new SynodError('unavailable', `${this.#underWay}; retry ${name} afterwards`);

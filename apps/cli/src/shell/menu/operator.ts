@@ -6,18 +6,18 @@ import type { LedgerOperator } from './ledger-operator.js';
 import type { RegisterOperator } from './register-operator.js';
 import type { ServerCommands } from './server-commands.js';
 
-/** Requests that `Performance` tells one by one. */
+/** How many requests `Performance` lists individually. */
 const recentRequests = 20;
 const allRequests = 100_000;
 
 export interface OperatorOptions {
-  /** One of the two, or both. */
+  /** At least one of `ledger` and `registers` is needed. */
   readonly ledger?: LedgerOperator;
   readonly registers?: RegisterOperator;
   readonly hints?: Hints;
 }
 
-/** Does what the commands ask, of all that runs. */
+/** Routes commands to the ledger or the registers. */
 export class Operator {
   readonly names: KnownNames;
   readonly #ledger: LedgerOperator | undefined;
@@ -41,18 +41,18 @@ export class Operator {
     return this.#registers;
   }
 
-  /** Of the ledger, then those of the registers. */
+  /** The servers of the ledger, then those of the registers. */
   get servers(): readonly NodeId[] {
     return [...(this.#ledger?.servers ?? []), ...(this.#registers?.servers ?? [])];
   }
 
-  /** Why no process can be killed or started; undefined: they can. */
+  /** Why processes cannot be killed or started from here; undefined if they can. */
   get whyNoProcesses(): string | undefined {
     if (this.#ledger?.hasProcesses || this.#registers?.hasProcesses) return undefined;
     return 'the servers were started elsewhere: kill and start their processes there';
   }
 
-  /** Who acts on a server. */
+  /** The operator of the system that this server belongs to. */
   of(server: NodeId): ServerCommands {
     return this.#ledger?.servers.includes(server) ? this.#ledger : this.registers;
   }
@@ -67,7 +67,7 @@ export class Operator {
     return `shows RPC and request stats of ${asked.join(', ')}`;
   }
 
-  /** `S1-3` of the file instead of the id on the wire. */
+  /** Maps a transfer's id on the wire to its id in the file, such as `S1-3`. */
   shortId(id: string): string {
     return this.#ledger?.shortId(id) ?? id;
   }

@@ -2,7 +2,7 @@ import { command, type Command } from './command.js';
 
 const server = { kind: 'server', shown: '<server>' } as const;
 
-/** What repairs a server, and what else can be broken. */
+/** Commands that restart, disconnect and reconnect a server. */
 export const outageCommands: readonly Command[] = [
   command({
     number: undefined,

@@ -120,7 +120,7 @@ describe('the printed menu', () => {
     expect(menuLines(registersAlone)).toEqual([rest[0], rest[2], ...tokens]);
   });
 
-  test('help tells what can be used, and only that', () => {
+  test('help lists what can be used, and only that', () => {
     expect(helpLines(ledgerAlone).join('\n')).not.toMatch(/Token/);
     expect(helpLines(registersAlone).join('\n')).not.toMatch(/PrintBalance|NextIteration|BalanceMap/);
     for (const { name } of commands) expect(helpLines(both).join('\n')).toMatch(new RegExp(`^ +${name} `, 'm'));

@@ -5,7 +5,7 @@ import { commands } from './commands.js';
 import { choicesFor, find, runs, type ArgumentKind, type KnownNames, type System } from './known-names.js';
 import { wordsOf } from './words.js';
 
-/** A line of the menu, understood. */
+/** A parsed menu line. */
 export type ParsedLine =
   | {
       readonly kind: 'command';
@@ -18,7 +18,7 @@ export type ParsedLine =
   | { readonly kind: 'quit' }
   | { readonly kind: 'nothing' };
 
-/** Understands a line of the menu. Throws `SynodError` `invalid_argument` that says what would have been right. */
+/** Parses a menu line. Throws `SynodError` `invalid_argument` with a message that lists the valid choices. */
 export function parseLine(line: string, names: KnownNames): ParsedLine {
   const words = wordsOf(line);
   const json = words.some(isJsonFlag);
@@ -89,7 +89,7 @@ function valueOf(argument: Argument, word: string, names: KnownNames): string {
   return isAccountAlone ? `account:${found}` : found;
 }
 
-/** Which servers are meant is said where there are two kinds of them. */
+/** The noun for an error message. It names the kind of server only if both kinds are running. */
 function noun(kind: ArgumentKind, { ledger, registers }: KnownNames): string {
   return ledger && registers ? kind : kind.replace(/^(ledger|register) /, '');
 }
@@ -112,7 +112,7 @@ function unknownCommand(word: string, names: KnownNames): SynodError {
   return invalid(`unknown command ${quote(word)}: ${numbers}, ${choices.join(', ')}`);
 }
 
-/** As they can be typed. Long lists are cut: they are for reading. */
+/** Lists names as they must be typed, and truncates a long list. */
 function list(names: readonly string[]): string {
   if (names.length === 0) return 'none available';
   const shown = names

@@ -7,7 +7,7 @@ import { doesNotAnswer, hasCrashed, refusesFaults, startedElsewhere } from './sa
 import type { ServerForecast } from './server-commands.js';
 import { count } from './count.js';
 
-/** What commands of tokens would do now, in one line each. They throw `SynodError` for what would be refused. */
+/** One-line previews of the token commands. Each throws `SynodError` if the command would be refused. */
 export class RegisterForecast implements ServerForecast {
   readonly #cluster: RegisterCluster;
   readonly #hasProcesses: boolean;
@@ -82,15 +82,15 @@ export class RegisterForecast implements ServerForecast {
     throw this.#hasProcesses ? hasCrashed(server) : doesNotAnswer(server);
   }
 
-  /** Throws `SynodError` if the server does not run, or is known to refuse. */
+  /** Throws `SynodError` if the server is not running, or is known to refuse faults. */
   requireFaults(server: NodeId): void {
     this.requireRunning(server);
     if (this.#cluster.refusesFaults.has(server)) throw refusesFaults(server);
   }
 
   /**
-   * Who changes a token. Throws `SynodError` `unavailable` if it does not run: that is known here, while the client would
-   * go on looking for it.
+   * Returns the writer of a token. Throws `SynodError` `unavailable` if it is not running, because the client would
+   * keep retrying.
    */
   writerOf(id: string): NodeId {
     const { writer } = this.#token(id);

@@ -19,11 +19,11 @@ const timeoutMs = 10_000;
 
 export interface RegisterOperatorOptions {
   readonly cluster: RegisterCluster;
-  /** Undefined: its servers were started elsewhere. */
+  /** Undefined if the servers were started elsewhere. */
   readonly processes?: Processes;
 }
 
-/** Does what the commands of tokens ask, on register servers that run. */
+/** Runs the token commands on running register servers. */
 export class RegisterOperator implements ServerCommands, RegisterNames {
   readonly forecast: RegisterForecast;
   readonly #cluster: RegisterCluster;
@@ -41,7 +41,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     return this.#processes !== undefined;
   }
 
-  /** Why no server can be silenced; undefined: some may be. */
+  /** Why no server can be silenced; undefined if some may allow it. */
   get whyNoSilence(): string | undefined {
     const { servers, refusesFaults } = this.#cluster;
     if (!servers.every((server) => refusesFaults.has(server))) return undefined;
@@ -60,7 +60,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     return this.#cluster.layout.tokens.map(({ id }) => id);
   }
 
-  /** Every token, and what each replica holds of it by itself. */
+  /** Lists every token with the local state of each replica. */
   async tokens(): Promise<Facts> {
     const { tokens } = this.#cluster.layout;
     const { answers, silent } = await askServers(this.servers, (server) => this.#view.look(server));
@@ -89,7 +89,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     return { kind: 'token-dropped', id, tag };
   }
 
-  /** From now on the server sends nothing about the token; without one, nothing at all. */
+  /** Makes the server stop sending messages about the token, or all messages if there is no token. */
   async silence(server: NodeId, token: string | undefined): Promise<Facts> {
     this.forecast.requireFaults(server);
     await this.#cluster.admin(server).silence({ token, phase: undefined, afterMs: 0 });
@@ -140,7 +140,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     return said(`${server} has its links enabled, but no connected server shares a token with it.`);
   }
 
-  /** Waits until a server is linked to those of `others` it shares a register with, and to nobody else; tells them. */
+  /** Waits until a server is linked to exactly those of its peers that are in `others`, and returns them. */
   async #untilLinked(server: NodeId, others: readonly NodeId[]): Promise<NodeId[]> {
     const { board } = this.#cluster;
     const stands = ({ peers }: RegisterReport) => peers.every(({ node, linked }) => linked === others.includes(node));
@@ -148,7 +148,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     return board.get(server)!.peers.flatMap(({ node, linked }) => (linked ? [node] : []));
   }
 
-  /** A token that is to be changed. */
+  /** Returns the handle for changing a token. Throws if its writer is not running. */
   #atWriter(id: string): TokenHandle {
     this.forecast.writerOf(id);
     return this.#cluster.client.token(id);

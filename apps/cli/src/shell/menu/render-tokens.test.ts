@@ -49,7 +49,7 @@ token "my token": 2 of 5 replicas hold tag 3@R1
 `);
 });
 
-test('silences are told with what they are about', () => {
+test('silences are shown with what they are about', () => {
   const silence = (key: string | undefined, phase: 'read' | 'write' | undefined, active = true) => ({
     key,
     phase,

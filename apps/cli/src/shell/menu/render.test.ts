@@ -190,7 +190,7 @@ describe('a set', () => {
     ...facts,
   });
 
-  test('each transfer with its fate and reason, what came late, what is still pending, what crashed', () => {
+  test('each transfer with its disposition and reason, what came late, what is still pending, what crashed', () => {
     const facts = set({
       result: { ...result, late: { '1-3': 'consensus' }, pending: ['1-4', '2-2'] },
       transfers: [row('2-1', 'local'), row('2-2', 'pending', 'insufficient funds'), row('2-10', 'consensus')],
@@ -230,7 +230,7 @@ Set 2, live S1, S2: 3 transfers
   });
 });
 
-test('a server that does not answer: its reason stands below the others, and no aggregate is told', () => {
+test('a server that does not answer: its reason stands below the others, and no aggregate is shown', () => {
   const views = [{ server: 'S1', state: 'up' as const, balance: 30n }];
   const reason = 'S2 is running but not responding';
   expect(shown({ kind: 'account-map', account: 'S1', views, aggregate: undefined, silent: [{ server: 'S2', reason }] }))

@@ -8,13 +8,13 @@ import { mark } from './mark.js';
 import { renderTokens } from './render-tokens.js';
 import { count } from './count.js';
 
-/** Facts as lines of text. `shortId` makes ids of the file of those on the wire. */
+/** Renders a result as lines of text. `shortId` maps ids on the wire to ids in the file. */
 export function render(facts: Facts, shortId: (id: string) => string): string[] {
   if (facts.kind === 'all') {
     return facts.parts.flatMap((part) => [`${part.command} all:`, ...render(part.facts, shortId)]);
   }
   const silent = 'silent' in facts ? facts.silent : [];
-  // Clients choose ids: one that holds a line break or commands to a terminal must not become either.
+  // Clients choose the ids, so line breaks and terminal control sequences in them must be escaped.
   const shownId = (id: string) => shownName(shortId(id));
   return [...renderFacts(facts, shownId), ...silent.map(({ reason }) => reason)];
 }
@@ -146,7 +146,7 @@ function summary(transfers: readonly FateRow[]): string {
   return [...counts].map(([fate, n]) => `${n} ${fate}`).join(', ');
 }
 
-/** A line is for reading: more than fifty items are counted. */
+/** Joins the first fifty items, and gives the total if there are more. */
 function cut(items: readonly string[]): string {
   return items.length <= 50 ? items.join(', ') : `${items.slice(0, 50).join(', ')}, … (${items.length})`;
 }

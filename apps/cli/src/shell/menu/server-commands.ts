@@ -1,14 +1,14 @@
 import type { NodeId } from '@synod/kernel';
 import type { Facts, PerformanceFacts } from './facts.js';
 
-/** What can be asked of any server, whatever it serves. Every method rejects with `SynodError`. */
+/** The commands that apply to both ledger and register servers. Every method rejects with `SynodError`. */
 export interface ServerCommands {
   /** In natural order. */
   readonly servers: readonly NodeId[];
   readonly forecast: ServerForecast;
-  /** Their processes were started here: they can be killed and started. */
+  /** The processes were started here, so they can be killed and restarted. */
   readonly hasProcesses: boolean;
-  /** The last `recent` requests one by one. */
+  /** Returns the server's statistics, with its last `recent` requests. */
   performance(server: NodeId, recent: number): Promise<PerformanceFacts>;
   crash(server: NodeId): Promise<Facts>;
   restart(server: NodeId): Promise<Facts>;
@@ -16,7 +16,7 @@ export interface ServerCommands {
   connect(server: NodeId): Promise<Facts>;
 }
 
-/** What these would do now, in one line; they throw `SynodError` for what is known to be refused. */
+/** One-line previews of the server commands. Each throws `SynodError` if the command is certain to be refused. */
 export interface ServerForecast {
   crash(server: NodeId): string;
   restart(server: NodeId): string;
@@ -28,6 +28,6 @@ export interface ServerForecast {
 export interface Processes {
   /** SIGKILL. */
   crash(server: NodeId): Promise<void>;
-  /** Starts it on its data, and waits until it takes part. */
+  /** Restarts the server on its data, and waits until it is ready. */
   restart(server: NodeId): Promise<void>;
 }

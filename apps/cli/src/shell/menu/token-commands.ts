@@ -8,7 +8,7 @@ const silenceArguments = [
   { kind: 'token', shown: '[token]', optional: true },
 ] as const;
 
-/** What can be done with tokens, and with those that hold them. */
+/** The commands for tokens and their replicas. */
 export const tokenCommands: readonly Command[] = [
   command({
     number: undefined,

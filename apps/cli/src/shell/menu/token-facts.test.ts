@@ -21,7 +21,7 @@ function facts(looks: Record<string, Partial<RegisterLook>>): ReturnType<typeof 
   return tokenFacts(config, new Map(all), (server) => (server === 'R3' ? 'crashed' : 'up'));
 }
 
-test('each replica holds a cell, nothing, or does not tell', () => {
+test('each replica holds a cell, nothing, or does not report', () => {
   const { id, writer, replicas, newest } = facts({
     R1: { cells: new Map([[key, cell(2, earlier, encodeToken(written))]]) },
     R2: { cells: new Map([[key, undefined]]) },
@@ -50,7 +50,7 @@ test('nobody holds it: there is no newest', () => {
   expect(facts({ R1: empty, R2: empty, R3: empty })).toMatchObject({ newest: undefined });
 });
 
-test('silences about other tokens are not told', () => {
+test('silences about other tokens are not shown', () => {
   const about = (silent: string | undefined) => ({ key: silent, phase: undefined, active: true });
   const [first] = facts({ R1: { silences: [about(tokenKey('102')), about(key), about(undefined)] } }).replicas;
   expect(first!.silences).toEqual([about(key), about(undefined)]);

@@ -6,7 +6,7 @@ import type { ServerState } from '@synod/lab';
 import type { RegisterLook } from '../../cluster/register-view.js';
 import type { HeldToken, ReplicaFacts, TokenFacts } from './facts.js';
 
-/** What is known of a token from looks at its replicas; servers that do not answer have none. */
+/** Summarises a token from the states of its replicas. `looks` has no entry for a server that did not respond. */
 export function tokenFacts(
   { id, writer, replicas }: TokenLayout,
   looks: ReadonlyMap<NodeId, RegisterLook>,

@@ -5,7 +5,7 @@ import type { FileTransfer } from '@synod/ledger/file';
 
 export { isExecuted, type Fate } from '@synod/lab/internal/cluster';
 
-/** A transfer and its fate so far. */
+/** A transfer and its disposition so far. */
 export interface PlayedTransfer {
   readonly transfer: FileTransfer;
   fate: Fate;
@@ -15,7 +15,7 @@ export interface PlayedTransfer {
   sequence: number;
 }
 
-/** A transfer of the file and what became of it, for people. */
+/** A transfer of the file and its disposition, formatted for display. */
 export interface FateRow {
   readonly id: string;
   /** `S1 → S3: 45` */
@@ -32,25 +32,25 @@ export function fateRow({ transfer, fate, reason }: PlayedTransfer): FateRow {
 /** A set that begins to be played. */
 export interface BegunSet {
   readonly name: string;
-  /** Which of the file it is, from 1. */
+  /** Its position in the file, from 1. */
   readonly number: number;
   readonly live: readonly NodeId[];
-  /** Transfers in it. */
+  /** The number of its transfers. */
   readonly total: number;
 }
 
-/** What a play reports as it happens. */
+/** Receives the events of a play as they happen. */
 export interface PlayObserver {
   setBegan?(set: BegunSet): void;
-  /** In the order of the answers, which need not be that of the file. */
+  /** Called in the order of the responses, which may differ from that of the file. */
   decided?(played: PlayedTransfer, done: number, total: number): void;
-  /** A transfer left its queue: of this set, or of an earlier one. */
+  /** A pending transfer, of this set or an earlier one, was executed. */
   leftQueue?(played: PlayedTransfer, isOfThisSet: boolean): void;
-  /** All that there was to report of it. `stopped`: why it was not played to its end; then it is the next one again. */
+  /** The last event of a set. `stopped` is the error that ended it early, in which case it is played again next. */
   setEnded?(stopped?: Error): void;
 }
 
-/** Why a refused request counts as a rejected transfer: the server says it can never be executed as written. */
+/** Whether the server refused a transfer as one that can never be executed. It then counts as rejected. */
 export function isRefusal(error: SynodError): boolean {
   return error.definite && (error.code === 'invalid_argument' || error.code === 'id_conflict');
 }

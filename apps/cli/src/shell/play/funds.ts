@@ -3,9 +3,9 @@ import type { AccountId, Transfer } from '@synod/ledger';
 import { waitLimitMs } from '@synod/lab/internal/cluster';
 
 /**
- * What surely happens to a transfer without any round, so that it need not be waited for before the next one is sent.
- * Between two blocks an account only loses money, by transfers that this run sends itself: what it held when it was
- * last looked at, less what was sent since, is a lower bound that needs no second look. After a block it is forgotten.
+ * Predicts which transfers need no consensus round, so that the next one can be sent without waiting. Between two
+ * blocks an account only loses money, through transfers that this run sends. So its last known balance minus what was
+ * sent since is a lower bound. A new block invalidates it.
  */
 export class Funds {
   readonly #ledger: LedgerClient;
@@ -15,7 +15,7 @@ export class Funds {
     this.#ledger = ledger;
   }
 
-  /** Looks at the account, if nothing is known of it. */
+  /** Fetches the account's balance unless it is known. */
   async look(account: AccountId): Promise<void> {
     if (this.#known.has(account)) return;
     const { spendable, pending } = await this.#ledger.balance(account, { timeoutMs: waitLimitMs });
@@ -26,13 +26,13 @@ export class Funds {
     return this.#known.has(account);
   }
 
-  /** Whether the transfer is surely executed locally. */
+  /** Whether the transfer is certain to be executed locally. */
   covers({ from, amount }: Transfer): boolean {
     const funds = this.#known.get(from);
     return funds !== undefined && funds.pending === 0 && funds.spendable >= amount;
   }
 
-  /** Whether the account has transfers pending, so that a further one surely joins them. */
+  /** Whether the account has pending transfers, so that a further one is certain to be queued. */
   hasPending(account: AccountId): boolean {
     return (this.#known.get(account)?.pending ?? 0) > 0;
   }
@@ -47,7 +47,7 @@ export class Funds {
     if (funds) funds.pending++;
   }
 
-  /** A block was committed. */
+  /** Call after a block was committed. */
   forget(): void {
     this.#known.clear();
   }

@@ -4,7 +4,7 @@ import type { PlayObserver } from './fates.js';
 /** Milliseconds between two progress lines of a long set. */
 const progressEveryMs = 200;
 
-/** Shows on the screen how far a long set is. */
+/** Shows the progress of a long set. */
 export function narrator(screen: Screen): PlayObserver {
   let lastProgress = 0;
   return {

@@ -14,7 +14,7 @@ export interface PlayerOptions {
   readonly observer: PlayObserver;
 }
 
-/** Plays the sets of a transaction file one by one, and keeps what became of each transfer. */
+/** Plays the sets of a transaction file one by one, and records the disposition of each transfer. */
 export class Player {
   readonly #cluster: LedgerCluster;
   readonly #file: TransactionFile;
@@ -26,7 +26,7 @@ export class Player {
   readonly #played = new Map<string, PlayedTransfer>();
   /** Those of `#played` that are pending, so that the end of a set does not visit all earlier sets. */
   readonly #waiting = new Map<string, PlayedTransfer>();
-  /** What the next set has decided already, if it was begun and stopped. */
+  /** The transfers that an earlier, failed attempt at the next set has already decided. */
   readonly #earlier = new Map<string, PlayedTransfer>();
   #next = 0;
 
@@ -47,7 +47,7 @@ export class Player {
     return this.#file.sets.length;
   }
 
-  /** How many of them were begun, without one that could not be played to its end. */
+  /** How many sets were begun, not counting one that failed. */
   get begun(): number {
     return this.#next;
   }
@@ -56,7 +56,7 @@ export class Player {
     return this.#played.values();
   }
 
-  /** Those of them that wait for money. */
+  /** The played transfers that are waiting for funds. */
   get pending(): PlayedTransfer[] {
     return [...this.#waiting.values()];
   }
@@ -67,8 +67,8 @@ export class Player {
   }
 
   /**
-   * Plays the next set; undefined after the last. One that fails is the next one again, and goes on where it stopped:
-   * its transfers keep their ids, so what was decided stays as it is.
+   * Plays the next set; undefined after the last. After a failure, the next call resumes the same set. Its transfers
+   * keep their ids, so those already decided are not executed twice.
    */
   async playNext(): Promise<SetResult | undefined> {
     const set = this.next;
@@ -134,7 +134,7 @@ export class Player {
     };
   }
 
-  /** Of all that waits in queues, whoever sent it, in natural order of the accounts. */
+  /** The ids of all queued transfers, from any client, in natural order of the accounts. */
   async #pendingIds(maps?: ReadonlyMap<NodeId, BalanceMap>): Promise<string[]> {
     const waiting: Transfer[] = [];
     for (const server of this.#view.servers) {
@@ -146,7 +146,10 @@ export class Player {
     return waiting.sort((a, b) => compareNatural(a.from, b.from)).map(({ id }) => this.shortId(id));
   }
 
-  /** What was pending and waits no more was executed. Returns those of earlier sets, and of earlier runs on the same data. */
+  /**
+   * Marks the transfers that have left their queue as executed. Returns those from earlier sets, and from earlier runs
+   * on the same data.
+   */
   #leaveQueues(set: TransactionSet, play: SetPlay, stillPending: ReadonlySet<string>): Record<string, Fate> {
     const late: Record<string, Fate> = {};
     for (const id of play.waited.map((wire) => this.shortId(wire))) {

@@ -17,7 +17,7 @@ afterEach(() => {
   cluster.client.close();
 });
 
-/** The set of a file, whose fates are told to `told` as they are decided. */
+/** The set of a file. Dispositions are appended to `reported` as they are decided. */
 function setOf(text: string, told: string[], options: Partial<PlayOptions> = {}): SetPlay {
   const { sets } = readTransactionFile(text, { servers: cluster.servers, accounts: cluster.homes });
   const decided = ({ transfer, fate }: { transfer: { id: string }; fate: string }, done: number, total: number) =>
@@ -26,7 +26,7 @@ function setOf(text: string, told: string[], options: Partial<PlayOptions> = {})
   return new SetPlay(cluster, sets[0]!, { ...usual, ...options });
 }
 
-test('fates are told as the answers come, and kept in the order of the file', async () => {
+test('dispositions are reported as the answers come, and kept in the order of the file', async () => {
   const answers = new Map<string, (outcome: TransferOutcome) => void>();
   const known = { spendable: 100n, pending: 0 };
   cluster.answers = {

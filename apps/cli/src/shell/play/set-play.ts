@@ -11,14 +11,14 @@ export interface PlayOptions {
   readonly short: ShortPolicy;
   /** Accounts in parallel, each in its own order: faster, and not reproducible. */
   readonly concurrent: boolean;
-  /** Stands before the ids of the file, so that two runs on the same data never share one. */
+  /** Prepended to the ids of the file, so that two runs on the same data never share an id. */
   readonly prefix: string;
   readonly observer: PlayObserver;
-  /** What became of transfers when this set was begun before, and stopped, by their ids. */
+  /** The transfers that an earlier, failed attempt at this set decided, by id. */
   readonly earlier: ReadonlyMap<string, PlayedTransfer>;
 }
 
-/** At most so many transfers are sent ahead of their answers. */
+/** The limit on transfers in flight. */
 const sentAheadMost = 10_000;
 
 /** Plays one set on a running cluster. */
@@ -33,9 +33,9 @@ export class SetPlay {
   readonly crashed: readonly NodeId[];
   /** In file order, unless accounts are played in parallel. */
   readonly played: PlayedTransfer[] = [];
-  /** The same, as far as it is told already, whatever stops the set. */
+  /** The transfers reported to the observer so far. Unlike `played`, it is complete even if the set fails. */
   readonly told: PlayedTransfer[] = [];
-  /** Ids of all that was pending on live servers when the set began. */
+  /** The ids of the transfers that were pending on live servers when the set began. */
   readonly waited: string[] = [];
   #sentAhead: Promise<PlayedTransfer>[] = [];
 
@@ -48,7 +48,7 @@ export class SetPlay {
     this.crashed = set.live.filter((server) => !cluster.isRunning(server));
   }
 
-  /** Links follow the live list; then what is pending is attempted; then the transfers, in file order. */
+  /** Links the live servers, retries the pending transfers, then sends the set's transfers in file order. */
   async play(): Promise<void> {
     const listed = this.#set.live;
     await this.#cluster.setLinks((server) => (listed.includes(server) ? listed : []));
@@ -72,15 +72,15 @@ export class SetPlay {
     for (const account of homes.keys()) {
       if (!accounts.has(account)) continue;
       const { pending } = await ledger.balance(account, { timeoutMs: waitLimitMs });
-      if (pending === 0) continue; // an attempt before this one has brought its money
+      if (pending === 0) continue; // an earlier attempt has funded it
       const { height } = await ledger.attemptQueue(account, this.live);
       await this.#cluster.reached(height, this.live);
     }
   }
 
   /**
-   * Sequential by meaning: a transfer is waited for before the next one is sent, unless its fate is certain without a
-   * round, in which case nothing that follows can tell the difference.
+   * Behaves as if transfers ran one at a time. It waits for a transfer before sending the next, unless the disposition
+   * is certain without a round, so that later transfers cannot observe a difference.
    */
   async #playInOrder(transfer: FileTransfer): Promise<void> {
     const skip = this.#fateWithoutHome(transfer);
@@ -117,7 +117,7 @@ export class SetPlay {
     const { short } = this.#options;
     let isStopped = false;
     const inItsOrder = async (transfers: readonly FileTransfer[]) => {
-      let mayJoin = short === 'reject'; // what an earlier run has left: this one adds nothing
+      let mayJoin = short === 'reject'; // only an earlier run can have left a queue
       for (const transfer of transfers) {
         if (isStopped) return;
         mayJoin &&= (await this.#cluster.ledger.balance(transfer.from)).pending > 0;
@@ -136,7 +136,7 @@ export class SetPlay {
   }
 
   async #takeAhead(played: Promise<PlayedTransfer>): Promise<void> {
-    played.catch(() => {}); // it is told where it is waited for
+    played.catch(() => {}); // #drain rethrows it
     this.#sentAhead.push(played);
     if (this.#sentAhead.length >= sentAheadMost) await this.#drain();
   }
@@ -147,7 +147,7 @@ export class SetPlay {
     for (const played of await Promise.all(sent)) this.played.push(played);
   }
 
-  /** `height`: the home's when it answered; 0 if it refused the transfer for what it is. */
+  /** `height` is that of the home server when it responded, or 0 if it refused the transfer as invalid. */
   async #send(
     transfer: FileTransfer,
     gather: readonly NodeId[] | undefined,
@@ -171,7 +171,10 @@ export class SetPlay {
     return played;
   }
 
-  /** A transfer whose home is not live does not happen, unless it did when the set was begun before. Undefined: its home is live. */
+  /**
+   * Skips a transfer whose home is not live, unless an earlier attempt at the set decided it. Returns undefined if its
+   * home is live.
+   */
   #fateWithoutHome(transfer: FileTransfer): PlayedTransfer | undefined {
     const home = this.#cluster.homes.get(transfer.from);
     if (home === undefined || this.live.includes(home)) return undefined;

@@ -1,7 +1,7 @@
 import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
 import type { AccountId, LedgerBlock, LocalLog, LoggedTransfer } from '@synod/ledger';
 
-/** Where a settlement reads: every server, alive or not. */
+/** Gives access to the data of every server, running or not. */
 export interface LedgerSource {
   readonly servers: readonly NodeId[];
   height(server: NodeId): Promise<number>;
@@ -10,8 +10,8 @@ export interface LedgerSource {
 }
 
 /**
- * The balances when all executed transfers count, credits too: the committed blocks of the longest chain and every
- * server's local log, each (owner, sequence) once. Reads only what is new since the last look.
+ * The balances after all executed transfers, including uncommitted credits. It counts the blocks of the longest chain
+ * and every server's local log, each (owner, sequence) once. An update reads only what is new.
  */
 export class Settlement {
   readonly #balances: Map<AccountId, bigint>;
@@ -30,7 +30,7 @@ export class Settlement {
   }
 
   async update(source: LedgerSource): Promise<void> {
-    // Logs first: what a block takes out of one meanwhile is counted with the block.
+    // Read the logs first: an entry that moves into a block meanwhile is then counted with the block.
     const logged: LoggedTransfer[] = [];
     for (const server of source.servers) {
       const { entries } = await source.log(server, this.#counted.get(server) ?? 0);
@@ -40,7 +40,7 @@ export class Settlement {
     for (const entry of logged) this.#count(entry);
   }
 
-  /** From the longest chain; what a snapshot let its server skip, from the others. */
+  /** Reads from the longest chain. Blocks that its server skipped with a snapshot come from the others. */
   async #readBlocks(source: LedgerSource): Promise<void> {
     const heights = await Promise.all(source.servers.map((server) => source.height(server)));
     const highest = Math.max(0, ...heights);

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline/promises';
 import type { Frame } from '@synod/simulator';
 import { writeOut } from '../../commands/write-out.js';
 
-/** What can be stepped through. */
+/** A run that can be stepped through. */
 export interface Steps {
   readonly length: number;
   /** The numbers of the frames in which an operation, an answer or a fault begins or ends, in order. */
@@ -11,7 +11,7 @@ export interface Steps {
   seek(number: number): Promise<Frame>;
 }
 
-/** So many frames on, or back; so many landmarks on, or back; to a frame. */
+/** A relative move in frames or in landmarks, a jump to a frame, or the request to quit. */
 type Move = number | { readonly landmarks: number } | { readonly to: number } | 'end' | undefined;
 
 const help =
@@ -22,7 +22,9 @@ const keys: Readonly<Record<string, Move>> = {
   ...{ G: { to: Infinity }, end: { to: Infinity }, q: 'end', escape: 'end' },
 } as const;
 
-/** Shows a run frame by frame: by keys on a terminal, otherwise by lines: a key, a key and how often, or a number. */
+/**
+ * Shows a run frame by frame. Without a terminal it reads lines: a key, a key and a repeat count, or a frame number.
+ */
 export async function stepThrough(steps: Steps): Promise<void> {
   const { stdin, stdout } = process;
   const isTerminal = stdin.isTTY && stdout.isTTY;
@@ -67,7 +69,7 @@ async function* linesOf(input: NodeJS.ReadStream): AsyncGenerator<Move> {
   }
 }
 
-/** A number before a key says how often; before `G`, where to. */
+/** A number before a key is a repeat count; before `G`, it is a frame number. */
 async function* keysOf(input: NodeJS.ReadStream): AsyncGenerator<Move> {
   const pressed: string[] = [];
   let wake = (): void => {};
@@ -99,10 +101,10 @@ async function* keysOf(input: NodeJS.ReadStream): AsyncGenerator<Move> {
   }
 }
 
-/** So many messages on their way are told one by one. */
+/** How many messages in flight are listed individually. */
 const messagesShown = 8;
 
-/** One frame of a run, for people: what happened, the nodes, the messages. */
+/** Renders one frame: its events, the nodes and the messages in flight. */
 function renderFrame({ number, time, lines, nodes, inFlight }: Frame, length: number): string[] {
   const more = inFlight.length - messagesShown;
   return [

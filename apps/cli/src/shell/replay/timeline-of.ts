@@ -13,7 +13,7 @@ interface TimelineMessage {
 
 const states = { start: 'up', restart: 'up', resume: 'up', crash: 'down', fatal: 'down', pause: 'silent' } as const;
 
-/** A run in the form in which the Timeline is exported: one JSON object, times in simulated microseconds. */
+/** Converts a run to the Timeline's export format: one JSON object, with times in simulated microseconds. */
 export function timelineOf(system: System, schedule: Schedule, { trace }: Pick<Tape<unknown>, 'trace'>): string {
   const changes = trace.flatMap(({ kind, time, node }) =>
     kind in states ? [{ timeUs: micros(time), server: node, state: states[kind as keyof typeof states] }] : [],
@@ -27,7 +27,7 @@ export function timelineOf(system: System, schedule: Schedule, { trace }: Pick<T
   return `${JSON.stringify(timeline, null, 2)}\n`;
 }
 
-/** Messages travel as objects: what arrives is the very thing that was sent. */
+/** Matches deliveries to sends by identity, because the simulator delivers the very object that was sent. */
 function messagesOf(system: System, trace: readonly TraceEvent[]): TimelineMessage[] {
   const messages: TimelineMessage[] = [];
   const open = new Map<unknown, TimelineMessage[]>();

@@ -22,7 +22,7 @@ function begun(options: Partial<ConstructorParameters<typeof LocalFeed>[0]> = {}
   return { feed, turns, stop };
 }
 
-test('how far the file is, and each fate as it is told; what one turn tells comes at once', async () => {
+test("the file's progress and each disposition are sent, in one batch for each turn", async () => {
   const { feed, turns } = begun({ plan: { source: 'f.csv', sets: 3 } });
   await turn();
   feed.setBegan(set);
@@ -45,7 +45,7 @@ test('how far the file is, and each fate as it is told; what one turn tells come
   ]);
 });
 
-test('a transfer that waited and was executed in its own set is told as it ended', async () => {
+test('a transfer that waited and was executed in its own set is sent as it ended', async () => {
   const { feed, turns } = begun();
   feed.setBegan(set);
   feed.leftQueue(played('0-1', 'consensus'), false);

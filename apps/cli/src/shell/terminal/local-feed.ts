@@ -2,7 +2,7 @@ import type { Feed, Input, News } from '@synod/tui';
 import type { Ending } from '@synod/lab';
 import { fateRow, type BegunSet, type FateRow, type PlayedTransfer, type PlayObserver } from '../play/fates.js';
 
-/** Where processes end. */
+/** Reports the exits of processes. */
 interface Endings {
   onEnd(listener: (ending: Ending) => void): () => void;
 }
@@ -14,14 +14,14 @@ export interface LocalFeedOptions {
   readonly processes: readonly Endings[];
 }
 
-/** What only this process knows: how far the file is played, what becomes of its transfers, why a process ended. */
+/** Feeds the terminal UI what only this process knows: the file's progress, its transfers, and why a process exited. */
 export class LocalFeed implements Feed, PlayObserver {
   readonly #options: LocalFeedOptions;
   #deliver: ((inputs: readonly Input[]) => void) | undefined;
-  /** What is told in this turn of the event loop. */
+  /** The inputs collected in this turn of the event loop. */
   #batch: Input[] = [];
   #set: BegunSet | undefined;
-  /** Of the set that is played, by id. */
+  /** The transfers of the current set, by id. */
   readonly #fates = new Map<string, FateRow>();
   readonly #late: FateRow[] = [];
   #isOutdated = false;
@@ -42,7 +42,7 @@ export class LocalFeed implements Feed, PlayObserver {
     };
   }
 
-  /** It tells everything it knows, whatever the screen shows. */
+  /** This feed sends everything, whatever the screen shows. */
   want(): void {}
 
   setBegan(set: BegunSet): void {
@@ -70,7 +70,7 @@ export class LocalFeed implements Feed, PlayObserver {
   }
 
   setEnded(stopped?: Error): void {
-    // A fate that was told is not taken back one by one: the set is told again as it ended.
+    // A row that was sent cannot be corrected, so send the whole set again in its final state.
     if (this.#set && this.#isOutdated) {
       this.#tellSet(this.#set);
       for (const row of this.#fates.values()) this.#tellFate(row);

@@ -8,24 +8,24 @@ import { historyPath } from './history-path.js';
 import { TerminalCommands } from './terminal-commands.js';
 
 /**
- * A server that stands still so long is shown as silent. What is played has connections of its own, for which a server
- * that is only busy is not gone so soon.
+ * A server that is unresponsive for this long is shown as silent. The player has its own connections, which give a busy
+ * server more time.
  */
 const lifeSignMs = 4000;
 
 export interface ShownTerminal {
   readonly interpreter: Interpreter;
-  /** What is followed. */
+  /** The clusters to show. */
   readonly clusters: readonly { readonly id: string; readonly servers: readonly ServerAddress[] }[];
-  /** What this process knows beside. */
+  /** The events that only this process knows. */
   readonly local: Feed;
-  /** Nothing but its output log is written to before this is over. */
+  /** Only its output log is written while the terminal UI is open. */
   readonly screen: Screen;
-  /** Ends it when it rejects. */
+  /** Closes the terminal UI when it rejects. */
   readonly interrupted: Promise<never>;
 }
 
-/** Shows the terminal interface until the person leaves it. */
+/** Shows the terminal UI until the user quits. */
 export async function showTerminal(shown: ShownTerminal): Promise<void> {
   const { interpreter, clusters, local, screen, interrupted } = shown;
   const leave = new AbortController();

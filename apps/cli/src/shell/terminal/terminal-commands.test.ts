@@ -108,7 +108,7 @@ describe('what is given', () => {
     expect(logWithoutTimes(screen.path)).toBe(`> PrintLog S1\n${lines.join('\n')}\n`);
   });
 
-  test('never rejects: a mistake of the program is told with where it was made', async () => {
+  test('never rejects: a bug is reported with its stack trace', async () => {
     const terminal = open();
     standIn.ledger.linking = Promise.reject(new RangeError('a mistake'));
     const { failed, lines } = await terminal.run('Disconnect S1');

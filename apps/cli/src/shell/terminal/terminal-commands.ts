@@ -5,7 +5,7 @@ import type { Interpreter, Tell } from '../menu/interpreter.js';
 import { choicesFor } from '../menu/known-names.js';
 import type { Screen } from '../screen.js';
 
-/** The commands of the menu, as the terminal takes them. What is given and found also goes to the output log. */
+/** Adapts the menu commands to the terminal UI. Commands and their results also go to the output log. */
 export class TerminalCommands implements Commands {
   readonly #interpreter: Interpreter;
   readonly #screen: Screen;
@@ -27,7 +27,7 @@ export class TerminalCommands implements Commands {
     const told: (readonly string[])[] = [];
     const failed = await this.#take(line, (lines) => told.push(lines));
     const lines = told.flat().map(escapeControls);
-    // Several commands may be under way: what belongs together stands together.
+    // Log in one write, so that the output of concurrent commands does not interleave.
     this.#screen.log([`> ${line}`, ...lines].join('\n'));
     return { failed, lines };
   }
@@ -36,7 +36,7 @@ export class TerminalCommands implements Commands {
     try {
       return (await this.#interpreter.take(line, tell)) === 'failed';
     } catch (error) {
-      // Commands that are under way when the servers are stopped end so.
+      // Commands that are in flight when the servers stop end here.
       tell([String(error)]);
       return true;
     }

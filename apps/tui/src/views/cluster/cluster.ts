@@ -13,7 +13,7 @@ import { serverDetail } from './server-detail.js';
 import { ledgerTable, registerTable } from './server-table.js';
 import { fateLines, noFile, planHead, setHead } from './set-lines.js';
 
-/** All servers as they stand, the round that runs, the set that is played, and what to do next. */
+/** The state of all servers, the current round and set, and a hint on what to do next. */
 export const clusterView: View = {
   id: 'cluster',
   title: 'Cluster',
@@ -31,14 +31,14 @@ export const clusterView: View = {
     const round = isLedger ? roundLines(model) : [];
     const least = topLines(model, columns).length + Math.min(leastFates, model.set?.fates.length ?? 0);
     const lengths = (...sections: readonly Line[][]) => sections.reduce((sum, lines) => sum + lines.length, 0);
-    // Of two tables the second one is left out where it would take the room of all the rest.
+    // The second table is omitted if it would crowd out the other sections.
     const hasBoth = lengths(top, nodes, detail, round, next) + least <= rows;
     const fixed = [top, ...(top.length === 0 || hasBoth ? [nodes] : []), detail, round];
     const used = lengths(...fixed, next);
     const gaps = clamp(rows - used - least, 0, fixed.length + 1);
     const room = Math.max(0, rows - used - gaps);
     const middle = middleLines(model, { columns, rows: room });
-    // Filled, so that what to do next always stands at the same place.
+    // Padded, so that the hint always stays in the same place.
     const filled = Array.from({ length: room }, (_, i) => middle[i] ?? blank);
     return stack([...fixed, filled, next], rows);
   },
@@ -54,10 +54,10 @@ function cursorOf({ servers }: Model, { cursor = 0 }: ViewState): number {
   return clamp(cursor, 0, Math.max(0, servers.length - 1));
 }
 
-/** Fates that are seen also where empty lines between sections have to go for them. */
+/** How many transfers are shown even at the cost of the blank lines between sections. */
 const leastFates = 4;
 
-/** What this is, until there is a set to show, and how far the file is played. */
+/** The heading of the set. Before the first set, an introduction and the progress through the file. */
 function topLines(model: Model, columns: number): Line[] {
   const { set, plan } = model;
   if (set) return [setHead(set, plan)];
@@ -65,7 +65,7 @@ function topLines(model: Model, columns: number): Line[] {
   return [...about.map((text) => line(text)), ...(plan ? [planHead(plan)] : servesLedger(model) ? [noFile] : [])];
 }
 
-/** The set and its fates, and the events; on a large terminal also the messages of the last rounds. */
+/** The set, its transfers and the events. A large terminal also shows the messages of the last rounds. */
 function middleLines(model: Model, { columns, rows }: Size): Line[] {
   const top = topLines(model, columns);
   const room = Math.max(0, rows - top.length);

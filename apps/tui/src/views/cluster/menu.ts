@@ -2,7 +2,7 @@ import { join, span, type Line } from '../../layout/line.js';
 import { lineWidth } from '../../layout/width.js';
 import type { CommandRow } from '../../commands.js';
 
-/** The menu, in its words and as few lines as it needs: a digit begins to type a command. */
+/** The numbered commands, in as few lines as possible. */
 export function menuLines(commands: readonly CommandRow[], columns: number): Line[] {
   const lines: Line[] = [];
   let current: Line = [];

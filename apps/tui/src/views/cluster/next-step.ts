@@ -4,7 +4,7 @@ import { ledgerServers, registerNodes, servesLedger, servesRegisters, type Model
 import { stateOf, type ServerModel } from '../../model/server-model.js';
 import type { CommandRow } from '../../commands.js';
 
-/** What somebody who has read nothing else sees here, one paragraph each. */
+/** An introduction for a new user, with one paragraph for each system. */
 export function explanation(model: Model): readonly string[] {
   const lines: string[] = [];
   if (servesLedger(model)) {
@@ -22,7 +22,7 @@ export function explanation(model: Model): readonly string[] {
   return lines;
 }
 
-/** What to do now, in one line: the one thing that matters most. */
+/** The most useful next step, in one line. */
 export function nextStep(model: Model, commands: readonly CommandRow[]): Line {
   return join(span('Next  ', 'strong'), ...stepFor(model, commands));
 }
@@ -63,12 +63,12 @@ function isDown(server: ServerModel): boolean {
   return stateOf(server) === 'down';
 }
 
-/** Who is not live in a set has no links until the next one begins. */
+/** A server that is not live in the set has no links until the next set begins. */
 function isLeftOut({ id, ledger }: ServerModel, set: Model['set']): boolean {
   return set !== undefined && ledger !== undefined && !set.live.includes(id);
 }
 
-/** What goes on without those that are down. */
+/** Describes what still works without the servers that are down. */
 function whatIsLeft(model: Model, down: readonly ServerModel[]): string {
   const names = `${down.map(({ id }) => id).join(', ')} ${down.length === 1 ? 'is' : 'are'} down`;
   const lacksMajority = (all: readonly ServerModel[]): boolean =>
@@ -82,7 +82,7 @@ function whatIsLeft(model: Model, down: readonly ServerModel[]): string {
     : `${names}, no majority is left: ${waits.join(', ')}. `;
 }
 
-/** What else is worth a look. */
+/** Hints at other views. */
 function more({ set, rounds }: Model): readonly (string | Line)[] {
   if (!set) return ['; ', key('?'), ' shows every key'];
   const waits = (set.counts.pending ?? 0) > 0;
@@ -94,7 +94,7 @@ function startAgain(server: string, commands: readonly CommandRow[]): readonly (
   return [restart(server, commands) ?? 'Restart it where it was started, or replace it.'];
 }
 
-/** Undefined: that can not be done from here. */
+/** Undefined if servers cannot be restarted from here. */
 function restart(server: string, commands: readonly CommandRow[]): Line | undefined {
   const command = commands.find(({ name }) => name === 'RestartServer');
   if (!command || command.unavailable) return undefined;

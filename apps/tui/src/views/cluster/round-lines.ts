@@ -3,7 +3,7 @@ import { shortBallot } from '../../layout/text.js';
 import { ledgerServers, type Model } from '../../model/model.js';
 import type { Round } from '../../model/rounds.js';
 
-/** Who leads which round now and how far it is, or how the last one ended. */
+/** The leader and progress of each current round, or the outcome of the last one. */
 export function roundLines(model: Model): Line[] {
   const led = model.servers.flatMap(({ id, ledger, reach }) => {
     const round = reach === 'answers' ? ledger?.status.round : undefined;
@@ -14,7 +14,7 @@ export function roundLines(model: Model): Line[] {
     const none = span('none yet: only needed when funds run short', 'quiet');
     return last ? traced(last, model, false) : [join(title, none)];
   }
-  // Messages tell more than reports, as far as they are traced.
+  // Prefer traced messages, which have more detail than reports.
   return led.flatMap(({ leader, round }) => {
     const own = model.rounds.findLast((one) => one.leader === leader);
     const isOpen = own?.phase === 'prepare' || own?.phase === 'accept';

@@ -4,7 +4,7 @@ import { fundsOf, type ServerModel } from '../../model/server-model.js';
 import { showState } from '../server-sign.js';
 import { showSilences } from './server-table.js';
 
-/** All that a row of the table may have no room for, in three lines at most. `servers`: how many there are. */
+/** The details that may not fit in a table row, in at most three lines. `servers` is the size of the cluster. */
 export function serverDetail(server: ServerModel, servers: number): Line[] {
   const { id, address, reason, ledger, registers } = server;
   const why = reason === '' ? '' : `: ${reason}`;

@@ -111,7 +111,7 @@ export function showSilences({ registers }: ServerModel): string {
     .join('; ');
 }
 
-/** What a server that does not answer said before is quiet, but for its state. */
+/** Dims the stale cells of a server that does not respond, except its name and state. */
 function dimmed({ reach }: ServerModel, [name = [], state = [], ...rest]: Line[]): Line[] {
   if (reach === 'answers') return [name, state, ...rest];
   return [name, state, ...rest.map((cell) => cell.map((one) => ({ ...one, style: 'quiet' as const })))];

@@ -9,7 +9,7 @@ const row = (n: number, reason = ''): FateRow => {
 const shown = (set: SetModel, rows: number) =>
   fateLines(set, rows, 80).map((line) => textOf(line).trim().split(' ')[0]);
 
-describe('fates of more transfers than there is room for', () => {
+describe('dispositions of more transfers than there is room for', () => {
   const playing = [row(1), row(2, 'short'), row(3), row(4), row(5)].reduce(decide, beginSet('1', ['S1', 'S2'], 5));
 
   test('are the newest while the set is played', () => expect(shown(playing, 3)).toEqual(['1-3', '1-4', '1-5']));

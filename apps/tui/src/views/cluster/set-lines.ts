@@ -32,8 +32,8 @@ export function setHead(set: SetModel, plan: Plan | undefined): Line {
 }
 
 /**
- * The newest fates, oldest first; what left a queue of an earlier set stands last. Once the set is done, those that say
- * why a transfer was not executed are kept before those that need no reason.
+ * The newest transfers, oldest first, followed by those from the queues of earlier sets. Once the set is done,
+ * transfers that were not executed take precedence.
  */
 export function fateLines(set: SetModel, rows: number, columns: number): Line[] {
   const late = set.late.map((row) => fateLine({ ...row, reason: 'pending since an earlier set' }, columns));
@@ -42,7 +42,7 @@ export function fateLines(set: SetModel, rows: number, columns: number): Line[] 
   return [...shown.map((row) => fateLine(row, columns)), ...late].slice(-rows);
 }
 
-/** In the order they came. */
+/** Picks the transfers that have a reason, then the newest others. Returns them in their original order. */
 function mostTelling(fates: Sequence<FateRow>, rows: number): readonly FateRow[] {
   const reasons = withReason(fates);
   const kept = new Set(reasons.slice(Math.max(0, reasons.length - rows)));
@@ -50,7 +50,7 @@ function mostTelling(fates: Sequence<FateRow>, rows: number): readonly FateRow[]
   return [...kept].sort((a, b) => a - b).map((i) => fates.at(i)!);
 }
 
-/** Where they stand. */
+/** The indexes of the transfers that have a reason. */
 const withReason = latest((fates: Sequence<FateRow>): readonly number[] => {
   return Array.from(fates, ({ reason }, i) => (reason === '' ? -1 : i)).filter((i) => i >= 0);
 });

@@ -5,7 +5,7 @@ import { fateOf, type Arrow } from '../../model/arrows.js';
 import type { ServerState } from '../../model/server-model.js';
 import { messageType } from './message-types.js';
 
-/** Where the lanes of the servers stand: one column each. */
+/** The column of each server's lane. */
 export interface Lanes {
   readonly servers: readonly NodeId[];
   readonly width: number;
@@ -15,10 +15,10 @@ export interface Lanes {
 
 const widest = 16;
 
-/** What stands at the end of a message that has not arrived. */
+/** The symbol at the end of a message that has not arrived. */
 export const arrowEnds = { 'under way': '○', lost: '✗', 'not seen': '?' } as const;
 
-/** What a message makes of what it passes; heads and letters of others stay. */
+/** How an arrow redraws the characters that it crosses. Heads and letters of other arrows stay. */
 const crossings: Readonly<Record<string, string>> = { ' ': '─', '│': '┼', '┊': '┼' };
 
 export function lanesFor(servers: readonly NodeId[], columns: number): Lanes {
@@ -43,7 +43,7 @@ export class LaneRow {
   readonly #lanes: Lanes;
   readonly #cells: { text: string; style: Style | undefined }[];
 
-  /** `stateOf`: how a server stood at this time. */
+  /** `stateOf` returns a server's state at the time of this row. */
   constructor(lanes: Lanes, stateOf: (server: NodeId) => ServerState | undefined) {
     this.#lanes = lanes;
     this.#cells = Array.from({ length: lanes.width }, () => ({ text: ' ', style: undefined }));
@@ -62,7 +62,10 @@ export class LaneRow {
     if (column !== undefined) this.#put(column, sign, style);
   }
 
-  /** Draws a message from lane to lane: `●──P─►│`; one that is lost ends in `✗`, one under way in `○`, one that nobody saw arrive in `?`; of a reply that did not arrive only its beginning is drawn. */
+  /**
+   * Draws a message from lane to lane: `●──P─►│`. It ends in `✗` if lost, `○` if in flight, and `?` if its receiver was
+   * not traced. Of a reply that did not arrive, only the beginning is drawn.
+   */
   arrow(message: Arrow, nowUs: number): void {
     const from = this.#lanes.at(message.from);
     const to = this.#lanes.at(message.to);
@@ -74,7 +77,7 @@ export class LaneRow {
       fate === 'arrived' ? span(step > 0 ? '►' : '◄', style) : span(arrowEnds[fate], fate === 'lost' ? 'bad' : style);
     this.#put(from, '●', style);
     if (isReply && fate !== 'arrived') {
-      // Others may have come all the way to where it was going.
+      // Other replies in this row may have reached the same receiver.
       this.#put(from + step, end.text, end.style);
       return;
     }
@@ -83,12 +86,12 @@ export class LaneRow {
       if (crossed !== undefined) this.#put(column, crossed, style);
     }
     this.#put(to - step, end.text, end.style);
-    // The letter stands where only this message passes: with the one that answers, or before the one that is asked.
+    // Put the letter where only this message passes: at the sender of a reply, or the receiver of a request.
     const place = isReply ? from + step : to - 2 * step;
     if (place !== to - step && place !== from) this.#put(place, letter, style);
   }
 
-  /** Signs of one end of a message, with its letter. */
+  /** Draws one end of a message, with its letter. */
   step(message: Arrow, step: 'sent' | 'received'): void {
     const { letter, style } = messageType(message.type);
     const [here, there] = step === 'sent' ? [message.from, message.to] : [message.to, message.from];

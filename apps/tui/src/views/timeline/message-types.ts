@@ -2,12 +2,12 @@ import type { Style } from '../../layout/line.js';
 
 /** How messages of one type are drawn. */
 export interface MessageType {
-  /** One letter: upper case asks, lower case answers. */
+  /** One letter: upper case for a request, lower case for a reply. */
   readonly letter: string;
   readonly style: Style | undefined;
-  /** In the picture that is exported. */
+  /** For the exported SVG. */
   readonly colour: string;
-  /** It answers: several of them meet at whom they answer. */
+  /** Replies are grouped by their receiver, requests by their sender. */
   readonly isReply: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Where a time stands on the axis. */
+/** Maps times to positions on the axis. */
 export interface TimeScale {
   readonly width: number;
   readonly x: (timeUs: number) => number;
@@ -6,16 +6,16 @@ export interface TimeScale {
   readonly breaks: readonly number[];
 }
 
-/** However short the time between two points, and however long. */
+/** The limits on the distance between two points, in pixels. */
 const leastStep = 3;
 const mostStep = 60;
-/** The picture fits a page: so much for each point that is in it. */
+/** The average width per point, so that the picture fits a page. */
 const pixelsPerPoint = 12;
 const leastWidth = 700;
 /** The finest scale. */
 const mostPixelsPerMs = 120;
 
-/** An axis on which everything can be told apart, and nothing is far away: idle time is shortened. */
+/** An axis that keeps all points distinct and shortens idle time. */
 export function timeScale(timesUs: readonly number[]): TimeScale {
   const times = [...new Set(timesUs)].sort((a, b) => a - b);
   const gapsMs = times.slice(1).map((time, i) => (time - times[i]!) / 1000);

@@ -2,7 +2,7 @@ import { fateOf } from '../../model/arrows.js';
 import type { Model } from '../../model/model.js';
 import { arrowsOf } from './timeline.js';
 
-/** What the timeline knows, for other programs: one JSON object. Times are Unix microseconds, null where unknown. */
+/** The timeline as one JSON object. Times are Unix microseconds, or null if unknown. */
 export function timelineJson(model: Model): string {
   const nowUs = model.nowMs * 1000;
   const messages = arrowsOf(model.trace.messages, model.trace.background).map((arrow) => {

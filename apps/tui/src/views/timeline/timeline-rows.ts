@@ -5,33 +5,33 @@ import { messageType } from './message-types.js';
 
 /** One row of the diagram, time going down. */
 export type TimelineRow =
-  /** What the rows below it are about. */
+  /** A heading for the rows below it. */
   | { readonly kind: 'subject'; readonly timeUs: number; readonly subject: string }
   /** Messages of one type that leave one server, or meet at one. */
   | {
       readonly kind: 'messages';
       readonly timeUs: number;
       readonly type: string;
-      /** The one that sends, or at which they meet. */
+      /** The common sender, or the common receiver of replies. */
       readonly hub: NodeId;
       readonly isReply: boolean;
       readonly arrows: readonly Arrow[];
     }
-  /** The one end of a message: it leaves, or it arrives. */
+  /** The sending or the arrival of one message. */
   | { readonly kind: 'step'; readonly timeUs: number; readonly arrow: Arrow; readonly step: 'sent' | 'received' }
   | ({ readonly kind: 'state' } & StateChange);
 
-/** How much detail: all messages of a phase in one row, one row each, or one for each end of each. */
+/** Levels of detail: one row per phase, per message, or per end of a message. */
 export const zooms = ['phases', 'messages', 'steps'] as const;
 export type Zoom = (typeof zooms)[number];
 
 export interface Choice {
   readonly zoom: Zoom;
-  /** Only what this says yes to. */
+  /** Selects the messages to show. */
   readonly isShown: (arrow: Arrow) => boolean;
 }
 
-/** Rows in order of time, under headings that say what they are about. */
+/** Rows in order of time, under headings that name their subjects. */
 export function timelineRows(
   arrows: readonly Arrow[],
   changes: Iterable<StateChange>,
@@ -53,7 +53,7 @@ function rowOf(arrow: Arrow): Messages {
   return { kind: 'messages', timeUs: beginOf(arrow), type: arrow.type, hub, isReply, arrows: [arrow] };
 }
 
-/** Those of one phase together; who is asked, or answers, again begins a new row. */
+/** Groups the messages of each phase. A repeated message between the same two servers begins a new row. */
 function group(arrows: readonly Arrow[]): TimelineRow[] {
   const rows: { row: Messages; arrows: Arrow[] }[] = [];
   const open = new Map<string, { row: Messages; arrows: Arrow[] }>();

@@ -61,7 +61,7 @@ function titleOf(times: readonly number[]): string {
   return `${clock(first / 1000)} to ${clock(last / 1000)}`;
 }
 
-/** What the messages are about, where it begins. */
+/** Labels each subject at its first message. */
 function subjects(arrows: readonly Arrow[], scale: TimeScale): string[] {
   let current: string | undefined;
   let free = -Infinity;
@@ -75,7 +75,7 @@ function subjects(arrows: readonly Arrow[], scale: TimeScale): string[] {
   });
 }
 
-/** A lane in pieces, each as its server stood, and a sign where that changed. */
+/** Draws a lane in segments that show its server's state, with a label at each change. */
 function lane(server: NodeId, y: number, states: readonly StateChange[], scale: TimeScale): string[] {
   const own = states.filter((change) => change.server === server);
   const end = left + scale.width;
@@ -96,7 +96,7 @@ function lane(server: NodeId, y: number, states: readonly StateChange[], scale: 
   return drawn;
 }
 
-/** What stands at the end of a message that has not arrived. */
+/** The symbol at the end of a message that has not arrived. */
 const ends = { arrived: '', lost: '✗', 'under way': '…', 'not seen': '?' } as const;
 
 function message(arrow: Arrow, y: (server: NodeId) => number, scale: TimeScale, nowUs: number): string {
@@ -122,7 +122,7 @@ function message(arrow: Arrow, y: (server: NodeId) => number, scale: TimeScale, 
   ].join('');
 }
 
-/** The point of an arrow. */
+/** An arrowhead. */
 function head(x1: number, y1: number, x2: number, y2: number, colour: string): string {
   const angle = Math.atan2(y2 - y1, x2 - x1);
   const corner = (turn: number) =>
@@ -136,7 +136,7 @@ function round(value: number): string {
 
 const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
-/** Names and subjects come from anywhere: XML has no place for control characters. */
+/** Escapes untrusted text, and replaces the control characters that XML forbids. */
 function escape(text: string): string {
   return text
     .replace(/[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g, '\ufffd')

@@ -19,7 +19,7 @@ const message = (ms: number, sent: boolean, changes: Partial<TracedMessage> = {}
 describe('the diagram', () => {
   test('of a failover: who led is killed, another one leads', () => expect(show(failover())).toMatchSnapshot());
   test('of a failover at 200×60', () => expect(show(failover(), {}, large)).toMatchSnapshot());
-  test('of a round that runs: what has not arrived is under way', () => expect(show(playing())).toMatchSnapshot());
+  test('of a round that runs: what has not arrived is in flight', () => expect(show(playing())).toMatchSnapshot());
   test('one row for each message', () => expect(show(playing(), { zoom: 1 })).toMatchSnapshot());
   test('one row for each end of each message', () => expect(show(playing(), { zoom: 2 })).toMatchSnapshot());
   test('filtered', () => expect(show(failover(), { filter: 'prepare' })).toMatchSnapshot());
@@ -109,7 +109,7 @@ describe('the picture', () => {
   test('of nothing is a picture too', () => expect(timelineSvg(freshBank())).toContain('no messages'));
 });
 
-test('the exported JSON has every message with its times and fate', () => {
+test('the exported JSON has every message with its times and outcome', () => {
   const { servers, messages, states } = JSON.parse(timelineJson(failover())) as Record<string, unknown[]>;
   expect(servers).toEqual(five);
   expect(messages).toHaveLength([...failover().trace.messages].filter((one) => one.sent).length);

@@ -67,7 +67,7 @@ function zoomOf({ zoom }: ViewState): Zoom {
   return zooms[clamp(zoom, 0, zooms.length - 1)]!;
 }
 
-/** The cursor is the time of the last row that is seen; none: the newest row. */
+/** The cursor is the time of the last visible row. Without one, it is the newest row. */
 function lastIndex(rows: readonly TimelineRow[], { cursor }: ViewState): number {
   if (cursor === undefined) return rows.length - 1;
   return Math.max(
@@ -76,7 +76,10 @@ function lastIndex(rows: readonly TimelineRow[], { cursor }: ViewState): number 
   );
 }
 
-/** The cursor for a row that is to be the last: rows of one time come and go together, so it may be one above them. */
+/**
+ * The cursor that makes a row the last visible one. Rows of equal time scroll together, so it may select an earlier
+ * row.
+ */
 function upTo(rows: readonly TimelineRow[], index: number): number {
   let last = index;
   while (last >= 0 && rows[last]!.timeUs === rows[last + 1]?.timeUs) last--;
@@ -98,7 +101,7 @@ const chosenRows = latest((arrows: readonly Arrow[], changes: Sequence<StateChan
   return timelineRows(arrows, changes, { zoom, isShown });
 });
 
-/** The heading above a row, which may be scrolled away: rows tell the time since it. */
+/** The heading above a row, which may be off screen. Rows show their time relative to it. */
 function subjectAt(rows: readonly TimelineRow[], index: number): Extract<TimelineRow, { kind: 'subject' }> | undefined {
   for (let i = index; i >= 0; i--) {
     const row = rows[i];
@@ -150,7 +153,7 @@ function label(text: string, style: Line[number]['style']): Line {
   return [span(padEnd(text, labelColumns), style)];
 }
 
-/** How servers stood, from what changed since. */
+/** Looks up a server's state at a past time. */
 class StatesAt {
   readonly #changes = new Map<NodeId, StateChange[]>();
 
@@ -168,7 +171,7 @@ class StatesAt {
   }
 }
 
-/** Of what is drawn alone: there is little room. */
+/** Covers only the rows on the screen, to save room. */
 function legend(rows: readonly TimelineRow[], nowUs: number): string {
   const arrows = rows.flatMap((row) => (row.kind === 'messages' ? row.arrows : row.kind === 'step' ? row.arrow : []));
   const fates = new Set(arrows.map((arrow) => fateOf(arrow, nowUs)));

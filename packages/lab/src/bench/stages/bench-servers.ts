@@ -10,7 +10,7 @@ import type { BenchProcess } from './stage.js';
 
 const require = createRequire(import.meta.url);
 
-/** How long servers may take to start, on a machine that has other things to do. */
+/** How long servers may take to start on a busy machine. */
 const timeoutMs = 60_000;
 const pollMs = 20;
 
@@ -18,11 +18,10 @@ export interface BenchServersOptions {
   readonly count: number;
   /** The package whose command each of them runs. */
   readonly server: '@synod/register-server' | '@synod/paxos-server';
-  /** What stands in `cluster.yaml` beside the servers. */
+  /** The rest of `cluster.yaml`, besides the servers. */
   readonly content: (servers: readonly NodeId[]) => object;
   /** Holds one data directory per server. */
   readonly directory: string;
-  /** Whether a server takes part. */
   readonly isReady: (connection: ServerConnection) => Promise<boolean>;
 }
 
@@ -31,10 +30,10 @@ export async function addressesFor(count: number): Promise<{ readonly id: NodeId
   return (await freePorts(count)).map((port, i) => ({ id: `S${i + 1}`, address: `127.0.0.1:${port}` }));
 }
 
-/** Server processes as operators run them: no faults allowed, nothing watched. */
+/** Server processes configured as in production: without faults or observers. */
 export class BenchServers {
   readonly cluster: Cluster;
-  /** Rejects with `SynodError` `unavailable` when one ends that nobody has ended. */
+  /** Rejects with `SynodError` `unavailable` when a server exits unexpectedly. */
   readonly failed: Promise<never>;
   readonly #servers: LocalServers;
 
@@ -75,7 +74,7 @@ export class BenchServers {
     return this.#servers.servers.map((id) => ({ name: id, role: 'server', pid: this.#servers.pidOf(id)! }));
   }
 
-  /** How many groups of writes all of them have made durable. */
+  /** The total number of write groups that the servers have made durable. */
   async counters(): Promise<Record<string, number>> {
     const reports = this.#servers.servers.map((id) => this.#servers.connection(id).node.performance({ recent: 0 }));
     return { 'groups of writes': (await Promise.all(reports)).reduce((sum, { writes }) => sum + writes.count, 0) };

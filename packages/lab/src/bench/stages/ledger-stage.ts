@@ -49,7 +49,7 @@ export async function ledgerStage(plan: BenchPlan, directory: string): Promise<S
   }
 }
 
-/** Accounts a1, a2, … at home on S1, S2, … in turn, with what the load needs. */
+/** Accounts a1, a2, … with homes S1, S2, … in turn, and the initial balances that the load needs. */
 function accountsOf(plan: BenchPlan, servers: readonly string[]) {
   const { load, inFlight, keys } = plan;
   const circles = Math.max(inFlight, plan.clients);
@@ -63,7 +63,7 @@ function accountsOf(plan: BenchPlan, servers: readonly string[]) {
   });
 }
 
-/** Where money goes around, each client has accounts of its own. */
+/** The accounts that a client uses. With the `round` load, each client has its own circles. */
 function shareOf(
   accounts: readonly BenchAccount[],
   client: number,

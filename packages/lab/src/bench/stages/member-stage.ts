@@ -7,7 +7,7 @@ import { addressesFor } from './bench-servers.js';
 import { neverFails, noCounters, type Stage } from './stage.js';
 import { closeWorkers, startWorkers } from './start-workers.js';
 
-/** Processes that are members and clients at once: the first of them is put under load, the others answer it. */
+/** Processes that are both members and clients. The first is put under load, and the others respond to it. */
 export async function memberStage(plan: BenchPlan, directory: string): Promise<Stage> {
   const { system, valueBytes } = plan;
   if (system === 'transport' && plan.servers < 2) {

@@ -8,7 +8,7 @@ import { BenchServers } from './bench-servers.js';
 import { neverFails, noCounters, type Stage } from './stage.js';
 import { clientNames, closeWorkers, startWorkers } from './start-workers.js';
 
-/** Clients of register servers: of new ones, or of those that run already. */
+/** Clients of register servers, which are started here unless the plan has `connect`. */
 export async function registerStage(plan: BenchPlan, directory: string): Promise<Stage> {
   if (plan.connect) {
     const { keys } = await findKeys(plan.connect, plan.keys);
@@ -65,7 +65,7 @@ async function clientsOf(
   };
 }
 
-/** Each looks at what it knows itself. */
+/** Lets each worker verify its own acknowledged operations, and sums the results. */
 export async function verifyEach(workers: readonly WorkerProcess[]): Promise<Verification> {
   const order = { do: 'verify', facts: undefined } as const;
   const found = await Promise.all(workers.map((worker) => worker.order(order, 'verified')));

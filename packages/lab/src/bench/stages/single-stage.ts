@@ -5,7 +5,7 @@ import { verifyEach } from './register-stage.js';
 import { neverFails, noCounters, type Stage } from './stage.js';
 import { closeWorkers, startWorkers } from './start-workers.js';
 
-/** One process that holds all there is: a store, or replicas in memory of one another. */
+/** A single process that holds a store, or all replicas linked by an in-memory network. */
 export async function singleStage(plan: BenchPlan, directory: string): Promise<Stage> {
   if (plan.clients > 1)
     throw new SynodError('config', '--clients must be 1, because this benchmark runs in a single process');

@@ -4,7 +4,7 @@ import type { WorkerProcess } from '../worker/worker-process.js';
 /** A process whose time and memory are reported. */
 export interface BenchProcess {
   readonly name: string;
-  /** `both`: it asks, and is one of those that answer. */
+  /** `both`: it generates load and is also a server. */
   readonly role: 'client' | 'server' | 'both';
   readonly pid: number;
 }
@@ -12,19 +12,19 @@ export interface BenchProcess {
 /** Everything that runs for one benchmark. */
 export interface Stage {
   readonly processes: readonly BenchProcess[];
-  /** Those that are put under load. */
+  /** The workers that generate load. */
   readonly drivers: readonly WorkerProcess[];
-  /** Rejects with `SynodError` when a server ended that nobody has ended. */
+  /** Rejects with `SynodError` when a server exits unexpectedly. */
   readonly failed: Promise<never>;
-  /** Counts that only grow, of all servers together. */
+  /** Monotonic counters, summed over all servers. */
   counters(): Promise<Readonly<Record<string, number>>>;
-  /** Once nothing is under way. */
+  /** Call only when nothing is in flight. */
   verify(): Promise<Verification>;
   close(): Promise<void>;
 }
 
-/** Where only those under load count. */
+/** For stages whose only counters are those of the workers. */
 export const noCounters = async () => ({});
 
-/** Nothing of it can end unnoticed: what is under way there fails. */
+/** For stages that need not watch their servers, because an exit makes the operations in flight fail. */
 export const neverFails = new Promise<never>(() => {});

@@ -5,14 +5,14 @@ import { Findings } from '../findings.js';
 import type { Verification } from '../subject.js';
 import type { WorkerProcess } from '../worker/worker-process.js';
 
-/** How long servers may take to be at the same height, and to tell all they hold. */
+/** How long servers may take to reach the same height, and to return their data. */
 const waitLimitMs = 60_000;
 const pollMs = 50;
 
 /**
- * What clients were told against what the servers hold. Each home numbers what it executes without gaps, so that a home
- * whose blocks and log hold at least as many transfers as were acknowledged, and go up to the highest number that was,
- * has lost none. No money came or went.
+ * Checks the servers' data against what was acknowledged, and that the total balance is unchanged. A home numbers its
+ * transfers without gaps. So it has lost none if its blocks and log hold at least as many as it acknowledged, and reach
+ * the highest acknowledged number.
  */
 export async function verifyLedger(cluster: Cluster, clients: readonly WorkerProcess[]): Promise<Verification> {
   const findings = new Findings();
@@ -46,7 +46,7 @@ export async function verifyLedger(cluster: Cluster, clients: readonly WorkerPro
   }
 }
 
-/** Money in accounts and under way, and how many transfers each home has executed. */
+/** The total of balances and uncommitted credits, and how many transfers each home has executed. */
 async function holdings(client: SynodClient, servers: readonly NodeId[]) {
   const executed = new Map<NodeId, number>();
   const count = (owner: NodeId) => executed.set(owner, (executed.get(owner) ?? 0) + 1);
@@ -63,7 +63,7 @@ async function holdings(client: SynodClient, servers: readonly NodeId[]) {
   return { money, executed };
 }
 
-/** Commits reach everybody; what stays different is a finding. */
+/** Waits until all servers have the same chain. A difference that remains is a finding. */
 async function sameHeight(client: SynodClient, servers: readonly NodeId[], findings: Findings): Promise<void> {
   const end = performance.now() + waitLimitMs;
   for (;;) {

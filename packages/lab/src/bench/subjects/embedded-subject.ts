@@ -18,13 +18,13 @@ export interface EmbeddedTask extends Omit<RegisterTask, 'kind' | 'servers' | 'k
   readonly servers: number;
   /** How many registers. */
   readonly keys: number;
-  /** Each has a folder of its own in it. */
+  /** Holds one data directory per replica. */
   readonly directory: string;
 }
 
 type Result<T extends RegisterProtocol['result']['type']> = Extract<RegisterProtocol['result'], { readonly type: T }>;
 
-/** Registers replicated within one process, each replica on a disk of its own: what remains when there is no network. */
+/** Registers replicated within one process, each replica with its own store. Measures the cost without a network. */
 export async function openEmbedded(task: EmbeddedTask): Promise<Subject> {
   const members = Array.from({ length: task.servers }, (_, i) => `S${i + 1}`);
   const patterns = patternsOf(task.writer, members);
@@ -59,12 +59,12 @@ export async function openEmbedded(task: EmbeddedTask): Promise<Subject> {
     for (const loop of loops) await loop.stop();
     for (const storage of storages) await storage.close();
   };
-  // A client of the library keeps to one server where several would do.
+  // Like the client library, use one server when any would do.
   const writing = task.writer === 'each' ? loops : loops.slice(0, 1);
   return filled(new RegisterSubject(accessTo(loops[0]!, writing, keys, close), { ...task, keys }), task);
 }
 
-/** `writing`: the key at a place is written by the one at that place, around and around. */
+/** Key number `i` is written by `writing[i % writing.length]`. */
 function accessTo(
   reading: NodeLoop<RegisterProtocol>,
   writing: readonly NodeLoop<RegisterProtocol>[],

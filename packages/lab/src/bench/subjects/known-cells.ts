@@ -1,19 +1,19 @@
 import { isLaterTag, type Tag } from '@synod/register';
 import type { Findings } from '../findings.js';
 
-/** The latest that was acknowledged of one register. */
+/** The latest acknowledged state of one register. */
 interface Known {
   readonly tag: Tag;
   readonly value: Uint8Array | undefined;
 }
 
 /**
- * What is known of registers from what was acknowledged, and whether later answers agree: no read returns less than what
- * was known when it began, every write is later than that, and one tag has one value.
+ * Tracks the acknowledged state of registers and checks later responses against it. A read must return nothing older
+ * than what was known when it began, a write must be newer than that, and a tag must have only one value.
  */
 export class KnownCells {
   readonly #keys: readonly string[];
-  /** Of the key at the same place. */
+  /** Indexed like `#keys`. */
   readonly #cells: (Known | undefined)[];
   readonly #findings: Findings;
 
@@ -23,12 +23,12 @@ export class KnownCells {
     this.#findings = findings;
   }
 
-  /** The places of the registers that something is known of. */
+  /** The indexes of the registers that have a known state. */
   get places(): number[] {
     return this.#cells.flatMap((known, place) => (known ? [place] : []));
   }
 
-  /** What an operation that begins now must not go back behind. */
+  /** The oldest tag that an operation which begins now may observe. */
   floor(place: number): Tag | undefined {
     return this.#cells[place]?.tag;
   }

@@ -13,9 +13,9 @@ export interface LedgerTask {
   readonly accounts: readonly BenchAccount[];
   readonly load: LedgerLoad;
   readonly seed: number;
-  /** Of this client process: ids of transfers begin with it. */
+  /** The name of this client process, and the prefix of its transfer ids. */
   readonly name: string;
-  /** Of `round`: the accounts are taken so many at a time, around which money goes. */
+  /** For the `round` load: the number of accounts in each circle around which money moves. */
   readonly circle: number;
 }
 
@@ -24,7 +24,7 @@ export interface BenchAccount {
   readonly home: NodeId;
 }
 
-/** Where one transfer goes, and what follows when it is decided. */
+/** A generated transfer, and a callback for when it is decided. */
 interface Drawn {
   readonly from: BenchAccount;
   readonly to: BenchAccount;
@@ -32,12 +32,12 @@ interface Drawn {
   readonly decided?: () => void;
 }
 
-/** What a shortage-heavy load asks for at most: as much as an account begins with. */
+/** The largest amount of the `shortage` load, which is also each account's initial balance. */
 export const shortageAmount = 1000;
-/** What goes around. */
+/** The amount that moves around each circle in the `round` load. */
 export const roundAmount = 1000n;
 
-/** Transfers, and how many of them each home has acknowledged as executed. */
+/** Sends transfers, and counts those that each home acknowledges as executed. */
 export class LedgerSubject implements Subject {
   readonly #client: SynodClient;
   readonly #options: TransferOptions;
@@ -79,7 +79,7 @@ export class LedgerSubject implements Subject {
     );
   }
 
-  /** What was acknowledged; whether the servers hold it can be said only when the other clients have told theirs. */
+  /** Only returns what was acknowledged. `verifyLedger` checks the servers once it has the counts of all clients. */
   async verify(): Promise<Verification> {
     const facts: Record<string, number> = {};
     let checked = 0;
@@ -104,14 +104,14 @@ export class LedgerSubject implements Subject {
   }
 }
 
-/** All that is in a circle goes from each of its accounts to the next, which is at home elsewhere. */
+/** Generates transfers that pass a circle's whole balance to its next account, which has another home. */
 function aroundCircles(accounts: readonly BenchAccount[], size: number): () => Drawn {
   const free = Array.from({ length: Math.floor(accounts.length / size) }, (_, circle) => ({
     first: circle * size,
     at: 0,
   }));
   return () => {
-    const circle = free.shift()!; // there is one for each transfer under way
+    const circle = free.shift()!; // there is one for each transfer in flight
     const from = accounts[circle.first + circle.at]!;
     circle.at = (circle.at + 1) % size;
     const to = accounts[circle.first + circle.at]!;

@@ -25,7 +25,7 @@ const codec: MessageCodec<Ping> = {
   },
 };
 
-/** One node of those that are linked. It sends back what the others send; under load it sends to each in turn. */
+/** One of several linked nodes. It echoes its peers' messages, and under load it sends to each peer in turn. */
 export class LinksSubject implements Subject {
   readonly #links: PeerLinks<Ping>;
   readonly #host: GrpcHost;
@@ -106,7 +106,7 @@ export class LinksSubject implements Subject {
     else this.#findings.lose(`message ${number} was echoed twice`);
   }
 
-  /** All of one turn together, as the loop of a node does it. */
+  /** Sends all messages of one turn of the event loop together, as a real node does. */
   #send(outgoing: Outgoing<Ping>): void {
     if (this.#outgoing.push(outgoing) > 1) return;
     setImmediate(() => {

@@ -21,8 +21,8 @@ type Log = LogProtocol<Transfer>;
 const timeoutMs = 10_000;
 
 /**
- * One server of a replicated log, with the links and the disk of any other server. Its entries are transfers, for which
- * there is a form on the wire already; their ids have the size that was asked for.
+ * One server of a replicated log, with the same links and storage as a real server. Its entries are transfers, because
+ * they already have a wire format. Their ids are padded to the requested size.
  */
 export class LogSubject implements Subject {
   readonly #self: NodeId;
@@ -82,7 +82,7 @@ export class LogSubject implements Subject {
     });
   }
 
-  /** The chain of the server under load must hold what was acknowledged; those of the others must be the same. */
+  /** The chain of the server under load must hold all acknowledged entries, and the other chains must match it. */
   async verify(facts?: Verification['facts']): Promise<Verification> {
     if (!facts) return this.#verifyOwn();
     const { height, hash } = facts;

@@ -12,31 +12,33 @@ import { valuesOf } from './random-value.js';
 
 export interface RegisterTask {
   readonly kind: 'register';
-  /** Without ids where they are not known yet. */
+  /** Ids are absent where they are not known yet. */
   readonly servers: readonly Partial<ServerAddress>[];
   readonly keys: readonly string[];
   readonly readShare: number;
   readonly readFrom: ReadSource;
   readonly valueBytes: number;
   readonly unary: boolean;
-  /** With `unary` the one that writes a key is asked for it: of `writersOf` the one at the place of the key. */
+  /** With `unary`, each write goes directly to the key's writer; see `writersOf`. */
   readonly writer: WriterChoice;
   readonly seed: number;
-  /** Of this client process. */
+  /** The name of this client process. */
   readonly name: string;
-  /** Each key is written once before anything is measured: those at places `first`, `first + step` and so on by this process. */
+  /**
+   * Every key is written once before the measurement. This process writes indexes `first`, `first + step` and so on.
+   */
   readonly first: number;
   readonly step: number;
 }
 
-/** The two things that are done with registers, whatever the way. */
+/** Reads and writes registers by the index of their key. */
 export interface RegisterAccess {
   read(place: number): Promise<RegisterValue>;
   write(place: number, value: Uint8Array): Promise<{ readonly tag: Tag }>;
   close(): void | Promise<void>;
 }
 
-/** Registers read and written at random keys, each answer compared with what is known. */
+/** Reads and writes random registers, and checks each response against the known state. */
 export class RegisterSubject implements Subject {
   readonly #access: RegisterAccess;
   readonly #keys: readonly string[];
@@ -87,7 +89,7 @@ export class RegisterSubject implements Subject {
     }
   }
 
-  /** Gives every key of its part a value. Rejects with `SynodError`. */
+  /** Writes this process's share of the keys once. Rejects with `SynodError`. */
   async fill({ first, step }: Pick<RegisterTask, 'first' | 'step'>): Promise<void> {
     const places = this.#keys.flatMap((_, place) => (place % step === first ? [place] : []));
     await inParts(places, async (place) => {
@@ -97,7 +99,7 @@ export class RegisterSubject implements Subject {
     });
   }
 
-  /** Reads back every register that something is known of. */
+  /** Reads back every register that has a known state. */
   async verify(): Promise<Verification> {
     await inParts(this.#known.places, (place) => this.#readBack(place));
     return this.#findings.result();
@@ -119,7 +121,7 @@ export async function openRegisters(task: RegisterTask): Promise<Subject> {
   return filled(new RegisterSubject(task.unary ? unaryAccess(task) : clientAccess(task), task), task);
 }
 
-/** Reads find something, and what a register's only writer asks once in its life it has asked. */
+/** Fills the registers, so that reads find values and a single writer's one-time query is not measured. */
 export async function filled(
   subject: RegisterSubject,
   task: Pick<RegisterTask, 'first' | 'step'>,
@@ -128,13 +130,13 @@ export async function filled(
   return subject;
 }
 
-/** As many at a time as travel well together. */
+/** Calls `each` for all items, in concurrent batches. */
 async function inParts<T>(all: readonly T[], each: (one: T) => Promise<void>): Promise<void> {
   const atOnce = 256;
   for (let i = 0; i < all.length; i += atOnce) await Promise.all(all.slice(i, i + atOnce).map(each));
 }
 
-/** As applications do: everything that is asked in one turn travels together. */
+/** Uses the client library, which batches the requests of one turn of the event loop. */
 function clientAccess({ servers, keys, readFrom }: RegisterTask): RegisterAccess {
   const client = connect({ servers: servers.map(({ id, address }) => ({ id, address: address! })), readFrom });
   const handles = keys.map((key) => client.register(key));
@@ -145,7 +147,7 @@ function clientAccess({ servers, keys, readFrom }: RegisterTask): RegisterAccess
   };
 }
 
-/** One call an operation. */
+/** Uses one gRPC call per operation. */
 function unaryAccess({ servers, writer, keys }: RegisterTask): RegisterAccess {
   const connections = servers.map(({ address }) => new ServerConnection(address!));
   const writing = writersOf(writer, connections);
@@ -161,7 +163,7 @@ function unaryAccess({ servers, writer, keys }: RegisterTask): RegisterAccess {
   };
 }
 
-/** What is no answer of a server is a mistake in this program. */
+/** Rethrows anything but a `SynodError`, because it is a bug in this program. */
 export function asSynodError(error: unknown): SynodError {
   if (error instanceof SynodError) return error;
   throw error;

@@ -15,13 +15,13 @@ export interface StorageTask {
 
 const identity = { cluster: 'bench', node: 'S1', format: 'bench-1' };
 
-/** Durable writes of one value each. Those that wait together are one group: one synced write. */
+/** Durable writes of one value each. Writes that wait together form a group, with one sync. */
 export class StorageSubject implements Subject {
   readonly #task: StorageTask;
   #storage: LevelStorage;
   readonly #random: Random;
   readonly #nextValue: () => Uint8Array;
-  /** Writes become durable in call order: the last one asked for is what a key holds when all are answered. */
+  /** The last value written to each key. Writes become durable in call order, so it must be the final one. */
   readonly #last = new Map<string, Uint8Array>();
   #bytes = 0;
 
@@ -51,7 +51,7 @@ export class StorageSubject implements Subject {
     return { groups: this.#storage.lastNumber, bytes: this.#bytes };
   }
 
-  /** Opens the store again, and looks at every key. */
+  /** Reopens the store and checks every key. */
   async verify(): Promise<Verification> {
     await this.#storage.close();
     this.#storage = await LevelStorage.open({ directory: this.#task.directory, identity, create: false });

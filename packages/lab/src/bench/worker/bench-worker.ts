@@ -3,7 +3,7 @@ import { Load } from '../load.js';
 import type { Subject } from '../subject.js';
 import { openSubject, type BenchAnswer, type BenchOrder } from './task.js';
 
-/** Does what it is told, one order after the other. */
+/** Executes the orders of the parent process, one at a time. */
 class BenchWorker {
   #subject: Subject | undefined;
   #load: Load | undefined;
@@ -45,6 +45,6 @@ process.on('message', (order: BenchOrder) => {
     (error: Error) => process.send!({ type: 'failed', message: error.message } satisfies BenchAnswer),
   );
 });
-// It never outlives the process that measures; a signal from the terminal is for that one to take.
+// Exit with the parent, and leave signals from the terminal to it.
 process.on('disconnect', () => process.exit());
 for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});

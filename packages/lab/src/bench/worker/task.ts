@@ -7,10 +7,10 @@ import { StorageSubject, type StorageTask } from '../subjects/storage-subject.js
 import type { LoadOptions, LoadResult } from '../load.js';
 import type { Subject, Verification } from '../subject.js';
 
-/** What a process of a benchmark is for. */
+/** The job of a worker process. */
 export type BenchTask = RegisterTask | EmbeddedTask | LedgerTask | LogTask | LinksTask | StorageTask;
 
-/** What such a process is told, one after the other. */
+/** A message from the parent to a worker. */
 export type BenchOrder =
   | { readonly do: 'open'; readonly task: BenchTask }
   | { readonly do: 'load'; readonly load: LoadOptions }
@@ -20,7 +20,7 @@ export type BenchOrder =
   | { readonly do: 'verify'; readonly facts: Verification['facts'] | undefined }
   | { readonly do: 'close' };
 
-/** What it answers each order with. */
+/** A worker's reply to an order. */
 export type BenchAnswer =
   | { readonly type: 'done' }
   | { readonly type: 'result'; readonly result: LoadResult }

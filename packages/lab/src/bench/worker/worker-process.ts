@@ -4,10 +4,10 @@ import { SynodError } from '@synod/kernel';
 import { remoteTls } from '../../cluster/client-tls.js';
 import type { BenchAnswer, BenchOrder, BenchTask } from './task.js';
 
-/** The compiled worker, also when the sources run by themselves. */
+/** The compiled worker, even when the parent runs from source. */
 const workerFile = createRequire(import.meta.url).resolve('@synod/lab/bench-worker');
 
-/** A process that a benchmark started, seen from there. Orders are given one after the other. */
+/** The parent's handle on a worker process. Give it one order at a time. */
 export class WorkerProcess {
   readonly name: string;
   readonly #child: ChildProcess;
@@ -15,7 +15,7 @@ export class WorkerProcess {
   #isOver = false;
   #answered: ((answer: BenchAnswer) => void) | undefined;
 
-  /** Rejects with `SynodError` if the task can not be begun. */
+  /** Rejects with `SynodError` if the task cannot be opened. */
   static async start(name: string, task: BenchTask): Promise<WorkerProcess> {
     const worker = new WorkerProcess(name);
     try {
@@ -44,7 +44,7 @@ export class WorkerProcess {
     return this.#child.pid!;
   }
 
-  /** Rejects with `SynodError` `unavailable` if it can not be done. */
+  /** Sends an order and returns the reply. Rejects with `SynodError` `unavailable` if it fails. */
   order<T extends Exclude<BenchAnswer['type'], 'failed'>>(
     order: BenchOrder,
     type: T = 'done' as T,
@@ -60,9 +60,9 @@ export class WorkerProcess {
     });
   }
 
-  /** Closes what it holds, and ends its process. */
+  /** Closes the worker's subject, and ends its process. */
   async close(): Promise<void> {
-    await this.order({ do: 'close' }).catch(() => {}); // it ends all the same
+    await this.order({ do: 'close' }).catch(() => {}); // end the process anyway
     await this.end();
   }
 
