@@ -113,13 +113,13 @@ describe('every command shows the same on the terminal, in the line menu and as 
 
   test('WriteToken, each write with a tag of its own', async () => {
     const line = 'WriteToken 101 abc 1 5 25';
-    const told = (counter: number) =>
+    const written = (counter: number) =>
       `token 101 "abc" [1, 5, 25)  partial x=4 (hash 2207634929195471568)  tag ${counter}@${a}`;
-    expect(await inMenu(line)).toEqual([told(1)]);
-    expect(await onTerminal(line)).toEqual([told(2)]);
-    expectSameFacts([told(3)], await inJson(line));
+    expect(await inMenu(line)).toEqual([written(1)]);
+    expect(await onTerminal(line)).toEqual([written(2)]);
+    expectSameFacts([written(3)], await inJson(line));
     const found = await inMenu('ReadToken 101');
-    expect(found).toEqual([told(3).replace('  tag', '  final x=15 (hash 902613196918738813)  tag')]);
+    expect(found).toEqual([written(3).replace('  tag', '  final x=15 (hash 902613196918738813)  tag')]);
     expect(await onTerminal('ReadToken 101')).toEqual(found);
     expectSameFacts(found, await inJson('ReadToken 101'));
   });

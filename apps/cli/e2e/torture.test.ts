@@ -164,12 +164,12 @@ describe('with real servers', () => {
   /** The counts in the report match what was logged during the run. */
   function expectCounted(report: TortureReport, names: readonly string[], stderr: string): void {
     expect(Object.keys(report.failpoints).sort()).toEqual([...names].sort());
-    const told = (line: RegExp) => stderr.split('\n').filter((it) => line.test(it)).length;
-    expect(Object.values(report.failpoints).reduce((sum, n) => sum + n, 0)).toBe(told(/ killed S\d at /));
+    const countLines = (line: RegExp) => stderr.split('\n').filter((it) => line.test(it)).length;
+    expect(Object.values(report.failpoints).reduce((sum, n) => sum + n, 0)).toBe(countLines(/ killed S\d at /));
     for (const name of faultClassNames) {
       expect(made(report, name)).toBeGreaterThan(0);
       for (const kind of faultClasses[name]) {
-        expect(report.faults[kind]).toBe(told(new RegExp(`^ *[\\d.]+  ${kind} `)));
+        expect(report.faults[kind]).toBe(countLines(new RegExp(`^ *[\\d.]+  ${kind} `)));
       }
     }
   }

@@ -11,7 +11,7 @@ export function isFailure(error: unknown): error is Failure {
 }
 
 /** Prints a failure to stderr, unless it is a broken pipe (as with `head -1`). With `json`, also to stdout. */
-export async function tellFailure(failure: Failure, json: boolean): Promise<void> {
+export async function printFailure(failure: Failure, json: boolean): Promise<void> {
   // The system's message is one line, with a path in it. Ours may list several problems.
   const message = failure instanceof SynodError ? failure.message : escapeLine(failure.message);
   if (failure.code !== 'EPIPE') writeErr(`synod: ${message}\n`);

@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { SynodError } from '@synod/kernel';
 import { commandGroups } from './commands/command-groups.js';
 import { exitCodeHelp, exitCodeOf, exitCodes, type ExitCode } from './exit-codes.js';
-import { isFailure, tellFailure, writeFailure } from './failure.js';
+import { isFailure, printFailure, writeFailure } from './failure.js';
 import { usualArguments } from './commands/one-dash.js';
 import { addTlsFlags } from './commands/tls-flags.js';
 import { writeErr, writeOut } from './commands/write-out.js';
@@ -34,7 +34,7 @@ export async function main(args: readonly string[]): Promise<ExitCode> {
   } catch (error) {
     if (error instanceof CommanderError) return refuseUsage(error, wantsJson(args));
     if (!isFailure(error)) throw error;
-    await tellFailure(error, wantsJson(args));
+    await printFailure(error, wantsJson(args));
     return exitCodeOf(error);
   }
 }

@@ -1,7 +1,7 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { Account, AccountId, ShortPolicy } from '@synod/ledger';
 import type { FileTransfer, TransactionFile, TransactionSet } from '@synod/ledger/file';
-import type { Fate } from '../src/shell/play/fates.js';
+import type { TransferDisposition } from '../src/shell/play/played-transfer.js';
 import type { SetResult } from '../src/shell/play/run-result.js';
 
 export interface PaperOptions {
@@ -37,7 +37,7 @@ class Model {
   readonly #queues: ReadonlyMap<AccountId, FileTransfer[]>;
   readonly #short: ShortPolicy;
   readonly #chain: FileTransfer[][] = [];
-  readonly #fates = new Map<string, Fate>();
+  readonly #dispositions = new Map<string, TransferDisposition>();
 
   constructor({ servers, accounts, short }: PaperOptions) {
     this.#short = short;
@@ -53,11 +53,11 @@ class Model {
     const pendingBefore = new Set(this.#pending());
     this.#catchUp(live, Math.max(...live.map(({ height }) => height)));
     for (const { id } of this.#accounts) this.#attemptQueue(id, live);
-    for (const transfer of set.transfers) this.#fates.set(transfer.id, this.#transfer(transfer, live));
+    for (const transfer of set.transfers) this.#dispositions.set(transfer.id, this.#transfer(transfer, live));
     return this.#result(set, pendingBefore);
   }
 
-  #transfer(transfer: FileTransfer, live: readonly PaperServer[]): Fate {
+  #transfer(transfer: FileTransfer, live: readonly PaperServer[]): TransferDisposition {
     const home = this.#home(transfer.from);
     if (!live.includes(home)) return 'skipped';
     if (transfer.amount > this.#accounts.reduce((sum, { initial }) => sum + initial, 0n)) return 'rejected';
@@ -139,10 +139,10 @@ class Model {
 
   #result(set: TransactionSet, pendingBefore: ReadonlySet<string>): SetResult {
     const pending = this.#pending();
-    const late: Record<string, Fate> = {};
-    for (const [id, fate] of this.#fates) {
+    const late: Record<string, TransferDisposition> = {};
+    for (const [id, fate] of this.#dispositions) {
       if (fate !== 'pending' || pending.includes(id)) continue;
-      this.#fates.set(id, 'consensus');
+      this.#dispositions.set(id, 'consensus');
       if (pendingBefore.has(id)) late[id] = 'consensus';
     }
     const settled = this.#initial();
@@ -150,7 +150,7 @@ class Model {
     return {
       set: set.set,
       live: set.live,
-      status: Object.fromEntries(set.transfers.map(({ id }) => [id, this.#fates.get(id)!])),
+      status: Object.fromEntries(set.transfers.map(({ id }) => [id, this.#dispositions.get(id)!])),
       ...(Object.keys(late).length > 0 ? { late } : {}),
       own: Object.fromEntries(this.#accounts.map(({ id }) => [id, this.#spendable(id)])),
       map: Object.fromEntries(this.#servers.map((server) => [server.id, this.#viewOf(server)])),

@@ -36,7 +36,7 @@ async function transfer(
   return brief(outcome);
 }
 
-async function untilTakesPart(id: string): Promise<void> {
+async function untilReady(id: string): Promise<void> {
   const isUp = ({ status }: { status: { ready: boolean; connected: readonly string[] } }): boolean =>
     status.ready && status.connected.length === 4;
   await firstReport((options) => at(id).ledger.watchStatus(options), isUp);
@@ -58,7 +58,7 @@ async function replace(id: string, asked: string): Promise<void> {
   processes.set(id, await next.start());
   await next.replace(at(asked).admin);
   calls.set(id, next.calls);
-  await untilTakesPart(id);
+  await untilReady(id);
   for (const block of await chainAt(id)) audit.committed(id, block);
 }
 

@@ -16,7 +16,7 @@ beforeEach(async () => {
 });
 afterEach(() => workspace.close());
 
-async function takesPart({ calls }: Successor): Promise<void> {
+async function untilReady({ calls }: Successor): Promise<void> {
   await firstReport(
     (options) => calls.ledger.watchStatus(options),
     ({ status }) => status.ready,
@@ -52,7 +52,7 @@ test('a dead server is replaced while the others go on, also when all start agai
   expect(replaced).toEqual({ type: 'block', height: 2, sequence: 1 });
   expect(await next.replace(workspace.admin('S3'))).toEqual(replaced); // repeated, elsewhere
   await workspace.until('S1', ({ status }) => status.connected.join() === 'S2,S3,S4,S5');
-  await takesPart(next);
+  await untilReady(next);
 
   // What a block holds is known, what it does not is lost: the money is there again.
   expect(brief(await transferAt(next, 'kept', 10n))).toBe('kept consensus 1');
@@ -63,7 +63,7 @@ test('a dead server is replaced while the others go on, also when all start agai
   await process.kill();
   for (const id of others) workspace.spawn(id);
   await next.start();
-  await takesPart(next);
+  await untilReady(next);
   for (const id of others) await workspace.until(id, ({ status }) => status.connected.length === 4);
   expect(brief(await transferAt(next, 'again', 1n))).toBe('again pending 0');
 });
@@ -79,7 +79,7 @@ test('a server that was only cut off is turned away for good when it comes back'
   expect(processes.get('S4')!.stderr).toMatch(
     /^synod-paxos-server: S4 was replaced (in block 1 )?by disk [0-9a-f]{16} at .*\n$/,
   );
-  await takesPart(next);
+  await untilReady(next);
   expect(brief(await transferAt(next, 'S4-S1-20', 20n))).toBe('S4-S1-20 local 1');
 });
 

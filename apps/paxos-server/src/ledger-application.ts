@@ -24,8 +24,8 @@ export function ledgerApplication(
   const { metrics, events, members, silence, backlog } = instruments;
   const names = cluster.servers.map((server) => server.id);
   const { accounts, genesis } = cluster.ledger;
-  const door = new LedgerHandler(instruments);
-  const observer = new LedgerObserver(events, door);
+  const gate = new LedgerHandler(instruments);
+  const observer = new LedgerObserver(events, gate);
   return {
     fingerprint: fingerprint(cluster),
     store: storeConfiguration(cluster),
@@ -45,31 +45,31 @@ export function ledgerApplication(
     codec: paxosMessageCodec,
     subjectOf: ({ ballot, height }) => `ballot ${showBallot(ballot)}, height ${height}`,
     failpointTypes,
-    door,
-    services: [ledgerService(door, { calls: metrics, silence, backlog })],
+    door: gate,
+    services: [ledgerService(gate, { calls: metrics, silence, backlog })],
     observer,
     async replace(change) {
-      const { height, sequence } = await door.ask({ type: 'replace', change }, 'replaced');
+      const { height, sequence } = await gate.ask({ type: 'replace', change }, 'replaced');
       return { type: 'block', height, sequence };
     },
     backup: {
       replicaSets: [names],
       async isEmpty() {
-        const { ready, height } = await door.status();
+        const { ready, height } = await gate.status();
         return !ready && height === 0;
       },
     },
-    ready: async () => (await door.status()).ready,
+    ready: async () => (await gate.status()).ready,
     async progress() {
-      const { height } = await door.status();
+      const { height } = await gate.status();
       return { height, lag: Math.max(0, observer.peerHeight - height), rounds: observer.rounds };
     },
-    recovered: () => recovered(door),
+    recovered: () => recovered(gate),
   };
 }
 
-async function recovered(door: LedgerHandler): Promise<Recovered> {
-  const { height, logLength, pending, waits, server, disk } = await door.status();
+async function recovered(gate: LedgerHandler): Promise<Recovered> {
+  const { height, logLength, pending, waits, server, disk } = await gate.status();
   const waiting = waits ? `waiting to be accepted as ${server} (disk ${disk}), ` : '';
   return {
     text: `${waiting}block ${height}, ${logLength} in the log, ${pending} pending`,

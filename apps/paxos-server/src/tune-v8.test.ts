@@ -13,6 +13,6 @@ test.each([
   ['--heap-growing-percent=50', '--heap-growing-percent=200'],
   ['--heap_growing_percent=50', '--heap-growing-percent=200'],
   ['--allocation-site-pretenuring', '--no-allocation-site-pretenuring'],
-])('a flag that the operator has passed to Node is kept: %s', (told, leftOut) => {
-  expect(flagsFor([told])).toEqual(flagsFor([]).filter((flag) => flag !== leftOut));
+])('a flag that the operator has passed to Node is kept: %s', (given, leftOut) => {
+  expect(flagsFor([given])).toEqual(flagsFor([]).filter((flag) => flag !== leftOut));
 });

@@ -34,7 +34,7 @@ async function replace(node: string, asked: ServerConnection): Promise<ServerCon
   const next = await workspace.successor(node, '--config', scheme);
   await next.start();
   await next.replace(asked.admin);
-  await workspace.untilTakesPart(next);
+  await workspace.untilReady(next);
   return next.calls;
 }
 

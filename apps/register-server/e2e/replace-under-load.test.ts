@@ -55,7 +55,7 @@ async function replace(id: string, asked: ServerConnection): Promise<ServerConne
   const next = await workspace.successor(id);
   processes.set(id, await next.start());
   await next.replace(asked.admin);
-  await workspace.untilTakesPart(next);
+  await workspace.untilReady(next);
   join(id, next.calls.registers);
   return next.calls;
 }

@@ -41,7 +41,7 @@ test('a dead node is replaced, also when all start again with the old cluster.ya
   const replaced = await next.replace(workspace.admin('S2'));
   expect(replaced).toEqual({ type: 'configuration', version: 1 });
   expect(await next.replace(workspace.admin('S3'))).toEqual(replaced); // repeated, elsewhere
-  await workspace.untilTakesPart(next);
+  await workspace.untilReady(next);
   expect(await textAt(registers, 'shared')).toBe('of the former S4');
   await registers.write('shared', bytes('of the new S4'));
   expect((await workspace.node('S5').describe()).servers).toContainEqual({ id: 'S4', address: next.address });
@@ -51,7 +51,7 @@ test('a dead node is replaced, also when all start again with the old cluster.ya
   await process.kill();
   for (const id of ['S1', 'S5']) workspace.spawn(id);
   await next.start();
-  await workspace.untilTakesPart(next); // with two others it is a majority
+  await workspace.untilReady(next); // with two others it is a majority
   await workspace.until('S1', ({ peers }) => peers.filter(({ linked }) => linked).length === 2);
   expect(await textAt(workspace.at('S5').registers, 'shared')).toBe('of the new S4');
   await workspace.at('S1').registers.write('config/colour', bytes('blue'));

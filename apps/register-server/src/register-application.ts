@@ -32,7 +32,7 @@ import { RegisterObserver } from './observation/register-observer.js';
 import { checkInitial, type RegisterServerOptions } from './options.js';
 import { RegisterHandler } from './register-handler.js';
 import { storeConfiguration } from './store-configuration.js';
-import { TokenDesk } from './token-desk.js';
+import { TokenHandler } from './token-handler.js';
 
 /** Plugs registers and tokens into the generic server. */
 export function registerApplication(
@@ -44,12 +44,12 @@ export function registerApplication(
   const adoptions = new Adoptions();
   const sizes = new CellSizes();
   const tokenKeys = new Map(config.tokens.map(({ id }) => [tokenKey(id), id]));
-  const door = new RegisterHandler(instruments, { config, tokens: tokenKeys, adoptions, sizes });
+  const gate = new RegisterHandler(instruments, { config, tokens: tokenKeys, adoptions, sizes });
   const pool = new SearchPool({ maxRange });
   checkInitial(config, pool);
-  const registers = new LoopRegisters(door.invokeForTokens);
+  const registers = new LoopRegisters(gate.invokeForTokens);
   const tokens = new TokenManager({ self, scheme: config, registers, pool });
-  const ready = async (): Promise<boolean> => (await door.report()).ready;
+  const ready = async (): Promise<boolean> => (await gate.report()).ready;
   const ending = new AbortController();
   return {
     fingerprint: registerFingerprint(config, pool.maxRange),
@@ -78,20 +78,20 @@ export function registerApplication(
     audiblePart,
     silenceKey: (subject) => subjectKey(subject, config),
     failpointTypes,
-    door,
+    door: gate,
     services: [
-      registerService(door, { calls: metrics, silence, backlog }),
-      tokenService(new TokenDesk(tokens, door, instruments), { calls: metrics, silence, backlog }),
+      registerService(gate, { calls: metrics, silence, backlog }),
+      tokenService(new TokenHandler(tokens, gate, instruments), { calls: metrics, silence, backlog }),
     ],
-    observer: new RegisterObserver(door, { adoptions, sizes }, new MembershipEvents(events, ready)),
+    observer: new RegisterObserver(gate, { adoptions, sizes }, new MembershipEvents(events, ready)),
     async replace({ server: node, disk, address }) {
-      const { replacement } = await door.ask({ type: 'replace', node, disk, address }, 'replaced');
+      const { replacement } = await gate.ask({ type: 'replace', node, disk, address }, 'replaced');
       return { type: 'configuration', version: replacement.version };
     },
     backup: {
       replicaSets: [...new Map([...config.registers, ...config.tokens].map(replicasByName)).values()],
       async isEmpty() {
-        const report = await door.report();
+        const report = await gate.report();
         return !report.ready && report.cells === 0;
       },
     },
@@ -99,7 +99,7 @@ export function registerApplication(
     progress: (responds) => ({
       hasMajority: replicaSetsOf(self, config).every((set) => set.filter(responds).length >= quorumSize(set.length)),
     }),
-    recovered: () => recovered(door, instruments),
+    recovered: () => recovered(gate, instruments),
     started: () => void writeInitial(tokens, events, ending.signal),
     close: () => {
       ending.abort();
@@ -108,8 +108,8 @@ export function registerApplication(
   };
 }
 
-async function recovered(door: RegisterHandler, { server, members: { disk } }: Instruments): Promise<Recovered> {
-  const { cells } = await door.report();
+async function recovered(gate: RegisterHandler, { server, members: { disk } }: Instruments): Promise<Recovered> {
+  const { cells } = await gate.report();
   const waiting = disk?.waits ? `waiting to be accepted as ${server} (disk ${disk.identity}), ` : '';
   return { text: `${waiting}${cells} registers`, fields: { registers: String(cells) } };
 }

@@ -79,7 +79,7 @@ export class Workspace extends ServerWorkspace {
     await Promise.all(ids.map((id) => this.until(id, isUp)));
   }
 
-  async untilTakesPart({ calls }: Successor): Promise<void> {
+  async untilReady({ calls }: Successor): Promise<void> {
     await firstReport(
       (options) => calls.registers.watchStatus(options),
       ({ ready }) => ready,

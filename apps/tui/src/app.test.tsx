@@ -22,21 +22,21 @@ function open(isColoured = false) {
   const session = new Session({ feed, commands, ...around }, { columns: 100, rows: 23 });
   const app = render(<App session={session} theme={{ isColoured }} />);
   new Keyboard(app.stdin as unknown as NodeJS.ReadStream, (key) => session.press(key)).take();
-  const tell = (...news: readonly Input['news'][]) => deliver(news.map((one) => ({ timeMs: noonMs, news: one })));
-  return { session, commands, app, tell, left: () => left };
+  const send = (...news: readonly Input['news'][]) => deliver(news.map((one) => ({ timeMs: noonMs, news: one })));
+  return { session, commands, app, send, left: () => left };
 }
 
 test('draws what a session shows, in as many lines as it may', async () => {
-  const { app, tell } = open();
-  tell(cluster(), ...five.map((server) => report(server)));
+  const { app, send } = open();
+  send(cluster(), ...five.map((server) => report(server)));
   await until(() => app.lastFrame()!.includes('5 of 5 up'));
   expect(app.lastFrame()!.split('\n')).toHaveLength(23);
   expect(app.lastFrame()).toMatchSnapshot();
 });
 
 test('takes keys as a terminal sends them', async () => {
-  const { app, tell, commands, session, left } = open();
-  tell(cluster(), ...five.map((server) => report(server)));
+  const { app, send, commands, session, left } = open();
+  send(cluster(), ...five.map((server) => report(server)));
   await until(() => app.lastFrame()!.includes('5 of 5 up'));
   const type = async (keys: string) => {
     app.stdin.write(keys);
@@ -56,8 +56,8 @@ test('takes keys as a terminal sends them', async () => {
 });
 
 test('keys that arrive together all count', () => {
-  const { app, tell, session } = open();
-  tell(cluster(), ...five.map((server) => report(server)));
+  const { app, send, session } = open();
+  send(cluster(), ...five.map((server) => report(server)));
   app.stdin.write('\u001b[B\u001b[B\u001b[B');
   expect(session.shown().ui.views.cluster.cursor).toBe(3);
   app.stdin.write('\u001b[A:');
@@ -65,8 +65,8 @@ test('keys that arrive together all count', () => {
 });
 
 test('what is pasted is text for the line that is typed, and nothing elsewhere', () => {
-  const { app, tell, commands, session, left } = open();
-  tell(cluster(), ...five.map((server) => report(server)));
+  const { app, send, commands, session, left } = open();
+  send(cluster(), ...five.map((server) => report(server)));
   const notes = '\u001b[200~a sequel\r:CrashServer S1\r\u001b[201~';
   app.stdin.write(notes);
   expect([left(), session.shown().ui.mode]).toEqual([0, 'view']);
@@ -79,7 +79,7 @@ test('no escape sequence is drawn without colours, and every one is ended with t
   const plain = open();
   expect(plain.app.lastFrame()).not.toContain('\u001b[');
   const coloured = open(true);
-  coloured.tell(cluster());
+  coloured.send(cluster());
   await until(() => coloured.app.lastFrame()!.includes('\u001b['));
   expect(coloured.app.lastFrame()).toMatch(/\u001b\[(0|22|27|39)m$|[^m]$/);
 });

@@ -16,7 +16,7 @@ export type { Input, News } from './model/input.js';
 export { emptyModel, type Model } from './model/model.js';
 export { reduce } from './model/reduce.js';
 export type { Reach, ServerState } from './model/server-model.js';
-export type { Fate, FateRow } from './model/sets.js';
+export type { TransferDisposition, TransferRow } from './model/sets.js';
 export { runReplicaTui, type ReplicaTuiOptions, type ReplicaUpdate } from './replica/run-replica-tui.js';
 export type { ReplicaOverview, ReplicaRow } from './replica/replica-screen.js';
 export { runTui, type TuiOptions } from './run-tui.js';
@@ -24,3 +24,6 @@ export { isTerminal, type TerminalOptions } from './terminal.js';
 export { newUi, type Ui } from './ui/ui.js';
 export { timelineJson } from './views/timeline/timeline-json.js';
 export { timelineSvg } from './views/timeline/timeline-svg.js';
+
+// Deprecated names.
+export type { Fate, FateRow } from './deprecated.js';

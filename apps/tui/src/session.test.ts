@@ -23,7 +23,7 @@ class HandFeed implements Feed {
     this.wants.push(want);
   }
 
-  tell(...news: readonly News[]): void {
+  send(...news: readonly News[]): void {
     this.#deliver(news.map((one) => ({ timeMs: noonMs, news: one })));
   }
 }
@@ -49,7 +49,7 @@ const open = (table = rows) => {
   };
   session = new Session(around, small, ['PrintDB S3']);
   session.subscribe(() => void frames++);
-  feed.tell(cluster(), ...five.map((server) => report(server)));
+  feed.send(cluster(), ...five.map((server) => report(server)));
 };
 
 beforeEach(() => {
@@ -81,7 +81,7 @@ describe('frames', () => {
     jest.advanceTimersByTime(1_000);
     const before = frames;
     for (let i = 1; i <= 1_000; i++) {
-      feed.tell(event(i, 'S1', i, 'transfer-decided', 'S1 → S3: 45 local'));
+      feed.send(event(i, 'S1', i, 'transfer-decided', 'S1 → S3: 45 local'));
       jest.advanceTimersByTime(1);
     }
     expect(frames - before).toBeGreaterThanOrEqual(14);
@@ -94,13 +94,13 @@ describe('frames', () => {
     jest.advanceTimersByTime(2_000);
     const before = frames;
     for (let i = 1; i <= 1_000; i++) {
-      feed.tell(report('S1', { status: { logLength: i } }));
+      feed.send(report('S1', { status: { logLength: i } }));
       jest.advanceTimersByTime(1);
     }
     expect(frames - before).toBe(2); // at once, and a second later
     jest.advanceTimersByTime(1_000);
     expect(session.shown().model.servers[0]!.ledger?.status.logLength).toBe(1_000);
-    feed.tell(report('S1', { status: { height: 7 } }));
+    feed.send(report('S1', { status: { height: 7 } }));
     jest.advanceTimersByTime(100);
     expect(session.shown().model.servers[0]!.ledger?.status.height).toBe(7);
   });
@@ -136,7 +136,7 @@ test('every view has its key, and Tab goes through all of them', () => {
 test('a feed hears what a view wants when that changes, and only then', () => {
   press('l');
   press('jjj');
-  feed.tell(report('S2'));
+  feed.send(report('S2'));
   jest.advanceTimersByTime(100);
   press('p');
   press('s');
@@ -247,7 +247,7 @@ describe('leaving', () => {
   });
 
   test('nothing is delivered or drawn afterwards', () => {
-    feed.tell(report('S1'));
+    feed.send(report('S1'));
     session.close();
     const before = frames;
     jest.advanceTimersByTime(1_000);
@@ -328,7 +328,7 @@ test('a terminal that changes its size is filled again', () => {
 });
 
 test('Enter opens a block, Esc closes it, in Blocks; elsewhere it begins a command', () => {
-  feed.tell(...failover().servers.map(({ ledger }): News => ({ type: 'ledger-report', report: ledger! })));
+  feed.send(...failover().servers.map(({ ledger }): News => ({ type: 'ledger-report', report: ledger! })));
   press('b<enter>');
   expect(seen()[2]).toContain('Block 2');
   press('<esc>');

@@ -171,9 +171,9 @@ export class Session implements Display {
 
   async #run(number: number, line: string): Promise<void> {
     this.#around.remember(line);
-    this.#tell({ type: 'command-began', number, line });
+    this.#deliverNews({ type: 'command-began', number, line });
     const { failed, lines } = await this.commands.run(line);
-    this.#tell({ type: 'command-ended', number, failed, lines });
+    this.#deliverNews({ type: 'command-ended', number, failed, lines });
   }
 
   async #export(): Promise<void> {
@@ -187,7 +187,7 @@ export class Session implements Display {
     }
   }
 
-  #tell(news: News): void {
+  #deliverNews(news: News): void {
     this.deliver([{ timeMs: Date.now(), news }]);
   }
 
@@ -197,12 +197,12 @@ export class Session implements Display {
 
   #show(): void {
     this.#shown = { model: this.#model, ui: this.#ui };
-    this.#tellWant();
+    this.#sendWant();
     for (const listener of this.#listeners) listener();
   }
 
   /** Sends the feed what the view needs, if that has changed. */
-  #tellWant(): void {
+  #sendWant(): void {
     const { view, views: states, size } = this.#ui;
     const viewSize = { columns: size.columns, rows: bodyRows(this.#ui, this.#model) };
     const want: Want | undefined = views[view].want(this.#model, states[view], viewSize);

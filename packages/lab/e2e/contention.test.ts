@@ -48,8 +48,8 @@ async function asBatch(transfers: readonly Transfer[], short: ShortPolicy): Prom
 /** First: with a queue somewhere, a round of its own would come in between. */
 test('a block of 100,000 transfers is committed everywhere', async () => {
   const transfers = Array.from({ length: 100_000 }, (_, i) => ({ id: `r${i}`, from: 'rich', to: 'poor', amount: 1n }));
-  const told = await cluster.ledger.transferBatch(transfers, { timeoutMs: 120_000 });
-  expect(new Set(told.map((result) => outcomeOf(result).status))).toEqual(new Set(['local']));
+  const results = await cluster.ledger.transferBatch(transfers, { timeoutMs: 120_000 });
+  expect(new Set(results.map((result) => outcomeOf(result).status))).toEqual(new Set(['local']));
   const { height } = await cluster.ledger.status('S2').then(({ status }) => status);
   const all = { id: 'all', from: 'poor', to: 'rich', amount: 100_000n };
   // A log that long takes its time: the round has to wait for it.
@@ -74,16 +74,16 @@ describe('fifty transfers of the whole balance: exactly one is executed, the oth
     { account: 'reject-batch', short: 'reject' as const, others: 'rejected', send: asBatch },
   ])('$account, before and after SIGKILL', async ({ account, short, others, send }) => {
     const transfers = greedy(account);
-    const told = await send(transfers, short);
-    expect(told.map(({ id }) => id)).toEqual(transfers.map(({ id }) => id));
-    const executed = told.filter(({ sequence }) => sequence > 0);
+    const results = await send(transfers, short);
+    expect(results.map(({ id }) => id)).toEqual(transfers.map(({ id }) => id));
+    const executed = results.filter(({ sequence }) => sequence > 0);
     expect(executed).toHaveLength(1);
-    expect(told.filter(({ status }) => status === others)).toHaveLength(49);
+    expect(results.filter(({ status }) => status === others)).toHaveLength(49);
     if (short === 'queue') {
       const { pending } = await cluster.ledger.log('S1');
       const waiting = pending.filter(({ from }) => from === account).map(({ id }) => id);
       expect(waiting.sort()).toEqual(
-        told
+        results
           .filter(({ status }) => status === 'pending')
           .map(({ id }) => id)
           .sort(),
@@ -94,12 +94,12 @@ describe('fifty transfers of the whole balance: exactly one is executed, the oth
     await cluster.restart('S1');
     const again = await asBatch(transfers, short);
     const fate = ({ id, status, sequence }: TransferOutcome) => `${id} ${status} ${sequence}`;
-    expect(again.map(fate)).toEqual(told.map(fate));
+    expect(again.map(fate)).toEqual(results.map(fate));
     expect(await cluster.ledger.balance(account)).toMatchObject({ spendable: 0n });
     const find = (one: TransferOutcome) => transfers.find(({ id }) => id === one.id)!;
     const problems = await auditCluster(cluster, {
       executed: executed.map((one) => ({ owner: 'S1', sequence: one.sequence, value: find(one) })),
-      refused: told.filter(({ status }) => status === 'rejected').map(find),
+      refused: results.filter(({ status }) => status === 'rejected').map(find),
     });
     expect(problems).toEqual([]);
   });

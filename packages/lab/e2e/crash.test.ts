@@ -59,7 +59,7 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
   });
 
   /** Audits the ledger. Call when nothing is in flight, and all servers are up and hold the same blocks. */
-  async function expectSoundBooks(): Promise<void> {
+  async function expectSoundLedger(): Promise<void> {
     await workload.stop();
     for (const server of cluster.servers) await ifAlive(server, (admin) => admin.setLinks(undefined));
     await restart(cluster.servers.filter((server) => !cluster.isRunning(server)));
@@ -140,7 +140,7 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
       const armed = open.splice(0, cluster.servers.length);
       await killEachAt(new Map(armed.map((name, i) => [cluster.servers[i]!, name])), hits);
     }
-    await expectSoundBooks();
+    await expectSoundLedger();
     console.log([...hits].map(([name, n]) => `${name} ${n}`).join(', '), `${workload.made} transfers`);
     expect([...hits].filter(([, n]) => n === 0)).toEqual([]);
   }, 300_000);
@@ -154,6 +154,6 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
       await pause(random() * 100);
       await restart(victims);
     }
-    await expectSoundBooks();
+    await expectSoundLedger();
   }, 120_000);
 });

@@ -65,10 +65,10 @@ test('a server whose configuration gives a register another replica set than it 
   await writeFile(other, text.replace(/(- key: r1\n +writer: )S1/, '$1S2'));
   const { code, stderr } = await run(['--config', other, '--id', 'S3', '--data', local.directoryOf('S3')]);
   expect(code).toBe(dataDirectoryRefused);
-  const told = expect.stringMatching(
+  const message = expect.stringMatching(
     /created with a different configuration: key "r1" has writer S2, .*stored with writer S1, /,
   );
-  expect(stderr.trim().split('\n')).toEqual([told]);
+  expect(stderr.trim().split('\n')).toEqual([message]);
 
   await local.restart('S3');
   await local.crash('S2');

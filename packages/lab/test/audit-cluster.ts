@@ -12,7 +12,7 @@ import type { LocalCluster } from '../src/local/local-cluster.js';
 import { coveredHeads } from '../src/torture/covered-heads.js';
 
 /** The outcomes that clients received. */
-export interface Told {
+export interface ClientOutcomes {
   readonly executed: readonly LoggedTransfer[];
   readonly refused: readonly Transfer[];
 }
@@ -29,7 +29,10 @@ interface Shown {
  * Checks a healed cluster against the ledger's invariants (docs/concepts/ledger.md) and against the outcomes that its
  * clients received. Returns the violations.
  */
-export async function auditCluster(cluster: LocalCluster, { executed, refused }: Told): Promise<readonly string[]> {
+export async function auditCluster(
+  cluster: LocalCluster,
+  { executed, refused }: ClientOutcomes,
+): Promise<readonly string[]> {
   const audit = new LedgerAudit(cluster.cluster.ledger.accounts);
   const holdings = new Map<NodeId, Holdings>();
   const more: string[] = [];

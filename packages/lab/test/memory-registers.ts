@@ -22,9 +22,9 @@ export class MemoryRegisters implements Subject {
   readonly #cells = new Map<string, Cell>();
   readonly #previous = new Map<string, Cell>();
   #counter = 0;
-  #underWay = 0;
+  #inFlight = 0;
   /** The most calls that were in flight at once. */
-  mostUnderWay = 0;
+  mostInFlight = 0;
   /** Every call, as it was made. */
   readonly asked: string[] = [];
   /** Runs at each call. */
@@ -73,13 +73,13 @@ export class MemoryRegisters implements Subject {
 
   async #call<T>(asked: string, work: () => Promise<T>): Promise<T> {
     this.asked.push(asked);
-    this.mostUnderWay = Math.max(this.mostUnderWay, ++this.#underWay);
+    this.mostInFlight = Math.max(this.mostInFlight, ++this.#inFlight);
     this.onCall();
     try {
       await this.#turns();
       return await work();
     } finally {
-      this.#underWay--;
+      this.#inFlight--;
     }
   }
 

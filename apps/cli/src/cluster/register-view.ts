@@ -41,12 +41,12 @@ export class RegisterView {
     }
     const { registers } = this.#cluster.connection(server);
     const { silences } = await this.#probe(server);
-    const told = await Promise.all(
+    const cells = await Promise.all(
       keys
         .filter((key) => !silences.some((silence) => hides(silence, key)))
         .map(async (key) => [key, await registers.inspect(key, { timeoutMs: waitLimitMs })] as const),
     );
-    return { server, silences, cells: new Map(told) };
+    return { server, silences, cells: new Map(cells) };
   }
 
   /** Statistics, with the last `recent` operations. Undefined if the server is down: they are not kept on disk. */

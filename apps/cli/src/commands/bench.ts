@@ -19,8 +19,8 @@ async function bench(system: BenchSystem, choices: BenchChoices): Promise<ExitCo
   const { runBench } = await import('@synod/lab/internal/bench');
   const { renderReport } = await import('@synod/lab/internal/bench');
   const command = ['synod', ...process.argv.slice(2)].join(' ');
-  const tell = (line: string) => writeErr(`${line}\n`);
-  const report = await runBench({ plan, command, interrupted: untilSignal(), tell });
+  const logProgress = (line: string) => writeErr(`${line}\n`);
+  const report = await runBench({ plan, command, interrupted: untilSignal(), logProgress });
   await writeFound<BenchReport>(report, { json: choices.json, render: renderReport });
   return report.verified.lost.length === 0 ? exitCodes.done : exitCodes.failed;
 }

@@ -216,8 +216,13 @@ describe('ledger dumps', () => {
   const tx = { id: 'a', from: 'S1', to: 'S2', amount: 60, seq: 1 };
   const server = { blocks: [], local: [tx], balances: { S1: 40, S2: 100 } };
   const dump = (changes: object = {}) => {
-    const told = { acked: [tx], rejected: [], unknown: [], submitted: [tx] };
-    return JSON.stringify({ initial: { S1: 100, S2: 100 }, servers: { S1: server, S2: null }, ...told, ...changes });
+    const outcomes = { acked: [tx], rejected: [], unknown: [], submitted: [tx] };
+    return JSON.stringify({
+      initial: { S1: 100, S2: 100 },
+      servers: { S1: server, S2: null },
+      ...outcomes,
+      ...changes,
+    });
   };
 
   test('a sound one ends with 0, one that is not with 1 and why', async () => {

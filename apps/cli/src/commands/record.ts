@@ -51,11 +51,11 @@ async function recordTo(path: string, seed: number, choices: RecordChoices): Pro
     try {
       const output = (await emptied(file)).createWriteStream();
       const { clients, readShare, rate: perSecond, faults: classes } = choices;
-      tell(`${cluster.name}, ${clients} clients, ${cluster.keys.length} keys, seed ${seed}`);
+      logProgress(`${cluster.name}, ${clients} clients, ${cluster.keys.length} keys, seed ${seed}`);
       const { breakable } = cluster;
       const nemesis =
         breakable && classes.length > 0
-          ? { ...breakable, classes, log: (event: FaultEvent) => tell(showEvent(event)) }
+          ? { ...breakable, classes, log: (event: FaultEvent) => logProgress(showEvent(event)) }
           : undefined;
       const work = record({ ...cluster, clients, readShare, perSecond, seed, signal: stop.signal, output, nemesis });
       return await Promise.race([interrupted, cluster.failed, work]);
@@ -72,11 +72,11 @@ async function recordTo(path: string, seed: number, choices: RecordChoices): Pro
 function clusterFor(choices: RecordChoices, seed: number, interrupted: Promise<never>): Promise<RecordedCluster> {
   const { connect, servers, clients, keys } = choices;
   if (connect) return foundCluster({ addresses: connect, clients, keys });
-  tell(`starting ${servers} servers …`);
+  logProgress(`starting ${servers} servers …`);
   return ownCluster({ servers, clients, keys, seed, interrupted });
 }
 
 /** Logs progress to stderr, because stdout is for the result. */
-function tell(line: string): void {
+function logProgress(line: string): void {
   writeErr(`${line}\n`);
 }

@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import { exitCodeOfRequest, type ExitCode } from '../exit-codes.js';
-import { tellFailure } from '../failure.js';
+import { printFailure } from '../failure.js';
 
 /** Makes one request. If it fails, prints the error and passes `end` an exit code that shows whether it took effect. */
 export async function request(
@@ -11,7 +11,7 @@ export async function request(
     await make();
   } catch (error) {
     if (!(error instanceof SynodError)) throw error;
-    await tellFailure(inWords(error), json);
+    await printFailure(inWords(error), json);
     end(exitCodeOfRequest(error));
   }
 }

@@ -69,7 +69,7 @@ async function simulate(name: string, choices: SimulateChoices): Promise<ExitCod
   const report = await withOutputFile(choices.trace, async (output) => {
     if (output !== undefined) await (await openWritable('--trace', output)).close(); // fail early
     const began = performance.now();
-    const progress = (coverage: Coverage): void => tellProgress(coverage, range, began);
+    const progress = (coverage: Coverage): void => printProgress(coverage, range, began);
     const result = await simulateSeeds(name, range, options, { interrupted: untilSignal(), progress });
     clearProgress();
     return reportOf(name, choices, options, result, (performance.now() - began) / 1000, output);
@@ -97,7 +97,7 @@ async function reportOf(
   return { system: name, range, seconds, ...coverage, never, violation: found };
 }
 
-function tellProgress({ seeds }: Coverage, { from, to }: SeedRange, began: number): void {
+function printProgress({ seeds }: Coverage, { from, to }: SeedRange, began: number): void {
   if (!process.stderr.isTTY) return;
   const perSecond = Math.round(seeds / ((performance.now() - began) / 1000));
   process.stderr.write(

@@ -12,7 +12,7 @@ import { LedgerOperator } from '../shell/menu/ledger-operator.js';
 import { Menu } from '../shell/menu/menu.js';
 import { Operator } from '../shell/menu/operator.js';
 import { RegisterOperator } from '../shell/menu/register-operator.js';
-import type { PlayObserver } from '../shell/play/fates.js';
+import type { PlayObserver } from '../shell/play/played-transfer.js';
 import { narrator } from '../shell/play/narrator.js';
 import { Player } from '../shell/play/player.js';
 import { Screen } from '../shell/screen.js';
@@ -90,7 +90,7 @@ async function up(file: string | undefined, choices: UpChoices): Promise<void> {
       if (!isService || !(error instanceof SynodError) || error.code !== 'cancelled') throw error;
     })
     .finally(() => process.stdin.destroy());
-  if (isScreen) tellWhere(screen, data);
+  if (isScreen) printPaths(screen, data);
 }
 
 /** What the terminal UI and the line menu need. */
@@ -142,7 +142,7 @@ function interpreterOf({ setup, started, choices }: Opened, observer: PlayObserv
 }
 
 /** Prints the paths of the log and the data after the terminal UI has closed. */
-function tellWhere(screen: Screen, data: string | undefined): void {
+function printPaths(screen: Screen, data: string | undefined): void {
   process.stdout.write(escapeControls(`Output: ${screen.path}\n${data === undefined ? '' : `Data: ${data}\n`}`));
 }
 

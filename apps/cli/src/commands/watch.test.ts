@@ -28,7 +28,7 @@ describe('the current value, then newer ones; --count ends it', () => {
   afterEach(() => void jest.restoreAllMocks());
 
   /** Resolves when this many lines have been printed. */
-  async function told(lines: number): Promise<void> {
+  async function printed(lines: number): Promise<void> {
     await until(() => output.stdout.split('\n').length > lines);
   }
 
@@ -37,9 +37,9 @@ describe('the current value, then newer ones; --count ends it', () => {
     ['a cluster', 'any/connect', () => ['--connect', servers.addressOf('S3')]],
   ])('of %s', async (_what, key, flags) => {
     const watched = main(['watch', key, '--count', '3', ...flags()]);
-    await told(1);
+    await printed(1);
     await write(key, 'blue');
-    await told(2);
+    await printed(2);
     await writer.delete(key);
     expect(await watched).toBe(exitCodes.done);
     expect(output).toEqual({
@@ -50,7 +50,7 @@ describe('the current value, then newer ones; --count ends it', () => {
 
   test('the time for the first value is not one for those that follow', async () => {
     const watched = main(['watch', 'any/later', '--count', '2', '--timeout', '2', ...servers.at('S1')]);
-    await told(1);
+    await printed(1);
     await setTimeout(2_100);
     await write('any/later', 'blue');
     expect(await watched).toBe(exitCodes.done);
@@ -59,7 +59,7 @@ describe('the current value, then newer ones; --count ends it', () => {
   test('as JSON, an object a line', async () => {
     await write('any/json', 'blue');
     const watched = main(['watch', 'any/json', '--count', '2', '--json', ...servers.at('S1')]);
-    await told(1);
+    await printed(1);
     await write('any/json', 'green');
     expect(await watched).toBe(exitCodes.done);
     const lines = output.stdout

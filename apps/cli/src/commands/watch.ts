@@ -44,12 +44,12 @@ async function watch(key: string, { count, json, ...choices }: WatchChoices, int
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), target.timeoutMs);
   const signal = AbortSignal.any([interrupted, late.signal]);
-  const tell = async (values: AsyncIterable<RegisterValue>): Promise<void> => {
-    let told = 0;
+  const print = async (values: AsyncIterable<RegisterValue>): Promise<void> => {
+    let printed = 0;
     for await (const value of values) {
       clearTimeout(timer);
       await writeFound(valueAnswer(key, value), { json, render: renderValue });
-      if (++told === count) return;
+      if (++printed === count) return;
     }
     if (interrupted.aborted) return;
     if (late.signal.aborted) throw new SynodError('deadline', `no value received within ${target.timeoutMs / 1000} s`);
@@ -57,12 +57,12 @@ async function watch(key: string, { count, json, ...choices }: WatchChoices, int
   };
   try {
     await reach(target, {
-      server: ({ registers }) => tell(registers.watch(key, { signal })),
+      server: ({ registers }) => print(registers.watch(key, { signal })),
       cluster: async (client, options) => {
         const register = client.register(key);
         // A watch retries for ever without reporting why, so read first to surface errors.
         await register.read({ ...options, signal: interrupted });
-        await tell(register.watch({ signal }));
+        await print(register.watch({ signal }));
       },
     });
   } catch (error) {

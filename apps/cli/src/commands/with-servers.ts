@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SynodError } from '@synod/kernel';
 import type { Place } from '@synod/lab/internal/cluster';
-import { tellLauncher } from '../shell/launch/launched.js';
+import { notifyLauncher } from '../shell/launch/launched.js';
 import type { Screen } from '../shell/screen.js';
 import { untilSignal } from '../signals.js';
 
@@ -27,7 +27,7 @@ export async function withServers<Servers extends { stop(): Promise<void> }>(
   try {
     screen.progress('starting servers …');
     const directory = data ?? (await mkdtemp(join(tmpdir(), 'synod-')));
-    if (data === undefined) tellLauncher({ temporary: directory });
+    if (data === undefined) notifyLauncher({ temporary: directory });
     const clean = async () => {
       if (data === undefined) await rm(directory, { recursive: true, force: true });
     };
@@ -40,7 +40,7 @@ export async function withServers<Servers extends { stop(): Promise<void> }>(
       await clean();
     }
   } finally {
-    tellLauncher({ temporary: null });
+    notifyLauncher({ temporary: null });
     screen.close();
   }
 }

@@ -19,7 +19,7 @@ export class OutputLog {
       this.#file = file;
     } catch (error) {
       this.path = 'none';
-      tellMissing('cannot create the output log', error);
+      warn('cannot create the output log', error);
     }
   }
 
@@ -35,7 +35,7 @@ export class OutputLog {
       writeSync(this.#file, text);
     } catch (error) {
       this.close();
-      tellMissing('cannot write to the output log', error);
+      warn('cannot write to the output log', error);
     }
   }
 
@@ -46,7 +46,7 @@ export class OutputLog {
   }
 }
 
-function tellMissing(what: string, error: unknown): void {
+function warn(what: string, error: unknown): void {
   writeErr(`synod: ${what}: ${(error as NodeJS.ErrnoException).message}\n`);
 }
 

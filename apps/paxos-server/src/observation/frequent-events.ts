@@ -13,16 +13,16 @@ const steady = { share: 1 / 5, seconds: 10 };
 export class FrequentEvents {
   readonly #events: Pick<EventLog, 'wantsDebug'>;
   readonly #mostASecond: number;
-  readonly #tellNumber: (untold: string) => void;
+  readonly #logCount: (count: string) => void;
   /** The events of the current second, and how many of them are logged individually. Undefined while idle. */
   #second: { seen: number; readonly most: number } | undefined;
   /** The number of consecutive busy seconds. */
   #busySeconds = 0;
 
-  constructor(events: Pick<EventLog, 'wantsDebug'>, mostASecond: number, tellNumber: (untold: string) => void) {
+  constructor(events: Pick<EventLog, 'wantsDebug'>, mostASecond: number, logCount: (count: string) => void) {
     this.#events = events;
     this.#mostASecond = mostASecond;
-    this.#tellNumber = tellNumber;
+    this.#logCount = logCount;
   }
 
   /** Counts an event. Returns the level at which to log it, or undefined to skip it. */
@@ -35,7 +35,7 @@ export class FrequentEvents {
   #begin(most: number) {
     const second = { seen: 0, most };
     setTimeout(() => {
-      if (second.seen > most) this.#tellNumber(String(second.seen - most));
+      if (second.seen > most) this.#logCount(String(second.seen - most));
       this.#busySeconds = second.seen > steady.share * this.#mostASecond ? this.#busySeconds + 1 : 0;
       const isFlood = second.seen > this.#mostASecond || this.#busySeconds >= steady.seconds;
       this.#second = this.#busySeconds === 0 ? undefined : this.#begin(isFlood ? 0 : this.#mostASecond);

@@ -37,7 +37,7 @@ let events: EventLog;
 beforeEach(() => {
   events = new EventLog('S1');
 });
-const told = (): string[] => events.last(100).map(({ level, message }) => `${level}: ${message}`);
+const logged = (): string[] => events.last(100).map(({ level, message }) => `${level}: ${message}`);
 
 test('the lag is measured against the highest height that any peer has reported', () => {
   const observer = new LedgerObserver(events, { changes: { isEmpty: true } } as LedgerHandler);
@@ -70,9 +70,9 @@ describe('rounds', () => {
     rounds.released(sending(prepare), wake);
     rounds.released(sending(prepare), wake); // sent again
     rounds.released(sending(), deliver(nack({ round: 2, server: 'S1' }))); // of an earlier round
-    expect(told()).toEqual([start]);
+    expect(logged()).toEqual([start]);
     rounds.released(output, input);
-    expect(told()).toEqual([start, `info: round (3, S1) for block 8 ends: ${how}`]);
+    expect(logged()).toEqual([start, `info: round (3, S1) for block 8 ends: ${how}`]);
     expect(rounds.isOpen).toBe(false);
   });
 
@@ -81,7 +81,7 @@ describe('rounds', () => {
     rounds.released(sending(prepare), wake);
     const commit: Message = { type: 'commit', ballot, height: 8, hash: 'h', next: 'S1', survey: undefined };
     rounds.released(sending(commit, { type: 'prepare', ballot: { round: 4, server: 'S1' }, height: 9 }), wake);
-    expect(told().slice(1)).toEqual([
+    expect(logged().slice(1)).toEqual([
       'info: round (3, S1) for block 8 ends: committed',
       'info: round (4, S1) for block 9 starts',
     ]);
@@ -93,14 +93,14 @@ describe('rounds', () => {
     expect(rounds.checked(ballot)).toBe(false);
     expect(rounds.checked(undefined)).toBe(true);
     expect(rounds.checked(undefined)).toBe(false);
-    expect(told()).toEqual([start, 'info: round (3, S1) for block 8 ends: unanswered']);
+    expect(logged()).toEqual([start, 'info: round (3, S1) for block 8 ends: unanswered']);
   });
 
   test('are given up when the next one starts', () => {
     const rounds = new RoundEvents(events);
     rounds.released(sending(prepare), wake);
     rounds.released(sending({ ...prepare, ballot: { round: 5, server: 'S1' } }), wake);
-    expect(told().slice(1)).toEqual([
+    expect(logged().slice(1)).toEqual([
       'info: round (3, S1) for block 8 ends: given up',
       'info: round (5, S1) for block 8 starts',
     ]);
@@ -122,7 +122,7 @@ describe('catching up', () => {
     catchUp.released(fetching('S2', 4), wake);
     catchUp.released(fetching('S2', 7), deliver(page));
     catchUp.released(sending(), deliver(page));
-    expect(told()).toEqual(['info: behind S2: fetching blocks from height 4', 'info: caught up with S2 at block 9']);
+    expect(logged()).toEqual(['info: behind S2: fetching blocks from height 4', 'info: caught up with S2 at block 9']);
   });
 
   test('a snapshot ends it, and its gap is logged until it is filled', () => {
@@ -146,7 +146,7 @@ describe('catching up', () => {
     catchUp.released(putting({ kind: 'missing', from: 4, to: 9, hash: 'h' }), deliver(snapshot));
     catchUp.released(putting({ kind: 'missing', from: 4, to: 6, hash: 'h' }), deliver(history));
     catchUp.released(putting(undefined), deliver(history));
-    expect(told().slice(1)).toEqual([
+    expect(logged().slice(1)).toEqual([
       'info: caught up with S2 at block 9',
       'info: far behind S2: continuing from its snapshot at height 9 and backfilling from block 4',
       'info: backfilled all blocks that the snapshot skipped',
@@ -159,7 +159,7 @@ describe('catching up', () => {
     catchUp.released(sending(), { kind: 'link', peer: 'S3', up: false });
     catchUp.released(sending(), { kind: 'link', peer: 'S2', up: false });
     catchUp.released(fetching('S3', 4), wake);
-    expect(told().slice(1)).toEqual([
+    expect(logged().slice(1)).toEqual([
       'info: lost S2 while fetching blocks',
       'info: behind S3: fetching blocks from height 4',
     ]);
@@ -180,7 +180,7 @@ describe('decisions', () => {
       persisting(outcome(3, 'local'), { kind: 'pending', number: 1, transfer: outcome(4, 'local').transfer }),
     );
     stop();
-    expect(told()).toEqual([
+    expect(logged()).toEqual([
       'info: S1 → S2: 5 rejected: insufficient funds',
       'debug: S1 → S2: 5 local',
       'info: S1 → S2: 5 pending',
@@ -189,7 +189,7 @@ describe('decisions', () => {
 
   test('an old block that is filled in is no news', () => {
     new DecisionEvents(events).released(persisting({ kind: 'block', block: block(ballot) }));
-    expect(told()).toEqual([]);
+    expect(logged()).toEqual([]);
   });
 
   test('the blocks of a page are logged after one look at each write, however many they are', () => {
@@ -207,7 +207,7 @@ describe('decisions', () => {
       },
     }));
     new DecisionEvents(events).released({ persist, send: [], complete: [] });
-    expect(told()).toEqual(heights.map((height) => `info: block ${height} of ballot (3, S1) committed, 0 transfers`));
+    expect(logged()).toEqual(heights.map((height) => `info: block ${height} of ballot (3, S1) committed, 0 transfers`));
     expect(looks).toBe(persist.length);
   });
 
@@ -217,14 +217,14 @@ describe('decisions', () => {
     const outcomes = Array.from({ length: 103 }, (_, i) => outcome(i + 1, 'consensus'));
     const head = { kind: 'head', height: 8, hash: 'h' } as const;
     decisions.released(persisting({ kind: 'block', block: block(ballot) }, head, ...outcomes));
-    expect(told()[0]).toBe('info: S1 → S2: 5 consensus');
+    expect(logged()[0]).toBe('info: S1 → S2: 5 consensus');
     expect(events.last(1000)).toHaveLength(101);
     jest.advanceTimersByTime(1000);
     jest.advanceTimersByTime(1000); // a second without any ends the flood
     decisions.released(persisting(outcome(104, 'consensus')));
     jest.advanceTimersByTime(1000);
     jest.useRealTimers();
-    expect(told().slice(-2)).toEqual(['info: 3 more transfers decided in a second', 'info: S1 → S2: 5 consensus']);
+    expect(logged().slice(-2)).toEqual(['info: 3 more transfers decided in a second', 'info: S1 → S2: 5 consensus']);
   });
 });
 

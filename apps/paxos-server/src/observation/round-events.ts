@@ -87,8 +87,8 @@ function howItEnded(
     if (message.type === 'withdraw' && sameBallot(message.ballot, ballot))
       return message.survey ? 'empty' : 'unanswered';
   }
-  const { message: told } = input.kind === 'deliver' ? input : {};
-  const isOwn = told?.type === 'commit' && sameBallot(told.ballot, ballot);
+  const { message: received } = input.kind === 'deliver' ? input : {};
+  const isOwn = received?.type === 'commit' && sameBallot(received.ballot, ballot);
   for (const { value } of persist) {
     // A block that others proposed first may be committed by this round, or one of this round by others.
     if (value?.kind === 'block' && value.block.height >= height) {
@@ -96,6 +96,6 @@ function howItEnded(
     }
     if (value?.kind === 'missing' && value.to >= height) return 'overtaken'; // by a snapshot
   }
-  const isRefused = told?.type === 'nack' && sameBallot(told.ballot, ballot) && told.height === height;
-  return isRefused ? `refused for ${showBallot(told.promised)}` : undefined;
+  const isRefused = received?.type === 'nack' && sameBallot(received.ballot, ballot) && received.height === height;
+  return isRefused ? `refused for ${showBallot(received.promised)}` : undefined;
 }

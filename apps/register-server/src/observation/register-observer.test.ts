@@ -17,12 +17,12 @@ let ready: boolean;
 beforeEach(() => {
   events = new EventLog('S1');
   adoptions = new Adoptions();
-  const door = { changes: new Listeners<'state' | 'figures'>() };
+  const gate = { changes: new Listeners<'state' | 'figures'>() };
   changes = [];
-  door.changes.add((change) => changes.push(change));
+  gate.changes.add((change) => changes.push(change));
   ready = false;
   observer = new RegisterObserver(
-    door,
+    gate,
     { adoptions, sizes: new CellSizes() },
     new MembershipEvents(events, async () => ready),
   );

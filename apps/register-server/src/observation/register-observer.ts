@@ -7,17 +7,17 @@ import type { MembershipEvents } from './membership-events.js';
 
 /** Derives log events and report changes from the machine's outputs, because the machine itself does not log. */
 export class RegisterObserver implements Pick<Observer<RegisterProtocol>, 'released'> {
-  readonly #door: Pick<RegisterHandler, 'changes'>;
+  readonly #gate: Pick<RegisterHandler, 'changes'>;
   readonly #adoptions: Adoptions;
   readonly #sizes: CellSizes;
   readonly #membership: MembershipEvents;
 
   constructor(
-    door: Pick<RegisterHandler, 'changes'>,
+    gate: Pick<RegisterHandler, 'changes'>,
     { adoptions, sizes }: { readonly adoptions: Adoptions; readonly sizes: CellSizes },
     membership: MembershipEvents,
   ) {
-    this.#door = door;
+    this.#gate = gate;
     this.#adoptions = adoptions;
     this.#sizes = sizes;
     this.#membership = membership;
@@ -28,6 +28,6 @@ export class RegisterObserver implements Pick<Observer<RegisterProtocol>, 'relea
     this.#sizes.released(output);
     const stands = this.#membership.released(output);
     // Changes of links and disks are reported at once. Rates and counts are refreshed periodically.
-    if (stands || input.kind === 'link') this.#door.changes.notify('state');
+    if (stands || input.kind === 'link') this.#gate.changes.notify('state');
   }
 }

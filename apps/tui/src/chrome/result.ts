@@ -6,7 +6,7 @@ import { wrap } from '../layout/wrap.js';
 import { latest } from '../model/latest.js';
 import type { Model } from '../model/model.js';
 import type { Ui } from '../ui/ui.js';
-import { fateLines, setHead } from '../views/cluster/set-lines.js';
+import { transferLines, setHead } from '../views/cluster/set-lines.js';
 
 const states = {
   running: { sign: '… running', style: 'accent' },
@@ -21,7 +21,7 @@ export function resultLines(ui: Ui, model: Model, rows: number): readonly Line[]
   if (run.state !== 'running') return foundLines(run.lines, ui.size.columns);
   const { set, plan } = model;
   if (!set || set.isDone) return [line('…', 'quiet')];
-  return [setHead(set, plan), ...fateLines(set, rows - 1, ui.size.columns)];
+  return [setHead(set, plan), ...transferLines(set, rows - 1, ui.size.columns)];
 }
 
 /** Wraps the output as a terminal would, and keeps empty lines. */

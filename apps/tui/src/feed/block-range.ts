@@ -12,29 +12,29 @@ const timeoutMs = 5_000;
 /** Fetches the blocks that are wanted, from the server with the longest chain; if that goes away, from the next. */
 export class BlockRange implements Fetching {
   readonly #client: SynodClient;
-  readonly #tell: (server: NodeId, blocks: readonly LedgerBlock[]) => void;
+  readonly #deliver: (server: NodeId, blocks: readonly LedgerBlock[]) => void;
   readonly #servers: ReadonlyMap<NodeId, Answering>;
   readonly #refresh = new Refresh(() => this.#fetch());
   /** Undefined once it has been delivered. */
   #wanted: Range | undefined;
-  #underWay: { readonly range: Range; readonly abort: AbortController } | undefined;
+  #inFlight: { readonly range: Range; readonly abort: AbortController } | undefined;
 
   /** `servers` is a live map of the responding servers. `deliver` receives the fetched blocks. */
   constructor(
     client: SynodClient,
     servers: ReadonlyMap<NodeId, Answering>,
-    tell: (server: NodeId, blocks: readonly LedgerBlock[]) => void,
+    deliver: (server: NodeId, blocks: readonly LedgerBlock[]) => void,
   ) {
     this.#client = client;
     this.#servers = servers;
-    this.#tell = tell;
+    this.#deliver = deliver;
   }
 
   /** A fetch in flight continues if part of its range is still wanted. */
   want(range: Range): void {
     this.#wanted = range;
-    const underWay = this.#underWay;
-    if (underWay && (underWay.range.to < range.from || underWay.range.from > range.to)) underWay.abort.abort();
+    const inFlight = this.#inFlight;
+    if (inFlight && (inFlight.range.to < range.from || inFlight.range.from > range.to)) inFlight.abort.abort();
     this.#request();
   }
 
@@ -48,7 +48,7 @@ export class BlockRange implements Fetching {
 
   close(): void {
     this.#wanted = undefined;
-    this.#underWay?.abort.abort();
+    this.#inFlight?.abort.abort();
     this.#refresh.close();
   }
 
@@ -66,7 +66,7 @@ export class BlockRange implements Fetching {
     const range = this.#wanted;
     if (!range) return;
     const abort = new AbortController();
-    this.#underWay = { range, abort };
+    this.#inFlight = { range, abort };
     const limit = range.to - range.from + 1;
     for (const { id, address } of this.#holdersOf(range)) {
       try {
@@ -76,7 +76,7 @@ export class BlockRange implements Fetching {
           blocks.push(block);
         }
         if (abort.signal.aborted) break;
-        this.#tell(id, blocks);
+        this.#deliver(id, blocks);
         if (this.#wanted === range && blocks.length === limit) this.#wanted = undefined;
         break;
       } catch (error) {
@@ -84,7 +84,7 @@ export class BlockRange implements Fetching {
         if (abort.signal.aborted) break;
       }
     }
-    this.#underWay = undefined;
+    this.#inFlight = undefined;
   }
 }
 

@@ -154,8 +154,8 @@ describe('how servers are reached', () => {
     await feed.untilStates('S1 up, S2 silent');
     await relay.close();
     await feed.untilStates('S1 up, S2 down');
-    const told = feed.news('reach').map(({ server, reach }) => `${server} ${reach}`);
-    expect(told).toEqual(['S2 silent', 'S2 silent', 'S2 unreachable']);
+    const reported = feed.news('reach').map(({ server, reach }) => `${server} ${reach}`);
+    expect(reported).toEqual(['S2 silent', 'S2 silent', 'S2 unreachable']);
   });
 
   test('the loss of the whole cluster shows every server down', async () => {

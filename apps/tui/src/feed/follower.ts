@@ -23,8 +23,8 @@ export interface Audience {
   reached(follower: Follower): void;
   /** The server could not be asked to describe itself. It may have moved. */
   failed(follower: Follower): void;
-  tell(follower: Follower, news: News): void;
-  tellMessage(message: WatchedMessage): void;
+  send(follower: Follower, news: News): void;
+  sendMessage(message: WatchedMessage): void;
 }
 
 /** Follows one server until closed: asks it to describe itself, reads its streams, and starts over when they end. */
@@ -92,22 +92,22 @@ export class Follower {
   async #read(services: readonly string[]): Promise<void> {
     const { address } = this;
     const client = this.#client;
-    const tell = (news: News): void => this.#audience.tell(this, news);
+    const send = (news: News): void => this.#audience.send(this, news);
     const ended = new AbortController();
     const signal = AbortSignal.any([this.#closed.signal, ended.signal]);
     const streams = [
-      read(client.watchEvents(address, signal, keptEvents), (watched) => tell({ type: 'event', ...watched })),
-      read(client.watchMessages(address, signal), (watched) => this.#audience.tellMessage(watched)),
+      read(client.watchEvents(address, signal, keptEvents), (watched) => send({ type: 'event', ...watched })),
+      read(client.watchMessages(address, signal), (watched) => this.#audience.sendMessage(watched)),
     ];
     const reports = [];
     if (services.includes('synod.ledger.v1.LedgerService')) {
       reports.push(
-        read(client.ledger.watchStatus(address, signal), (report) => tell({ type: 'ledger-report', report })),
+        read(client.ledger.watchStatus(address, signal), (report) => send({ type: 'ledger-report', report })),
       );
     }
     if (services.includes('synod.register.v1.RegisterService')) {
       reports.push(
-        read(client.registers.watchStatus(address, signal), (report) => tell({ type: 'register-report', report })),
+        read(client.registers.watchStatus(address, signal), (report) => send({ type: 'register-report', report })),
       );
     }
     // A custom replicated log has no status reports, only events and messages.

@@ -21,9 +21,9 @@ export class Following implements Audience {
   constructor(client: SynodClient, shortId: ShortId, deliver: (inputs: readonly Input[]) => void) {
     this.#client = client;
     this.#outbox = new Outbox(deliver);
-    this.#wanted = new Wanted({ client, shortId, tell: this.#outbox.tell });
+    this.#wanted = new Wanted({ client, shortId, send: this.#outbox.send });
     for (const { id, address } of client.servers) this.#follow(address, id);
-    this.#tellCluster();
+    this.#sendCluster();
   }
 
   want(want: Want | undefined): void {
@@ -49,13 +49,13 @@ export class Following implements Audience {
       if (stranger) this.#name(stranger, id);
       else this.#follow(address, id);
     }
-    this.#tellCluster();
+    this.#sendCluster();
   }
 
   reached(follower: Follower): void {
     // A server without a known id is listed by its address as soon as its reachability is known.
-    if (follower.id === undefined) this.#tellCluster();
-    this.#tellReach(follower);
+    if (follower.id === undefined) this.#sendCluster();
+    this.#sendReach(follower);
   }
 
   failed(follower: Follower): void {
@@ -63,7 +63,7 @@ export class Following implements Audience {
     if (!known || known.address === follower.address) return;
     this.#leave(follower);
     this.#follow(known.address, known.id);
-    this.#tellCluster();
+    this.#sendCluster();
   }
 
   lost(follower: Follower): void {
@@ -73,8 +73,8 @@ export class Following implements Audience {
     this.#wanted.lost(nameOf(follower));
   }
 
-  tell(follower: Follower, news: News): void {
-    this.#outbox.tell(news);
+  send(follower: Follower, news: News): void {
+    this.#outbox.send(news);
     if (news.type !== 'ledger-report' && news.type !== 'register-report') return;
     const before = this.#answering.get(follower);
     const answering: Answering = {
@@ -87,8 +87,8 @@ export class Following implements Audience {
     this.#wanted.reported(answering);
   }
 
-  tellMessage(message: WatchedMessage): void {
-    this.#outbox.tellMessage(message);
+  sendMessage(message: WatchedMessage): void {
+    this.#outbox.sendMessage(message);
   }
 
   #follow(address: string, id: string | undefined): void {
@@ -108,23 +108,23 @@ export class Following implements Audience {
   #name(follower: Follower, id: string): void {
     follower.id = id;
     if (follower.reach.reach === 'unknown') return;
-    this.#tellCluster();
-    this.#tellReach(follower);
+    this.#sendCluster();
+    this.#sendReach(follower);
   }
 
   #followerOf(id: string): Follower | undefined {
     return [...this.#followers].find((follower) => follower.id === id);
   }
 
-  #tellCluster(): void {
+  #sendCluster(): void {
     const shown = [...this.#followers].filter(({ id, reach }) => id !== undefined || reach.reach !== 'unknown');
     if (shown.length === 0) return;
     const servers = shown.map((follower) => ({ id: nameOf(follower), address: follower.address }));
-    this.#outbox.tell({ type: 'cluster', cluster: [...this.#clusters].join(', '), servers });
+    this.#outbox.send({ type: 'cluster', cluster: [...this.#clusters].join(', '), servers });
   }
 
-  #tellReach(follower: Follower): void {
-    this.#outbox.tell({ type: 'reach', server: nameOf(follower), ...follower.reach });
+  #sendReach(follower: Follower): void {
+    this.#outbox.send({ type: 'reach', server: nameOf(follower), ...follower.reach });
   }
 }
 

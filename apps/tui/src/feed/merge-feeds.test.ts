@@ -19,7 +19,7 @@ class HandFeed implements Feed {
     this.wants.push(want);
   }
 
-  tell(...news: readonly News[]): void {
+  send(...news: readonly News[]): void {
     this.#deliver(news.map((one) => ({ timeMs: 1, news: one })));
   }
 }
@@ -44,10 +44,10 @@ test('all start, all hear what is wanted, all end', () => {
 test('the servers are those of all feeds, each as its feed last reported', () => {
   const [one, two] = [new HandFeed(), new HandFeed()];
   const feed = new Watched(mergeFeeds(one, two));
-  one.tell(cluster('bank', 'S1', 'S2'));
-  two.tell(cluster('', '127.0.0.1:8000'));
+  one.send(cluster('bank', 'S1', 'S2'));
+  two.send(cluster('', '127.0.0.1:8000'));
   expect(feed.states).toBe('127.0.0.1:8000 starting, S1 starting, S2 starting');
-  two.tell(cluster('tokens', 'T1'));
+  two.send(cluster('tokens', 'T1'));
   expect(feed.states).toBe('S1 starting, S2 starting, T1 starting');
   expect(feed.model.cluster).toBe('bank, tokens');
 });
@@ -55,13 +55,13 @@ test('the servers are those of all feeds, each as its feed last reported', () =>
 test('why a server is down stays known when another feed finds that it takes no connection, whoever is first', () => {
   const [local, clusterWide] = [new HandFeed(), new HandFeed()];
   const feed = new Watched(mergeFeeds(clusterWide, local));
-  clusterWide.tell(cluster('bank', 'S1', 'S2'));
-  local.tell(reach('S1', 'down', 'killed (SIGKILL)'));
-  clusterWide.tell(reach('S1', 'unreachable', 'cannot connect'));
-  clusterWide.tell(reach('S2', 'unreachable', 'cannot connect'));
-  local.tell(reach('S2', 'down', 'killed (SIGKILL)'));
+  clusterWide.send(cluster('bank', 'S1', 'S2'));
+  local.send(reach('S1', 'down', 'killed (SIGKILL)'));
+  clusterWide.send(reach('S1', 'unreachable', 'cannot connect'));
+  clusterWide.send(reach('S2', 'unreachable', 'cannot connect'));
+  local.send(reach('S2', 'down', 'killed (SIGKILL)'));
   expect(feed.model.servers.map(({ reason }) => reason)).toEqual(['killed (SIGKILL)', 'killed (SIGKILL)']);
   expect(feed.states).toBe('S1 down, S2 down');
-  clusterWide.tell(reach('S1', 'silent', 'no response'));
+  clusterWide.send(reach('S1', 'silent', 'no response'));
   expect(feed.states).toBe('S1 silent, S2 down');
 });

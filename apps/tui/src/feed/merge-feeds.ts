@@ -7,11 +7,11 @@ type ClusterNews = Extract<News, { readonly type: 'cluster' }>;
 export function mergeFeeds(...feeds: readonly Feed[]): Feed {
   return {
     start(deliver) {
-      const told = new Map<Feed, ClusterNews>();
+      const reports = new Map<Feed, ClusterNews>();
       const withAll = (feed: Feed, input: Input): Input => {
         if (input.news.type !== 'cluster') return input;
-        told.set(feed, input.news);
-        return { ...input, news: union([...told.values()]) };
+        reports.set(feed, input.news);
+        return { ...input, news: union([...reports.values()]) };
       };
       const stops = feeds.map((feed) => feed.start((inputs) => deliver(inputs.map((input) => withAll(feed, input)))));
       return () => {
@@ -24,8 +24,8 @@ export function mergeFeeds(...feeds: readonly Feed[]): Feed {
   };
 }
 
-function union(told: readonly ClusterNews[]): ClusterNews {
-  const names = new Set(told.map(({ cluster }) => cluster).filter((name) => name !== ''));
-  const servers = new Map(told.flatMap((one) => one.servers.map((server) => [server.id, server])));
+function union(reports: readonly ClusterNews[]): ClusterNews {
+  const names = new Set(reports.map(({ cluster }) => cluster).filter((name) => name !== ''));
+  const servers = new Map(reports.flatMap((one) => one.servers.map((server) => [server.id, server])));
   return { type: 'cluster', cluster: [...names].join(', '), servers: [...servers.values()] };
 }

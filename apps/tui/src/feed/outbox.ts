@@ -14,12 +14,12 @@ export class Outbox {
     this.#deliver = deliver;
   }
 
-  readonly tell = (news: News): void => {
+  readonly send = (news: News): void => {
     this.#inputs.push({ timeMs: Date.now(), news });
     this.#schedule();
   };
 
-  readonly tellMessage = ({ message, missed }: WatchedMessage): void => {
+  readonly sendMessage = ({ message, missed }: WatchedMessage): void => {
     this.#messages.push(message);
     this.#missed += missed;
     this.#schedule();

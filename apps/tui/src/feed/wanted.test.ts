@@ -183,12 +183,12 @@ describe('registers', () => {
     await stand.node('S1').hangUp();
     await feed.until(({ servers }) => servers[0]!.reach === 'unreachable');
     expect(feed.model.servers[0]!.cells!.size).toBe(1);
-    const told = feed.news('cells').length;
+    const delivered = feed.news('cells').length;
     await stand.node('S1').serve();
     await feed.until(() =>
       feed
         .news('cells')
-        .slice(told)
+        .slice(delivered)
         .some(({ server }) => server === 'S1'),
     );
   });

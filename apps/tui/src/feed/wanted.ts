@@ -14,7 +14,7 @@ const recentRequests = 200;
 interface Surroundings {
   readonly client: SynodClient;
   readonly shortId: ShortId;
-  readonly tell: (news: News) => void;
+  readonly send: (news: News) => void;
 }
 
 /** Fetches the extra data that the screen shows, one kind at a time, from the responding servers. */
@@ -50,20 +50,20 @@ export class Wanted {
   }
 
   #begin(want: Want): Fetching {
-    const { client, shortId, tell } = this.#around;
+    const { client, shortId, send } = this.#around;
     switch (want.type) {
       case 'balances':
         return new EachServer({
           versionOf: ledgerVersion,
           fetch: async ({ address }, signal) => {
-            tell({ type: 'balances', balances: await client.ledger.balanceMap(address, { signal }) });
+            send({ type: 'balances', balances: await client.ledger.balanceMap(address, { signal }) });
           },
         });
       case 'logs':
         return new EachServer({
           versionOf: ledgerVersion,
           fetch: async ({ address }, signal) => {
-            tell({ type: 'log', log: shortenLog(await client.ledger.log(address, { signal }), shortId) });
+            send({ type: 'log', log: shortenLog(await client.ledger.log(address, { signal }), shortId) });
           },
         });
       case 'performance':
@@ -71,12 +71,12 @@ export class Wanted {
           versionOf: (server) => (server.id === want.server ? figuresVersion(server) : undefined),
           fetch: async ({ address }, signal) => {
             const report = await client.performance(address, { signal, recent: recentRequests });
-            tell({ type: 'performance', report: shortenReport(report, shortId) });
+            send({ type: 'performance', report: shortenReport(report, shortId) });
           },
         });
       case 'blocks': {
         const range = new BlockRange(client, this.#answering, (server, blocks) => {
-          tell({ type: 'blocks', server, blocks: blocks.map((block) => shortenBlock(block, shortId)) });
+          send({ type: 'blocks', server, blocks: blocks.map((block) => shortenBlock(block, shortId)) });
         });
         range.want(want);
         return range;
@@ -87,17 +87,17 @@ export class Wanted {
   }
 
   #beginCells(): Fetching {
-    const { client, tell } = this.#around;
+    const { client, send } = this.#around;
     let isLayoutKnown = false;
     return new EachServer({
       versionOf: cellsVersion,
       fetch: async ({ id, address }, signal) => {
         // All nodes have the same layout, so ask each until one responds.
-        if (!isLayoutKnown) tell({ type: 'layout', layout: await client.registers.layout(address, { signal }) });
+        if (!isLayoutKnown) send({ type: 'layout', layout: await client.registers.layout(address, { signal }) });
         isLayoutKnown = true;
         const cells = [];
         for await (const cell of client.registers.cells(address, { signal })) cells.push(nodeCellOf(cell));
-        tell({ type: 'cells', server: id, cells });
+        send({ type: 'cells', server: id, cells });
       },
     });
   }

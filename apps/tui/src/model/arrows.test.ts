@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { TracedMessage } from '@synod/kernel';
-import { beginOf, fateOf, pairMessages } from './arrows.js';
+import { beginOf, outcomeOf, pairMessages } from './arrows.js';
 
 const message = (timeUs: number, sent: boolean, changes: Partial<TracedMessage> = {}): TracedMessage => {
   return { timeUs, sent, from: 'S1', to: 'S2', type: 'prepare', subject: 'ballot (1, S1), height 1', ...changes };
@@ -32,13 +32,13 @@ describe('what was sent meets what was received', () => {
 
 test('a message that was not seen being sent has arrived', () => {
   const [arrow] = pairMessages([message(3, false)]);
-  expect([beginOf(arrow!), fateOf(arrow!, 9e9)]).toEqual([3, 'arrived']);
+  expect([beginOf(arrow!), outcomeOf(arrow!, 9e9)]).toEqual([3, 'arrived']);
 });
 
 test('a message without arrival is in flight for a second, then lost', () => {
   const [arrow] = pairMessages([message(0, true)]);
-  expect(fateOf(arrow!, 1_000_000)).toBe('under way');
-  expect(fateOf(arrow!, 1_000_001)).toBe('lost');
+  expect(outcomeOf(arrow!, 1_000_000)).toBe('under way');
+  expect(outcomeOf(arrow!, 1_000_001)).toBe('lost');
 });
 
 test('arrows stand in the order in which they began', () => {
@@ -55,13 +55,13 @@ describe('what is sent to a server that nobody watches yet', () => {
 
   test('is not called lost if that server sent something just before', () => {
     const arrows = pairMessages([message(6_000_100, true), restarted]);
-    expect(arrows.map((arrow) => fateOf(arrow, 9e9))).toEqual(['arrived', 'not seen']);
+    expect(arrows.map((arrow) => outcomeOf(arrow, 9e9))).toEqual(['arrived', 'not seen']);
   });
 
   test('is lost if that server sent something only later, or traced what it sent', () => {
     const [lost] = pairMessages([message(5_999_000, true), restarted]);
-    expect(fateOf(lost!, 9e9)).toBe('lost');
+    expect(outcomeOf(lost!, 9e9)).toBe('lost');
     const watched = pairMessages([message(6_000_100, true), message(5_999_999, true, answer), restarted]);
-    expect(watched.map((arrow) => fateOf(arrow, 9e9))).toEqual(['arrived', 'lost']);
+    expect(watched.map((arrow) => outcomeOf(arrow, 9e9))).toEqual(['arrived', 'lost']);
   });
 });

@@ -15,7 +15,7 @@ export interface Arrow {
 }
 
 /** What became of a message, as far as the trace shows. */
-export type ArrowFate = 'arrived' | 'lost' | 'under way' | 'not seen';
+export type ArrowOutcome = 'arrived' | 'lost' | 'under way' | 'not seen';
 
 /** A message that has not arrived after this long counts as lost. */
 const lostAfterUs = 1_000_000;
@@ -44,23 +44,23 @@ export function pairMessages(messages: Iterable<TracedMessage>): Arrow[] {
 
 /** Marks messages to servers that were not traced yet: tracing begins a moment after a server starts to send. */
 function withUnwatched(arrows: readonly Arrow[]): Arrow[] {
-  const untold = new Map<NodeId, number[]>();
+  const untraced = new Map<NodeId, number[]>();
   for (const { from, sentUs, receivedUs } of arrows) {
     if (sentUs !== undefined || receivedUs === undefined) continue;
-    const times = untold.get(from);
+    const times = untraced.get(from);
     if (times) times.push(receivedUs);
-    else untold.set(from, [receivedUs]);
+    else untraced.set(from, [receivedUs]);
   }
   return arrows.map((arrow) => {
     const { to, sentUs, receivedUs } = arrow;
     if (sentUs === undefined || receivedUs !== undefined) return arrow;
-    const isUnwatched = untold.get(to)?.some((timeUs) => timeUs <= sentUs && sentUs - timeUs < lostAfterUs) ?? false;
+    const isUnwatched = untraced.get(to)?.some((timeUs) => timeUs <= sentUs && sentUs - timeUs < lostAfterUs) ?? false;
     return isUnwatched ? { ...arrow, isUnwatched } : arrow;
   });
 }
 
 /** The outcome of a message, given a trace up to `nowUs`. */
-export function fateOf({ sentUs, receivedUs, isUnwatched }: Arrow, nowUs: number): ArrowFate {
+export function outcomeOf({ sentUs, receivedUs, isUnwatched }: Arrow, nowUs: number): ArrowOutcome {
   if (receivedUs !== undefined || sentUs === undefined) return 'arrived';
   if (isUnwatched) return 'not seen';
   return nowUs - sentUs > lostAfterUs ? 'lost' : 'under way';

@@ -3,7 +3,7 @@ import type { BalanceMap, LedgerBlock, LocalLog, ServerReport } from '@synod/led
 import type { RegisterLayout, RegisterReport } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
 import type { Reach } from './server-model.js';
-import type { FateRow } from './sets.js';
+import type { TransferRow } from './sets.js';
 
 /** News from a feed, with its time. Nothing else changes a model. */
 export interface Input {
@@ -36,9 +36,9 @@ export type News =
   /** The transaction file: how far it is played. */
   | { readonly type: 'plan'; readonly source: string; readonly sets: number; readonly begun: number }
   | { readonly type: 'set-began'; readonly set: string; readonly live: readonly NodeId[]; readonly total: number }
-  | { readonly type: 'decided'; readonly row: FateRow }
+  | { readonly type: 'decided'; readonly row: TransferRow }
   /** A transfer of an earlier set left its queue. */
-  | { readonly type: 'late'; readonly row: FateRow }
+  | { readonly type: 'late'; readonly row: TransferRow }
   /** `stopped` is why the set ended early; empty if it did not. */
   | { readonly type: 'set-ended'; readonly stopped: string }
   | { readonly type: 'command-began'; readonly number: number; readonly line: string }

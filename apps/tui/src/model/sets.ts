@@ -1,14 +1,14 @@
 import type { NodeId } from '@synod/kernel';
 import { Sequence } from './sequence.js';
 
-export type Fate = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
+export type TransferDisposition = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
 
 /** A transfer of the file and its disposition. */
-export interface FateRow {
+export interface TransferRow {
   readonly id: string;
   /** `S1 → S3: 45` */
   readonly transfer: string;
-  readonly fate: Fate;
+  readonly fate: TransferDisposition;
   /** Why it was skipped, is pending or was rejected; empty if it was executed. */
   readonly reason: string;
 }
@@ -29,10 +29,10 @@ export interface SetModel {
   /** The number of its transfers. */
   readonly total: number;
   /** The decided transfers, in the order of their decisions. */
-  readonly fates: Sequence<FateRow>;
-  readonly counts: Readonly<Partial<Record<Fate, number>>>;
+  readonly fates: Sequence<TransferRow>;
+  readonly counts: Readonly<Partial<Record<TransferDisposition, number>>>;
   /** Transfers of earlier sets that left their queue in this one. */
-  readonly late: readonly FateRow[];
+  readonly late: readonly TransferRow[];
   /** The set has ended. */
   readonly isDone: boolean;
   /** Why it ended early; empty if it did not. */
@@ -43,7 +43,7 @@ export function beginSet(name: string, live: readonly NodeId[], total: number): 
   return { name, live, total, fates: Sequence.empty(), counts: {}, late: [], isDone: false, stopped: '' };
 }
 
-export function decide(set: SetModel, row: FateRow): SetModel {
+export function decide(set: SetModel, row: TransferRow): SetModel {
   const counts = { ...set.counts, [row.fate]: (set.counts[row.fate] ?? 0) + 1 };
   return { ...set, fates: set.fates.append(row), counts };
 }

@@ -7,17 +7,17 @@ import type { Ended, Subject } from './subject.js';
 
 /** Operations that end when the test says so. */
 class Stub implements Subject {
-  readonly underWay: Ended[] = [];
+  readonly inFlight: Ended[] = [];
   begun = 0;
   most = 0;
 
   begin(ended: Ended): void {
     this.begun++;
-    this.most = Math.max(this.most, this.underWay.push(ended));
+    this.most = Math.max(this.most, this.inFlight.push(ended));
   }
 
   endOne(kind = 'write', error?: SynodError): void {
-    this.underWay.shift()!(kind, error);
+    this.inFlight.shift()!(kind, error);
   }
 
   counters() {
@@ -45,9 +45,9 @@ describe('one begins when one ends', () => {
   test('so many are in flight as were asked for, and no more', () => {
     const stub = new Stub();
     new Load(stub, { inFlight: 3, rate: undefined }).start();
-    expect(stub.underWay).toHaveLength(3);
+    expect(stub.inFlight).toHaveLength(3);
     stub.endOne();
-    expect(stub.underWay).toHaveLength(3);
+    expect(stub.inFlight).toHaveLength(3);
     expect(stub.begun).toBe(4);
   });
 
@@ -69,7 +69,7 @@ describe('one begins when one ends', () => {
       write: 2,
     });
     expect(counters).toEqual({ begun: 3 });
-    expect(stub.underWay).toHaveLength(0);
+    expect(stub.inFlight).toHaveLength(0);
   });
 
   test('a measurement has its sample when all that was in flight at its start has ended', async () => {
@@ -77,7 +77,7 @@ describe('one begins when one ends', () => {
     const load = new Load(stub, { inFlight: 2, rate: undefined });
     load.start();
     load.measure();
-    for (let i = 0; i < 3; i++) stub.underWay.pop()!('read');
+    for (let i = 0; i < 3; i++) stub.inFlight.pop()!('read');
     expect(await isSampled(load)).toBe(false);
     stub.endOne('write');
     expect(await isSampled(load)).toBe(true);

@@ -37,7 +37,8 @@ export class Load {
   #times = new Map<string, Times>();
   #failed = new Map<string, number>();
   #counters: Readonly<Record<string, number>> = {};
-  #underWay = 0;
+  /** Operations in flight, including failed ones during their pause. */
+  #inFlight = 0;
   /** At a fixed rate: how many were due so far, and how many of these have begun. */
   #arrived = 0;
   #begun = 0;
@@ -93,18 +94,18 @@ export class Load {
     const counters = Object.fromEntries(
       Object.entries(now).map(([name, count]) => [name, count - (this.#counters[name] ?? 0)]),
     );
-    if (this.#underWay > 0) await new Promise<void>((resolve) => (this.#idle = resolve));
+    if (this.#inFlight > 0) await new Promise<void>((resolve) => (this.#idle = resolve));
     const times = Object.fromEntries([...this.#times].map(([kind, recorded]) => [kind, recorded.recorded()]));
     return { seconds, times, failed: Object.fromEntries(this.#failed), waiting: this.#arrived - this.#begun, counters };
   }
 
   #fill(): void {
-    while (this.#underWay < this.#options.inFlight) this.#begin(performance.now());
+    while (this.#inFlight < this.#options.inFlight) this.#begin(performance.now());
   }
 
   #tick(rate: number): void {
     this.#arrived = 1 + Math.floor(((performance.now() - this.#startedAt) * rate) / 1000);
-    while (this.#underWay < this.#options.inFlight && this.#begun < this.#arrived) this.#beginDue(rate);
+    while (this.#inFlight < this.#options.inFlight && this.#begun < this.#arrived) this.#beginDue(rate);
     this.#ticker = setTimeout(() => this.#tick(rate), tickMs);
   }
 
@@ -113,7 +114,7 @@ export class Load {
   }
 
   #begin(since: number): void {
-    this.#underWay++;
+    this.#inFlight++;
     this.#open++;
     const isEarlier = this.#state === 'running';
     this.#subject.begin((kind, error) => {
@@ -138,9 +139,9 @@ export class Load {
   }
 
   #next(now: number): void {
-    this.#underWay--;
+    this.#inFlight--;
     if (this.#state === 'stopped') {
-      if (this.#underWay === 0) this.#idle?.();
+      if (this.#inFlight === 0) this.#idle?.();
     } else if (this.#options.rate === undefined) {
       this.#begin(now);
     } else if (this.#begun < this.#arrived) {

@@ -28,7 +28,7 @@ export interface BenchRun {
   /** Aborts the run when it rejects. */
   readonly interrupted: Promise<never>;
   /** Receives progress messages. */
-  readonly tell: (line: string) => void;
+  readonly logProgress: (line: string) => void;
 }
 
 /** Starts processes, measures them, ends them and removes their data. Rejects with `SynodError`. */
@@ -44,13 +44,13 @@ export async function runBench(run: BenchRun): Promise<BenchReport> {
 }
 
 async function runIn(directory: string, run: BenchRun): Promise<BenchReport> {
-  const { plan, command, interrupted, tell } = run;
+  const { plan, command, interrupted, logProgress } = run;
   const hasDisk = plan.connect === undefined && plan.system !== 'transport';
   const syncsBefore = hasDisk ? await syncRate(directory, diskSeconds) : 0;
-  tell('starting …');
+  logProgress('starting …');
   return onStage(plan, directory, interrupted, async (stage) => {
-    const stretch = await measure(stage, plan, tell);
-    tell('verifying acknowledged writes …');
+    const stretch = await measure(stage, plan, logProgress);
+    logProgress('verifying acknowledged writes …');
     const verification = await stage.verify();
     const disk = hasDisk
       ? {
@@ -86,18 +86,18 @@ export async function onStage<T>(
 export async function measure(
   stage: Stage,
   plan: BenchPlan,
-  tell: (line: string) => void = () => {},
+  logProgress: (line: string) => void = () => {},
 ): Promise<Stretch> {
   const { drivers } = stage;
   const usages = () => new Map(stage.processes.map(({ name, pid }) => [name, usageOf(pid)]));
-  tell(`warming up for ${plan.warmUpSeconds} s …`);
+  logProgress(`warming up for ${plan.warmUpSeconds} s …`);
   const load = {
     inFlight: Math.max(1, Math.round(plan.inFlight / drivers.length)),
     rate: plan.rate && plan.rate / drivers.length,
   };
   await Promise.all(drivers.map((driver) => driver.order({ do: 'load', load })));
   await sleep(plan.warmUpSeconds * 1000);
-  tell(`measuring for ${plan.seconds} s …`);
+  logProgress(`measuring for ${plan.seconds} s …`);
   const countersBefore = await stage.counters();
   const before = usages();
   await Promise.all(drivers.map((driver) => driver.order({ do: 'measure' })));

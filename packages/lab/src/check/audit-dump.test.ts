@@ -108,7 +108,7 @@ test.each<[string, Parameters<typeof problemsOf>[0], RegExp]>([
     /4 transfers were submitted, but 5 are accounted for/,
   ],
   [
-    'a transfer that is told nothing of',
+    'a transfer that has no outcome',
     ({ rejected }) => rejected.pop(),
     /4 transfers were submitted, but 3 are accounted for/,
   ],

@@ -77,11 +77,11 @@ function replacedIn({ servers }: ReadDump): ReadonlySet<NodeId> {
 
 /** Checks that every submitted transfer is in exactly one of the lists. */
 function accountedFor({ submitted, acked, rejected, unknown }: ReadDump): string[] {
-  const told = [...acked.map(({ id }) => id), ...rejected, ...unknown.map(({ id }) => id)].sort();
+  const outcomes = [...acked.map(({ id }) => id), ...rejected, ...unknown.map(({ id }) => id)].sort();
   const asked = submitted.map(({ id }) => id).sort();
-  return told.join() === asked.join()
+  return outcomes.join() === asked.join()
     ? []
-    : [`${asked.length} transfers were submitted, but ${told.length} are accounted for`];
+    : [`${asked.length} transfers were submitted, but ${outcomes.length} are accounted for`];
 }
 
 function initialBalances({ initial }: ReadDump, accounts: readonly Account[]): string[] {

@@ -5,9 +5,9 @@ import type { LedgerView } from '../cluster/ledger-view.js';
 import { missingBlocks } from '../cluster/missing-blocks.js';
 
 /** What became of a transfer: executed (`local`, `consensus`), queued, rejected, or never sent. */
-export type Fate = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
+export type TransferDisposition = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
 
-export function isExecuted(fate: Fate): boolean {
+export function isExecuted(fate: TransferDisposition): boolean {
   return fate === 'local' || fate === 'consensus';
 }
 
@@ -57,13 +57,13 @@ export interface DumpedServer {
 export interface ToldTransfer {
   readonly transfer: Transfer;
   /** `pending` also stands for an unknown outcome. */
-  readonly fate: Fate;
+  readonly fate: TransferDisposition;
 }
 
 /** Dumps every server's ledger and the submitted transfers. `lost` names the servers whose disks are lost. */
 export async function dumpLedger(
   view: LedgerView,
-  told: Iterable<ToldTransfer>,
+  submitted: Iterable<ToldTransfer>,
   { shortId = (id) => id, lost = new Set() }: { shortId?: (id: string) => string; lost?: ReadonlySet<NodeId> } = {},
 ): Promise<LedgerDump> {
   const logged = ({ sequence, value: { id, from, to, amount } }: LoggedTransfer): DumpedTransfer => {
@@ -91,7 +91,7 @@ export async function dumpLedger(
     };
     for (const { id, seq } of [...blocks.flatMap(({ txs }) => txs), ...local]) sequences.set(id, seq ?? 0);
   }
-  const all = [...told].filter(({ fate }) => fate !== 'skipped');
+  const all = [...submitted].filter(({ fate }) => fate !== 'skipped');
   const dumped = ({ transfer: { id, from, to, amount } }: ToldTransfer): DumpedTransfer => {
     return { id, from, to, amount, seq: sequences.get(id) ?? null };
   };

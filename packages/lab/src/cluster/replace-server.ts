@@ -63,7 +63,7 @@ export async function replaceServer({ server, address, ask, timeoutMs }: Replace
   }
   if (next.waits) await refuseAlive(next, address, asked);
   const by = await untilReplaced(asked, { server, disk: next.disk, address }, left);
-  const takesPart = await untilTakesPart(address, left);
+  const takesPart = await untilReady(address, left);
   const hasLedger = next.services.includes('synod.ledger.v1.LedgerService');
   return { answer: { server, address, disk: next.disk, by, takesPart }, hasLedger };
 }
@@ -101,8 +101,11 @@ async function refuseAlive(
   address: string,
   asked: readonly string[],
 ) {
-  const told = await Promise.allSettled(asked.map((other) => describe(other, waitLimitMs)));
-  const known = [servers, ...told.flatMap((one) => (one.status === 'fulfilled' ? [one.value.servers] : []))].flat();
+  const descriptions = await Promise.allSettled(asked.map((other) => describe(other, waitLimitMs)));
+  const known = [
+    servers,
+    ...descriptions.flatMap((one) => (one.status === 'fulfilled' ? [one.value.servers] : [])),
+  ].flat();
   const places = new Set(known.flatMap((one) => (one.id === server && one.address !== address ? [one.address] : [])));
   for (const place of places) {
     const found = await describe(place, waitLimitMs).catch(() => undefined);
@@ -145,7 +148,7 @@ const passing: readonly ErrorCode[] = [
   'unknown_server',
 ];
 
-async function untilTakesPart(address: string, left: () => number): Promise<boolean> {
+async function untilReady(address: string, left: () => number): Promise<boolean> {
   while (left() > pauseMs) {
     const { waits } = await describe(address, left()).catch(() => ({ waits: true }));
     if (!waits) return true;

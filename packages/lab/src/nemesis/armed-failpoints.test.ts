@@ -11,21 +11,21 @@ const timeoutMs = 30_000;
 
 /** Fake servers that only record the failpoints they receive. */
 function setUp({ isUp = () => true, knows = () => true }: { isUp?: () => boolean; knows?: () => boolean } = {}) {
-  const told: string[] = [];
+  const sent: string[] = [];
   const arm = async (server: string, { name, action }: Failpoint) => {
-    told.push(`${server} ${name} ${action}`);
+    sent.push(`${server} ${name} ${action}`);
     return knows();
   };
-  return { told, failpoints: new ArmedFailpoints({ isUp, arm, relaunched: async () => {} }) };
+  return { sent, failpoints: new ArmedFailpoints({ isUp, arm, relaunched: async () => {} }) };
 }
 
 test('a server that dies at its failpoint is counted, and free again', async () => {
-  const { told, failpoints } = setUp();
+  const { sent, failpoints } = setUp();
   const set = failpoints.set('S1', 'write:after-write', timeoutMs, never);
   expect([failpoints.isFree('S1'), failpoints.isFree('S2')]).toEqual([false, true]);
   expect(failpoints.caught('S1')).toBe(true);
   expect(await set).toBe(true);
-  expect(told).toEqual(['S1 write:after-write kill']);
+  expect(sent).toEqual(['S1 write:after-write kill']);
   expect([...failpoints.hits]).toEqual([['write:after-write', 1]]);
   expect(failpoints.isFree('S1')).toBe(true);
 });
@@ -38,9 +38,9 @@ test('a server that dies without an armed failpoint is not', () => {
 
 test('one that does not reach it in time is disarmed; until it confirms, its death counts', async () => {
   let knows = false;
-  const { told, failpoints } = setUp({ knows: () => knows });
+  const { sent, failpoints } = setUp({ knows: () => knows });
   const set = failpoints.set('S1', 'nack:before-write', 1, never);
-  await until(() => told.includes('S1 nack:before-write off'));
+  await until(() => sent.includes('S1 nack:before-write off'));
   expect(failpoints.isFree('S1')).toBe(false);
   expect(failpoints.caught('S1')).toBe(true);
   expect(await set).toBe(true);
@@ -49,9 +49,9 @@ test('one that does not reach it in time is disarmed; until it confirms, its dea
 });
 
 test('one that cannot be reached any more is not waited for when the servers end', async () => {
-  const { told, failpoints } = setUp({ knows: () => false });
+  const { sent, failpoints } = setUp({ knows: () => false });
   const set = failpoints.set('S1', 'nack:before-write', 1, never);
-  await until(() => told.includes('S1 nack:before-write off'));
+  await until(() => sent.includes('S1 nack:before-write off'));
   failpoints.close();
   expect(await set).toBe(false);
   expect(failpoints.isFree('S1')).toBe(true);
@@ -66,24 +66,24 @@ test('one that is killed otherwise starts without', async () => {
 });
 
 test('before a disk is recovered every peer, and the server, gets a failpoint that has not been tried', async () => {
-  const { told, failpoints } = setUp();
+  const { sent, failpoints } = setUp();
   failpoints.ofRecovery = { atServer: ['page:a', 'page:b'], atPeers: ['copy:a', 'copy:b', 'copy:c'] };
   const before = failpoints.set('S1', 'write:a', timeoutMs, never);
   expect(await failpoints.beforeRecovery('S3', ['S1', 'S2'])).toEqual(['--failpoint', 'page:a']);
   expect(await before).toBe(false);
-  expect(told.slice(1)).toEqual(['S1 write:a off', 'S1 copy:a kill', 'S2 copy:b kill']);
+  expect(sent.slice(1)).toEqual(['S1 write:a off', 'S1 copy:a kill', 'S2 copy:b kill']);
   for (const server of servers) failpoints.caught(server);
   expect(await failpoints.beforeRecovery('S3', ['S1'])).toEqual(['--failpoint', 'page:b']);
-  expect(told.at(-1)).toBe('S1 copy:c kill');
+  expect(sent.at(-1)).toBe('S1 copy:c kill');
   for (const server of servers) failpoints.gone(server);
 });
 
 test('a recovery does not wait for a peer that is paused before its failpoint could be disarmed', async () => {
-  const { told, failpoints } = setUp({ isUp: () => told.length < 2, knows: () => told.length < 2 });
+  const { sent, failpoints } = setUp({ isUp: () => sent.length < 2, knows: () => sent.length < 2 });
   failpoints.ofRecovery = { atServer: [], atPeers: ['copy:a'] };
   const before = failpoints.set('S1', 'write:a', timeoutMs, never);
   await failpoints.beforeRecovery('S3', ['S1']);
-  expect(told).toEqual(['S1 write:a kill', 'S1 write:a off']);
+  expect(sent).toEqual(['S1 write:a kill', 'S1 write:a off']);
   failpoints.caught('S1');
   expect(await before).toBe(true);
 });

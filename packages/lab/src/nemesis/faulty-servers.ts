@@ -76,7 +76,7 @@ export class FaultyServers implements Breakable {
         this.#inTurn(server, async () => {
           // A fault that came first in the queue may have replaced the process for which this was meant.
           if (failpoint.action === 'kill' && !this.failpoints.isSet(server, failpoint.name)) return false;
-          return this.#tell(server, (admin) => admin.setFailpoint(failpoint));
+          return this.#send(server, (admin) => admin.setFailpoint(failpoint));
         }),
       relaunched: (server) => this.#inTurn(server, async () => {}),
     });
@@ -95,7 +95,7 @@ export class FaultyServers implements Breakable {
       if (fault.kind === 'swapped-disk') return this.#backUp(node);
       if (isOfDisk(fault)) return this.#loseDisk(node, fault);
       await this.#ensureRuns(node);
-      if (fault.kind === 'silence') return this.#tell(node, (admin) => admin.silence(everything));
+      if (fault.kind === 'silence') return this.#send(node, (admin) => admin.silence(everything));
       if (!this.#local.isRunning(node)) return; // it was killed at a failpoint, and comes back in a moment
       this.#local.pause(node);
       this.#paused.add(node);
@@ -147,11 +147,11 @@ export class FaultyServers implements Breakable {
   async #restore(node: NodeId, fault: Fault): Promise<void> {
     await this.#inTurn(node, async () => {
       this.#out.delete(node);
-      if (fault.kind === 'silence') return this.#tell(node, (admin) => admin.unsilence({}));
+      if (fault.kind === 'silence') return this.#send(node, (admin) => admin.unsilence({}));
       if (this.#paused.delete(node) && this.#local.isRunning(node)) this.#local.resume(node);
       await this.#ensureRuns(node);
       await this.#applyLinks(node);
-      if (isOfDisk(fault)) await this.#untilTakingPart(node);
+      if (isOfDisk(fault)) await this.#untilReady(node);
       if (fault.kind === 'swapped-disk') await this.#swapDisks(node);
     });
   }
@@ -204,7 +204,7 @@ export class FaultyServers implements Breakable {
   }
 
   /** Waits until the server is ready, and restarts it if it dies at a failpoint meanwhile. */
-  async #untilTakingPart(server: NodeId): Promise<void> {
+  async #untilReady(server: NodeId): Promise<void> {
     do {
       await this.#ensureRuns(server);
       await this.#local.untilTakingPart(server);
@@ -237,7 +237,7 @@ export class FaultyServers implements Breakable {
     await this.#crash(server);
     await rename(directory, former);
     await this.#startEmpty(server);
-    if (this.#lostDisk === 'recovers') await this.#untilTakingPart(server);
+    if (this.#lostDisk === 'recovers') await this.#untilReady(server);
     await this.#crash(server);
     await rename(directory, empty);
     const [valid, outdated] = this.#lostDisk === 'recovers' ? [empty, [backup, former]] : [former, [backup]];
@@ -250,7 +250,7 @@ export class FaultyServers implements Breakable {
     await rename(valid, directory);
     await rm(empty, { recursive: true, force: true });
     this.#out.delete(server);
-    await this.#untilTakingPart(server);
+    await this.#untilReady(server);
   }
 
   /** Lets the server write, and restarts it: its handshake proves to every peer that it has more writes than its backup. */
@@ -282,11 +282,11 @@ export class FaultyServers implements Breakable {
     if (this.#local.isRunning(server)) throw new SynodError('internal', `${server} became ready although ${why}`);
     const how = await ended;
     this.#ending.delete(server);
-    const told = this.#local.exitCodeOf(server);
-    if (told === code && words.test(how)) return;
+    const exitCode = this.#local.exitCodeOf(server);
+    if (exitCode === code && words.test(how)) return;
     throw new SynodError(
       'internal',
-      `${server} exited with code ${told}; expected code ${code} and a matching message because ${why}: ${how}`,
+      `${server} exited with code ${exitCode}; expected code ${code} and a matching message because ${why}: ${how}`,
     );
   }
 
@@ -300,7 +300,7 @@ export class FaultyServers implements Breakable {
     if (!this.#local.isRunning(server) || this.#paused.has(server)) return;
     const fault = this.#links;
     const isCut = fault !== undefined && 'how' in fault && fault.how === 'cut';
-    await this.#tell(server, async (admin) => {
+    await this.#send(server, async (admin) => {
       const peers = (await this.#local.peersKnownTo?.(server)) ?? this.#peersOf(server);
       const dropTo = fault ? peers.filter((peer) => loses(fault, server, peer)) : [];
       const dropFrom = fault ? peers.filter((peer) => loses(fault, peer, server)) : [];
@@ -317,7 +317,7 @@ export class FaultyServers implements Breakable {
    * Sends an admin request, with retries. Resolves to false if the server is paused, or is down and so will restart
    * without the setting.
    */
-  async #tell(server: NodeId, what: (admin: AdminConnection) => Promise<void>): Promise<boolean> {
+  async #send(server: NodeId, what: (admin: AdminConnection) => Promise<void>): Promise<boolean> {
     for (let tries = 1; this.#local.isRunning(server) && !this.#paused.has(server); tries++) {
       try {
         await what(this.#local.admin(server));

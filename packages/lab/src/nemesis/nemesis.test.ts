@@ -42,7 +42,7 @@ class Patients implements Breakable {
 }
 
 /** Lets it rage until so many things were done. */
-async function rage(changes: number, options: Partial<NemesisOptions> = {}) {
+async function runNemesis(changes: number, options: Partial<NemesisOptions> = {}) {
   const { replicaSets = [five] } = options;
   const patients = new Patients(replicaSets);
   const stop = new AbortController();
@@ -62,7 +62,7 @@ describe.each([0, 1, 2, 3].map((i) => firstSeed + i))('SEED=%i', (seed) => {
     'of %i servers as many as a minority are touched at once, never more, each by one fault; none in the end',
     async (n) => {
       const servers = five.slice(0, n);
-      const { patients } = await rage(200, { replicaSets: [servers], seed });
+      const { patients } = await runNemesis(200, { replicaSets: [servers], seed });
       expect(patients.most.get(servers)).toBe(n - quorumSize(n));
       expect([...patients.wrong]).toEqual([]);
     },
@@ -70,19 +70,19 @@ describe.each([0, 1, 2, 3].map((i) => firstSeed + i))('SEED=%i', (seed) => {
 
   test('of replica sets that overlap each keeps its majority', async () => {
     const replicaSets = [['S1', 'S2', 'S3'], ['S3', 'S4', 'S5'], five];
-    const { patients } = await rage(300, { replicaSets, seed });
+    const { patients } = await runNemesis(300, { replicaSets, seed });
     expect(replicaSets.map((set) => patients.most.get(set))).toEqual([1, 1, 2]);
   });
 
   test('if allowed, it takes the majority, and gives it back', async () => {
-    const { patients } = await rage(200, { mayTakeMajority: true, seed });
+    const { patients } = await runNemesis(200, { mayTakeMajority: true, seed });
     expect(patients.most.get(five)).toBe(5);
     expect([...patients.wrong]).toEqual([]);
   });
 });
 
 test('every kind of fault is seen, made and healed', async () => {
-  const { events } = await rage(400);
+  const { events } = await runNemesis(400);
   for (const step of ['made', 'healed'] as const) {
     const seen = new Set(events.filter((event) => event.step === step).map(({ fault }) => fault.kind));
     expect([...seen].sort()).toEqual([...faultKinds].sort());
@@ -90,26 +90,26 @@ test('every kind of fault is seen, made and healed', async () => {
 });
 
 test('no kind is seen that was not asked for', async () => {
-  const { events } = await rage(100, { classes: ['pause', 'disk'] });
+  const { events } = await runNemesis(100, { classes: ['pause', 'disk'] });
   const seen = new Set(events.map(({ fault }) => fault.kind));
   expect([...seen].sort()).toEqual(['bit-flip', 'lost-disk', 'pause', 'swapped-disk', 'truncation']);
 });
 
 test('one seed gives one plan, another seed another', async () => {
-  const { done } = await rage(100, { seed: 7 });
-  expect((await rage(100, { seed: 7 })).done).toEqual(done);
-  expect((await rage(100, { seed: 8 })).done).not.toEqual(done);
+  const { done } = await runNemesis(100, { seed: 7 });
+  expect((await runNemesis(100, { seed: 7 })).done).toEqual(done);
+  expect((await runNemesis(100, { seed: 8 })).done).not.toEqual(done);
 });
 
 test('what was done is logged with its time, on the clock of the history', async () => {
   const before = process.hrtime.bigint();
-  const { events } = await rage(50);
+  const { events } = await runNemesis(50);
   const after = process.hrtime.bigint();
   expect(events.filter(({ began, ended }) => began < before || ended < began || ended > after)).toEqual([]);
 });
 
 test('a replica set that has no minority is left alone', async () => {
-  const { events } = await rage(100, { replicaSets: [['S1', 'S2'], ['S3', 'S4', 'S5'], ['S6']] });
+  const { events } = await runNemesis(100, { replicaSets: [['S1', 'S2'], ['S3', 'S4', 'S5'], ['S6']] });
   const touched = new Set(events.flatMap(({ fault }) => touchedBy(fault)));
   expect([...touched].sort()).toEqual(['S3', 'S4', 'S5']);
 });

@@ -66,11 +66,11 @@ export class Nemesis {
 
   /** Resolves after the signal, when all is healed. Rejects if something could not be broken or healed. */
   async run(): Promise<void> {
-    const rage = this.#rage();
-    await settleAll([rage, rage.catch(() => {}).then(() => this.#heal([...this.#inForce]))]);
+    const injecting = this.#injectFaults();
+    await settleAll([injecting, injecting.catch(() => {}).then(() => this.#heal([...this.#inForce]))]);
   }
 
-  async #rage(): Promise<void> {
+  async #injectFaults(): Promise<void> {
     const { signal, betweenMs = defaultBetweenMs } = this.#options;
     for (;;) {
       await pause(drawFrom(this.#random, betweenMs), signal);

@@ -61,13 +61,13 @@ test('a key that can not be written first is reported, and nothing else is done'
 describe('a nemesis', () => {
   test('does what it does while clients work, heals all of it, and its deeds are returned', async () => {
     const done: string[] = [];
-    const told: string[] = [];
-    const log = ({ step }: { step: string }) => told.push(step);
+    const logged: string[] = [];
+    const log = ({ step }: { step: string }) => logged.push(step);
     const nemesis = { breakable: obedient(done), classes: ['pause'], replicaSets, betweenMs: [0, 1], log } as const;
     const { faults } = await recorded(2000, { nemesis });
     expect(done.length).toBeGreaterThan(0);
     expect(faults.map(({ step, fault }) => `${step} ${fault.kind}`)).toEqual(done);
-    expect(told).toHaveLength(done.length);
+    expect(logged).toHaveLength(done.length);
     expect(done.filter((deed) => deed.startsWith('made'))).toHaveLength(done.length / 2);
   });
 

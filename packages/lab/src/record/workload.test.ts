@@ -47,7 +47,7 @@ describe.each([0, 1, 2, 3].map((i) => firstSeed + i))('SEED=%i', (seed) => {
       expect(history.filter((operation) => operation.outcome === outcome)).toHaveLength(counts[outcome]);
     }
     expect(Math.min(counts.fail, counts.info)).toBeGreaterThan(0);
-    expect(registers.mostUnderWay).toBe(10);
+    expect(registers.mostInFlight).toBe(10);
     expect(checkHistory(history).keys.map(({ key, explanation }) => key + explanation)).toEqual(['x', 'y', 'z']);
     expect(checkTags(history)).toMatchObject({ tagged: counts.ok, violations: [] });
   });

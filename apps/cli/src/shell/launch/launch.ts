@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { constants } from 'node:os';
-import { launchedVariable, type Told } from './launched.js';
+import { launchedVariable, type CleanupState } from './launched.js';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Resets colours, turns off bracketed paste, shows the cursor and leaves the alternate screen. */
@@ -26,8 +26,8 @@ export async function launch(script: string, args: readonly string[]): Promise<n
     // exports is overridden.
     env: { ...process.env, NODE_ENV: 'production', [launchedVariable]: '1' },
   });
-  const left: Required<Told> = { temporary: null, hasScreen: false };
-  child.on('message', (told: Told) => Object.assign(left, told));
+  const left: Required<CleanupState> = { temporary: null, hasScreen: false };
+  child.on('message', (state: CleanupState) => Object.assign(left, state));
   passSignals(child);
   const { code, signal } = await exitOf(child);
   // Node itself restores echo and line mode when this process exits.

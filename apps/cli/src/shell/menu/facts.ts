@@ -4,7 +4,7 @@ import type { AccountId, HeightRange, LedgerBlock, LoggedTransfer, Transfer } fr
 import type { SilenceReport } from '@synod/transport/client';
 import type { ServerState } from '@synod/lab';
 import type { ChangeAnswer, TokenAnswer } from '../../commands/answers/token-answers.js';
-import type { FateRow } from '../play/fates.js';
+import type { TransferRow } from '../play/played-transfer.js';
 import type { SetResult } from '../play/run-result.js';
 
 /** The result of a command, which each front end (text, JSON, terminal UI) renders in its own way. */
@@ -48,7 +48,7 @@ export interface SetFacts {
   /** Servers that should have been live, but did not run when it began. */
   readonly crashed: readonly NodeId[];
   readonly result: SetResult;
-  readonly transfers: readonly FateRow[];
+  readonly transfers: readonly TransferRow[];
   /** Menu commands that the file lists after this set. */
   readonly commands: readonly string[];
 }

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
 import { readTransactionFile } from '@synod/ledger/file';
 import { Player } from '../play/player.js';
-import { StandInLedger } from '../../../test/stand-in-ledger.js';
+import { FakeLedger } from '../../../test/fake-ledger.js';
 import { Interpreter } from './interpreter.js';
 import { LedgerOperator } from './ledger-operator.js';
 import { Operator } from './operator.js';
@@ -13,7 +13,7 @@ const balances = [
 ];
 
 /** A ledger that executes every transfer at once. */
-class PlayedLedger extends StandInLedger {
+class PlayedLedger extends FakeLedger {
   override readonly homes = new Map(balances.map(({ account, home }) => [account, home]));
   override answers = {
     status: async () => ({}),
@@ -43,9 +43,9 @@ function menuWith(rows: string, restart = async (): Promise<void> => {}): Interp
 }
 
 async function take(menu: Interpreter, line: string): Promise<readonly string[]> {
-  const told: string[] = [];
-  await menu.take(line, (lines) => told.push(...lines));
-  return told;
+  const output: string[] = [];
+  await menu.take(line, (lines) => output.push(...lines));
+  return output;
 }
 
 test('the next set can begin when the commands behind the last one are done, not before', async () => {

@@ -1,21 +1,21 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
-import { StandInOperator } from '../../../test/stand-in-operator.js';
+import { FakeOperator } from '../../../test/fake-operator.js';
 import { commands } from './commands.js';
 
-let standIn: StandInOperator;
+let fake: FakeOperator;
 beforeEach(() => {
-  standIn = new StandInOperator();
+  fake = new FakeOperator();
 });
-afterEach(() => standIn.close());
+afterEach(() => fake.close());
 
 const forecast = (line: string) => {
-  const { ok, text } = standIn.interpreter.forecast(line);
+  const { ok, text } = fake.interpreter.forecast(line);
   return `${ok ? '✓' : '✗'} ${text}`;
 };
 const take = async (line: string) => {
   const lines: string[] = [];
-  const taken = await standIn.interpreter.take(line, (more) => lines.push(...more));
+  const taken = await fake.interpreter.take(line, (more) => lines.push(...more));
   return `${taken}: ${lines.join('\n')}`;
 };
 
@@ -70,8 +70,8 @@ describe('what a line would do now', () => {
   });
 
   test('what is known of those that are down is said', () => {
-    standIn.ledger.down.add('S2');
-    standIn.registers.down.add('R1');
+    fake.ledger.down.add('S2');
+    fake.registers.down.add('R1');
     expect(forecast('NextIteration')).toBe('✓ plays set 1 of 2: 2 transfers, live S1 S2 S3; S2 not responding');
     expect(forecast('CrashServer S2')).toBe('✗ S2 has crashed: RestartServer S2 restarts it');
     expect(forecast('CrashServer S1')).toBe('✓ kills the process of S1 (SIGKILL): 1 of 3 are left, no majority');
@@ -86,7 +86,7 @@ describe('what a line would do now', () => {
 
 test('what changes links is done one at a time; the process of a server can be killed meanwhile', async () => {
   let stand = (): void => {};
-  standIn.ledger.linking = new Promise((resolve) => (stand = resolve));
+  fake.ledger.linking = new Promise((resolve) => (stand = resolve));
   const cut = take('Disconnect S3');
   const refusal = 'the links of S3 are being cut; retry NextIteration afterwards';
   expect(forecast('NextIteration')).toBe(`✗ ${refusal}`);
@@ -101,7 +101,7 @@ test('what changes links is done one at a time; the process of a server can be k
 
 test('a set is played once at a time, and after a failure it is the next one again', async () => {
   let fail: (error: SynodError) => void = () => {};
-  standIn.ledger.linking = new Promise((_, reject) => (fail = reject));
+  fake.ledger.linking = new Promise((_, reject) => (fail = reject));
   const playing = take('NextIteration');
   expect(await take('5')).toBe('failed: set 1 is being played; retry NextIteration afterwards');
   expect(await take('Disconnect S1')).toBe('failed: set 1 is being played; retry Disconnect afterwards');
@@ -113,8 +113,8 @@ test('a set is played once at a time, and after a failure it is the next one aga
 
 describe('on servers that were started elsewhere', () => {
   beforeEach(() => {
-    standIn.close();
-    standIn = new StandInOperator({ isElsewhere: true });
+    fake.close();
+    fake = new FakeOperator({ isElsewhere: true });
   });
 
   test.each([
@@ -127,7 +127,7 @@ describe('on servers that were started elsewhere', () => {
   });
 
   test('one that does not answer is out of reach', async () => {
-    standIn.ledger.down.add('S2');
+    fake.ledger.down.add('S2');
     const why = 'S2 is not responding; it was started elsewhere, so restart it there';
     expect(await take('Disconnect S2')).toBe(`failed: ${why}`);
     expect(forecast('Disconnect S1')).toBe('✓ cuts the links of S1 to S2, S3 until Connect S1');
@@ -136,7 +136,7 @@ describe('on servers that were started elsewhere', () => {
   });
 
   test('one that refuses faults can not be silenced', async () => {
-    standIn.registers.refusing.add('R1');
+    fake.registers.refusing.add('R1');
     expect(await take('Silence R1')).toBe('failed: R1 was started without --allow-faults');
     expect(forecast('Silence R2')).toBe('✓ R2 stops sending messages');
   });

@@ -14,9 +14,9 @@ import { render } from './render.js';
 export type Taken = 'done' | 'failed' | 'nothing' | 'quit';
 
 /** Receives lines of output. They come as an array, because a long result would overflow the stack as arguments. */
-export type Tell = (lines: readonly string[]) => void;
+export type PrintLines = (lines: readonly string[]) => void;
 
-const forecasts = { help: 'lists all commands', quit: 'quits and stops any servers started here', nothing: '' };
+const previews = { help: 'lists all commands', quit: 'quits and stops any servers started here', nothing: '' };
 
 /** Parses a menu line, runs it and renders its result. Every front end uses it. */
 export class Interpreter {
@@ -44,7 +44,7 @@ export class Interpreter {
   forecast(line: string): { readonly ok: boolean; readonly text: string } {
     try {
       const parsed = parseLine(line, this.names);
-      if (parsed.kind !== 'command') return { ok: true, text: forecasts[parsed.kind] };
+      if (parsed.kind !== 'command') return { ok: true, text: previews[parsed.kind] };
       return { ok: true, text: parsed.command.forecast(this.#operator, parsed.values) };
     } catch (error) {
       if (!(error instanceof SynodError)) throw error;
@@ -56,19 +56,19 @@ export class Interpreter {
    * Runs one line. Errors, including bugs, are printed instead of thrown, so that the servers keep running. Rejects
    * with `cancelled` when the cluster is stopped.
    */
-  async take(line: string, tell: Tell): Promise<Taken> {
+  async take(line: string, print: PrintLines): Promise<Taken> {
     try {
       const parsed = parseLine(line, this.names);
       if (parsed.kind === 'nothing' || parsed.kind === 'quit') return parsed.kind;
-      if (parsed.kind === 'help') tell(helpLines(this.names));
+      if (parsed.kind === 'help') print(helpLines(this.names));
       else {
         const { command, values, options } = parsed;
-        await this.#show(await command.run(this.#operator, values, options), options, tell);
+        await this.#show(await command.run(this.#operator, values, options), options, print);
       }
       return 'done';
     } catch (error) {
       if (error instanceof SynodError && error.code === 'cancelled') throw error;
-      tell(error instanceof SynodError ? [error.message] : whereMade(error));
+      print(error instanceof SynodError ? [error.message] : whereMade(error));
       return 'failed';
     }
   }
@@ -76,9 +76,9 @@ export class Interpreter {
   /**
    * Plays the next set and the commands after it. Returns undefined after the last set, and rejects if the set fails.
    */
-  async playSet(tell: Tell): Promise<SetResult | undefined> {
+  async playSet(print: PrintLines): Promise<SetResult | undefined> {
     const facts = await this.#operator.ledger.nextIteration();
-    if (facts) await this.#show(facts, { json: false }, tell);
+    if (facts) await this.#show(facts, { json: false }, print);
     return facts?.result;
   }
 
@@ -87,14 +87,14 @@ export class Interpreter {
     return this.#operator.shortId(id);
   }
 
-  async #show(facts: Facts, { json }: CommandOptions, tell: Tell): Promise<void> {
-    tell(json ? [toJson(plain(facts))] : render(facts, (id) => this.shortId(id)));
+  async #show(facts: Facts, { json }: CommandOptions, print: PrintLines): Promise<void> {
+    print(json ? [toJson(plain(facts))] : render(facts, (id) => this.shortId(id)));
     if (facts.kind !== 'set') return;
     // No other line can run in between, because nothing was awaited since the set ended.
     await this.#operator.ledger.behindSet(facts.result.set, async () => {
       for (const line of facts.commands) {
-        tell([`> ${line}`]);
-        await this.take(line, tell);
+        print([`> ${line}`]);
+        await this.take(line, print);
       }
     });
   }

@@ -3,12 +3,12 @@ import type { AccountId, LedgerBlock } from '@synod/ledger';
 import type { TransactionSet } from '@synod/ledger/file';
 import { LedgerView, type LedgerCluster } from '@synod/lab';
 import { missingBlocks } from '@synod/lab/internal/cluster';
-import { fateRow, type FateRow } from '../play/fates.js';
+import { transferRow, type TransferRow } from '../play/played-transfer.js';
 import type { Player } from '../play/player.js';
 import { Settlement } from '../play/settlement.js';
 import { askServers } from './ask-servers.js';
 import type { Facts, PerformanceFacts, SetFacts } from './facts.js';
-import { LedgerForecast, noFile } from './ledger-forecast.js';
+import { LedgerPreview, noFile } from './ledger-preview.js';
 import { OneAtATime } from './one-at-a-time.js';
 import { said, startedElsewhere } from './said.js';
 import type { Processes, ServerCommands } from './server-commands.js';
@@ -26,7 +26,7 @@ export interface LedgerOperatorOptions {
 /** Runs the ledger commands on a running ledger and its transaction file. */
 export class LedgerOperator implements ServerCommands {
   readonly accounts: readonly AccountId[];
-  readonly forecast: LedgerForecast;
+  readonly forecast: LedgerPreview;
   readonly #cluster: LedgerCluster;
   readonly #processes: Processes | undefined;
   readonly #player: Player | undefined;
@@ -42,7 +42,7 @@ export class LedgerOperator implements ServerCommands {
     this.#player = player;
     this.#view = new LedgerView(cluster);
     this.accounts = [...cluster.homes.keys()];
-    this.forecast = new LedgerForecast({
+    this.forecast = new LedgerPreview({
       cluster,
       player,
       hasProcesses: this.hasProcesses,
@@ -118,7 +118,7 @@ export class LedgerOperator implements ServerCommands {
       const result = await player.playNext();
       if (!set || !result) return undefined;
       const commands = set.commands.map(({ name, args }) => lineOf([name, ...args]));
-      return { kind: 'set', crashed, result, transfers: fateRows(set, player), commands };
+      return { kind: 'set', crashed, result, transfers: transferRows(set, player), commands };
     });
   }
 
@@ -209,7 +209,7 @@ export class LedgerOperator implements ServerCommands {
   }
 }
 
-function fateRows({ transfers }: TransactionSet, player: Player): FateRow[] {
+function transferRows({ transfers }: TransactionSet, player: Player): TransferRow[] {
   const played = new Map([...player.played].map((one) => [one.transfer.id, one]));
-  return transfers.map((transfer) => fateRow(played.get(transfer.id)!));
+  return transfers.map((transfer) => transferRow(played.get(transfer.id)!));
 }

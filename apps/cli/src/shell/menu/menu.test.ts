@@ -7,30 +7,30 @@ import type { LedgerClient } from '@synod/client';
 import type { LocalLog } from '@synod/ledger';
 import { Screen } from '../screen.js';
 import { captureOutput } from '../../../test/captured-output.js';
-import { StandInOperator } from '../../../test/stand-in-operator.js';
+import { FakeOperator } from '../../../test/fake-operator.js';
 import { logWithoutTimes } from '../../../test/without-times.js';
 import { Menu } from './menu.js';
 
 let folder: string;
 let screen: Screen;
-let standIn: StandInOperator;
+let fake: FakeOperator;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'synod-menu-'));
   screen = new Screen(folder, { toStderr: false });
-  standIn = new StandInOperator();
+  fake = new FakeOperator();
 });
 afterEach(() => {
   jest.restoreAllMocks();
-  standIn.close();
+  fake.close();
   screen.close();
   rmSync(folder, { recursive: true });
 });
 
 /** What is shown when the log of S1, which is this one, is printed, and S2 is killed. */
 async function shown(log: Pick<LocalLog, 'entries' | 'pending'>): Promise<string[]> {
-  standIn.ledger.answers = { status: async () => ({}), log: async () => log } as unknown as LedgerClient;
+  fake.ledger.answers = { status: async () => ({}), log: async () => log } as unknown as LedgerClient;
   const output = captureOutput();
-  expect(await new Menu(standIn.interpreter, screen).run(Readable.from('PrintLog S1\n6 S2\n'), false)).toBe(2);
+  expect(await new Menu(fake.interpreter, screen).run(Readable.from('PrintLog S1\n6 S2\n'), false)).toBe(2);
   expect(logWithoutTimes(screen.path)).toBe(output.stdout);
   return output.stdout.split('\n');
 }

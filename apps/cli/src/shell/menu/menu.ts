@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import type { Screen } from '../screen.js';
 import type { SetResult } from '../play/run-result.js';
-import type { Interpreter, Tell } from './interpreter.js';
+import type { Interpreter, PrintLines } from './interpreter.js';
 import { menuLines } from './menu-text.js';
 
 /** The line menu: one command a line, from a terminal or a pipe. */
@@ -9,7 +9,7 @@ export class Menu {
   readonly #interpreter: Interpreter;
   readonly #screen: Screen;
   /** Prints the lines as one string, because a long result would overflow the stack as arguments. */
-  readonly #tell: Tell = (lines) => lines.length > 0 && this.#screen.print(lines.join('\n'));
+  readonly #print: PrintLines = (lines) => lines.length > 0 && this.#screen.print(lines.join('\n'));
 
   constructor(interpreter: Interpreter, screen: Screen) {
     this.#interpreter = interpreter;
@@ -30,7 +30,7 @@ export class Menu {
     for await (const line of lines) {
       this.#screen.typed(line, isTerminal);
       isBusy = true;
-      const taken = await this.#interpreter.take(line, this.#tell);
+      const taken = await this.#interpreter.take(line, this.#print);
       isBusy = false;
       if (taken !== 'nothing') given++;
       if (taken === 'quit') return given;
@@ -44,7 +44,7 @@ export class Menu {
    * Plays the next set and the commands after it. Returns undefined after the last set, and rejects if the set fails.
    */
   playSet(): Promise<SetResult | undefined> {
-    return this.#interpreter.playSet(this.#tell);
+    return this.#interpreter.playSet(this.#print);
   }
 
   printMenu(): void {

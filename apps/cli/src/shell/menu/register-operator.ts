@@ -9,7 +9,7 @@ import { RegisterView } from '../../cluster/register-view.js';
 import { askServers } from './ask-servers.js';
 import type { Facts, PerformanceFacts } from './facts.js';
 import type { RegisterNames } from './known-names.js';
-import { RegisterForecast } from './register-forecast.js';
+import { RegisterPreview } from './register-preview.js';
 import { said, startedElsewhere } from './said.js';
 import type { Processes, ServerCommands } from './server-commands.js';
 import { tokenFacts } from './token-facts.js';
@@ -25,7 +25,7 @@ export interface RegisterOperatorOptions {
 
 /** Runs the token commands on running register servers. */
 export class RegisterOperator implements ServerCommands, RegisterNames {
-  readonly forecast: RegisterForecast;
+  readonly forecast: RegisterPreview;
   readonly #cluster: RegisterCluster;
   readonly #processes: Processes | undefined;
   readonly #view: RegisterView;
@@ -34,7 +34,7 @@ export class RegisterOperator implements ServerCommands, RegisterNames {
     this.#cluster = cluster;
     this.#processes = processes;
     this.#view = new RegisterView(cluster);
-    this.forecast = new RegisterForecast(cluster, this.hasProcesses);
+    this.forecast = new RegisterPreview(cluster, this.hasProcesses);
   }
 
   get hasProcesses(): boolean {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LoggedTransfer, Transfer } from '@synod/ledger';
 import type { SetResult } from '../play/run-result.js';
-import type { FateRow } from '../play/fates.js';
+import type { TransferRow } from '../play/played-transfer.js';
 import type { Facts, SetFacts } from './facts.js';
 import { render } from './render.js';
 
@@ -175,7 +175,7 @@ describe('a set', () => {
     pending: [],
     blocks: { S1: 1, S2: null },
   };
-  const row = (id: string, fate: FateRow['fate'], reason = ''): FateRow => ({
+  const row = (id: string, fate: TransferRow['fate'], reason = ''): TransferRow => ({
     id,
     transfer: 'S1 → S2: 5',
     fate,

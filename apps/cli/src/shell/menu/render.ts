@@ -2,7 +2,7 @@ import { showTransfer, type LedgerBlock } from '@synod/ledger';
 import { showBallot } from '@synod/paxos';
 import { table, shownName } from '@synod/lab/internal/text';
 import { renderCreated, renderDropped, renderToken } from '../../commands/answers/token-answers.js';
-import type { FateRow } from '../play/fates.js';
+import type { TransferRow } from '../play/played-transfer.js';
 import type { BlockFacts, Facts, LogFacts, PerformanceFacts, SetFacts } from './facts.js';
 import { mark } from './mark.js';
 import { renderTokens } from './render-tokens.js';
@@ -140,7 +140,7 @@ function renderSet({ result, transfers, crashed }: SetFacts): string[] {
   return lines;
 }
 
-function summary(transfers: readonly FateRow[]): string {
+function summary(transfers: readonly TransferRow[]): string {
   const counts = new Map<string, number>();
   for (const { fate } of transfers) counts.set(fate, (counts.get(fate) ?? 0) + 1);
   return [...counts].map(([fate, n]) => `${n} ${fate}`).join(', ');

@@ -5,7 +5,7 @@ import type { Facts, PerformanceFacts } from './facts.js';
 export interface ServerCommands {
   /** In natural order. */
   readonly servers: readonly NodeId[];
-  readonly forecast: ServerForecast;
+  readonly forecast: ServerPreview;
   /** The processes were started here, so they can be killed and restarted. */
   readonly hasProcesses: boolean;
   /** Returns the server's statistics, with its last `recent` requests. */
@@ -17,7 +17,7 @@ export interface ServerCommands {
 }
 
 /** One-line previews of the server commands. Each throws `SynodError` if the command is certain to be refused. */
-export interface ServerForecast {
+export interface ServerPreview {
   crash(server: NodeId): string;
   restart(server: NodeId): string;
   disconnect(server: NodeId): string;

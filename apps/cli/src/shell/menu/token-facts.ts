@@ -17,14 +17,14 @@ export function tokenFacts(
   const newest = [...cells.values()].reduce(newer, undefined);
   const facts = replicas.map((server): ReplicaFacts => {
     const look = looks.get(server);
-    const tells = look?.cells.has(key) ?? false;
+    const isReported = look?.cells.has(key) ?? false;
     const cell = cells.get(server);
     const silences = look?.silences.filter((silence) => silence.key === undefined || silence.key === key) ?? [];
     return {
       server,
       state: stateOf(server),
       silences,
-      holds: tells ? held(cell) : undefined,
+      holds: isReported ? held(cell) : undefined,
       isNewest: cell !== undefined && newest !== undefined && compareTimestamps(cell, newest) === 0,
     };
   });

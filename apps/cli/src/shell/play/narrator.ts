@@ -1,5 +1,5 @@
 import type { Screen } from '../screen.js';
-import type { PlayObserver } from './fates.js';
+import type { PlayObserver } from './played-transfer.js';
 
 /** Milliseconds between two progress lines of a long set. */
 const progressEveryMs = 200;

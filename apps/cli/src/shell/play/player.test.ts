@@ -2,11 +2,11 @@ import { expect, test } from '@jest/globals';
 import type { LedgerClient } from '@synod/client';
 import { SynodError } from '@synod/kernel';
 import { readTransactionFile } from '@synod/ledger/file';
-import { StandInLedger } from '../../../test/stand-in-ledger.js';
+import { FakeLedger } from '../../../test/fake-ledger.js';
 import { Player } from './player.js';
 
 test('a set that fails is the next one again, with the same ids, and its error speaks of those in the file', async () => {
-  const cluster = new StandInLedger();
+  const cluster = new FakeLedger();
   const sent: string[] = [];
   cluster.answers = {
     log: async () => ({ entries: [], pending: [] }),

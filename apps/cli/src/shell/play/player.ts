@@ -3,7 +3,7 @@ import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
 import type { BalanceMap, ShortPolicy, Transfer } from '@synod/ledger';
 import type { TransactionFile, TransactionSet } from '@synod/ledger/file';
 import { LedgerView, type LedgerCluster } from '@synod/lab';
-import type { Fate, PlayedTransfer, PlayObserver } from './fates.js';
+import type { TransferDisposition, PlayedTransfer, PlayObserver } from './played-transfer.js';
 import type { SetResult } from './run-result.js';
 import { SetPlay } from './set-play.js';
 import { Settlement } from './settlement.js';
@@ -91,7 +91,7 @@ export class Player {
       return result;
     } catch (error) {
       this.#next--;
-      for (const played of play.told) if (played.fate !== 'skipped') this.#earlier.set(played.transfer.id, played);
+      for (const played of play.reported) if (played.fate !== 'skipped') this.#earlier.set(played.transfer.id, played);
       const stopped = error instanceof SynodError ? this.#stopped(set, error) : (error as Error);
       observer.setEnded?.(stopped);
       throw stopped;
@@ -150,8 +150,12 @@ export class Player {
    * Marks the transfers that have left their queue as executed. Returns those from earlier sets, and from earlier runs
    * on the same data.
    */
-  #leaveQueues(set: TransactionSet, play: SetPlay, stillPending: ReadonlySet<string>): Record<string, Fate> {
-    const late: Record<string, Fate> = {};
+  #leaveQueues(
+    set: TransactionSet,
+    play: SetPlay,
+    stillPending: ReadonlySet<string>,
+  ): Record<string, TransferDisposition> {
+    const late: Record<string, TransferDisposition> = {};
     for (const id of play.waited.map((wire) => this.shortId(wire))) {
       if (!stillPending.has(id) && !this.#played.has(id)) late[id] = 'consensus';
     }

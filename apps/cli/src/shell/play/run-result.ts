@@ -1,15 +1,15 @@
 import type { NodeId } from '@synod/kernel';
 import type { AccountId } from '@synod/ledger';
-import type { Fate } from './fates.js';
+import type { TransferDisposition } from './played-transfer.js';
 
 /** The state after one set, as `--json` prints it. Keys are in natural order, transfers in file order. */
 export interface SetResult {
   readonly set: string;
   readonly live: readonly NodeId[];
   /** At the end of the set. A transfer that was executed after waiting or after a round is `consensus`. */
-  readonly status: Readonly<Record<string, Fate>>;
+  readonly status: Readonly<Record<string, TransferDisposition>>;
   /** Transfers of earlier sets that left their queue in this one. */
-  readonly late?: Readonly<Record<string, Fate>>;
+  readonly late?: Readonly<Record<string, TransferDisposition>>;
   /** Each account's spendable balance on its home; null if that has crashed. */
   readonly own: Readonly<Record<AccountId, bigint | null>>;
   /** Every server's view of every account. */

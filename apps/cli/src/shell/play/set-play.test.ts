@@ -4,13 +4,13 @@ import type { LedgerClient } from '@synod/client';
 import { until } from '@synod/kernel/testing';
 import type { TransferOutcome } from '@synod/ledger';
 import { readTransactionFile } from '@synod/ledger/file';
-import { StandInLedger } from '../../../test/stand-in-ledger.js';
-import type { PlayedTransfer } from './fates.js';
+import { FakeLedger } from '../../../test/fake-ledger.js';
+import type { PlayedTransfer } from './played-transfer.js';
 import { SetPlay, type PlayOptions } from './set-play.js';
 
-let cluster: StandInLedger;
+let cluster: FakeLedger;
 beforeEach(() => {
-  cluster = new StandInLedger();
+  cluster = new FakeLedger();
 });
 afterEach(() => {
   cluster.board.close();
@@ -18,10 +18,10 @@ afterEach(() => {
 });
 
 /** The set of a file. Dispositions are appended to `reported` as they are decided. */
-function setOf(text: string, told: string[], options: Partial<PlayOptions> = {}): SetPlay {
+function setOf(text: string, reported: string[], options: Partial<PlayOptions> = {}): SetPlay {
   const { sets } = readTransactionFile(text, { servers: cluster.servers, accounts: cluster.homes });
   const decided = ({ transfer, fate }: { transfer: { id: string }; fate: string }, done: number, total: number) =>
-    told.push(`${done} of ${total}: ${transfer.id} ${fate}`);
+    reported.push(`${done} of ${total}: ${transfer.id} ${fate}`);
   const usual = { short: 'queue', concurrent: false, prefix: '', observer: { decided }, earlier: new Map() } as const;
   return new SetPlay(cluster, sets[0]!, { ...usual, ...options });
 }
@@ -35,18 +35,18 @@ test('dispositions are reported as the answers come, and kept in the order of th
     transfer: ({ id = '' }) => new Promise((resolve) => answers.set(id, resolve)),
   } as unknown as LedgerClient;
   cluster.down.add('S3');
-  const told: string[] = [];
-  const play = setOf('1,"(S1, S2, 5) ; (S3, S1, 5) ; (S2, S1, 5)","[S1, S2, S3]"', told);
+  const reported: string[] = [];
+  const play = setOf('1,"(S1, S2, 5) ; (S3, S1, 5) ; (S2, S1, 5)","[S1, S2, S3]"', reported);
   const playing = play.play();
   await until(() => answers.size >= 2);
-  expect(told).toEqual(['1 of 3: 1-2 skipped']);
+  expect(reported).toEqual(['1 of 3: 1-2 skipped']);
   const local = { status: 'local', reason: '', sequence: 1, height: 0 } as TransferOutcome;
   answers.get('1-3')!(local);
   await turn();
-  expect(told).toEqual(['1 of 3: 1-2 skipped', '2 of 3: 1-3 local']);
+  expect(reported).toEqual(['1 of 3: 1-2 skipped', '2 of 3: 1-3 local']);
   answers.get('1-1')!(local);
   await playing;
-  expect(told.at(-1)).toBe('3 of 3: 1-1 local');
+  expect(reported.at(-1)).toBe('3 of 3: 1-1 local');
   expect(play.played.map(({ transfer }) => transfer.id)).toEqual(['1-1', '1-2', '1-3']);
 });
 
@@ -63,9 +63,9 @@ test('what was decided when the set was begun before stays so, though its home h
   const earlier = new Map<string, PlayedTransfer>();
   const { sets } = readTransactionFile(text, { servers: cluster.servers, accounts: cluster.homes });
   earlier.set('1-1', { transfer: sets[0]!.transfers[0]!, fate: 'local', reason: '', sequence: 1 });
-  const told: string[] = [];
-  await setOf(text, told, { earlier }).play();
-  expect(told).toEqual(['1 of 2: 1-1 local', '2 of 2: 1-2 skipped']);
+  const reported: string[] = [];
+  await setOf(text, reported, { earlier }).play();
+  expect(reported).toEqual(['1 of 2: 1-1 local', '2 of 2: 1-2 skipped']);
 });
 
 test('an answer that fails before it is waited for fails the set, and nothing else', async () => {

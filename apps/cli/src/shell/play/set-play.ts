@@ -4,7 +4,7 @@ import type { FileTransfer, TransactionSet } from '@synod/ledger/file';
 import type { LedgerCluster } from '@synod/lab';
 import { waitLimitMs } from '@synod/lab/internal/cluster';
 import { settleAll } from '@synod/lab/internal/record';
-import { isRefusal, type PlayedTransfer, type PlayObserver } from './fates.js';
+import { isRefusal, type PlayedTransfer, type PlayObserver } from './played-transfer.js';
 import { Funds } from './funds.js';
 
 export interface PlayOptions {
@@ -34,7 +34,7 @@ export class SetPlay {
   /** In file order, unless accounts are played in parallel. */
   readonly played: PlayedTransfer[] = [];
   /** The transfers reported to the observer so far. Unlike `played`, it is complete even if the set fails. */
-  readonly told: PlayedTransfer[] = [];
+  readonly reported: PlayedTransfer[] = [];
   /** The ids of the transfers that were pending on live servers when the set began. */
   readonly waited: string[] = [];
   #sentAhead: Promise<PlayedTransfer>[] = [];
@@ -83,7 +83,7 @@ export class SetPlay {
    * is certain without a round, so that later transfers cannot observe a difference.
    */
   async #playInOrder(transfer: FileTransfer): Promise<void> {
-    const skip = this.#fateWithoutHome(transfer);
+    const skip = this.#skipIfHomeIsDown(transfer);
     if (skip) return this.#takeAhead(Promise.resolve(skip));
     if (!this.#funds.isKnown(transfer.from)) await this.#funds.look(transfer.from);
     if (this.#funds.covers(transfer)) {
@@ -105,7 +105,7 @@ export class SetPlay {
   async #playConcurrently(): Promise<void> {
     const byAccount = new Map<string, FileTransfer[]>();
     for (const transfer of this.#set.transfers) {
-      const skip = this.#fateWithoutHome(transfer);
+      const skip = this.#skipIfHomeIsDown(transfer);
       if (skip) {
         this.played.push(skip);
         continue;
@@ -158,16 +158,16 @@ export class SetPlay {
     try {
       const outcome = await this.#cluster.ledger.transfer(request, { short, gather });
       const { status: fate, reason, sequence, height } = outcome;
-      return { played: this.#tell({ transfer, fate, reason, sequence }), height };
+      return { played: this.#report({ transfer, fate, reason, sequence }), height };
     } catch (error) {
       if (!(error instanceof SynodError) || !isRefusal(error)) throw error;
-      return { played: this.#tell({ transfer, fate: 'rejected', reason: error.message, sequence: 0 }), height: 0 };
+      return { played: this.#report({ transfer, fate: 'rejected', reason: error.message, sequence: 0 }), height: 0 };
     }
   }
 
-  #tell(played: PlayedTransfer): PlayedTransfer {
-    this.told.push(played);
-    this.#options.observer.decided?.(played, this.told.length, this.#set.transfers.length);
+  #report(played: PlayedTransfer): PlayedTransfer {
+    this.reported.push(played);
+    this.#options.observer.decided?.(played, this.reported.length, this.#set.transfers.length);
     return played;
   }
 
@@ -175,13 +175,13 @@ export class SetPlay {
    * Skips a transfer whose home is not live, unless an earlier attempt at the set decided it. Returns undefined if its
    * home is live.
    */
-  #fateWithoutHome(transfer: FileTransfer): PlayedTransfer | undefined {
+  #skipIfHomeIsDown(transfer: FileTransfer): PlayedTransfer | undefined {
     const home = this.#cluster.homes.get(transfer.from);
     if (home === undefined || this.live.includes(home)) return undefined;
     const before = this.#options.earlier.get(transfer.id);
-    if (before) return this.#tell(before);
+    if (before) return this.#report(before);
     const why = this.crashed.includes(home) ? 'has crashed' : 'is not live in this set';
-    return this.#tell({ transfer, fate: 'skipped', reason: `${home}, its home, ${why}`, sequence: 0 });
+    return this.#report({ transfer, fate: 'skipped', reason: `${home}, its home, ${why}`, sequence: 0 });
   }
 
   #hasMajority(): boolean {

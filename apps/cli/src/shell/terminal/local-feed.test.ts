@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import type { Input, News } from '@synod/tui';
 import type { Ending } from '@synod/lab';
-import type { PlayedTransfer } from '../play/fates.js';
+import type { PlayedTransfer } from '../play/played-transfer.js';
 import { LocalFeed } from './local-feed.js';
 
 const played = (id: string, fate: PlayedTransfer['fate'], reason = ''): PlayedTransfer => ({

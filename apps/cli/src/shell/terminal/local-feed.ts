@@ -1,6 +1,12 @@
 import type { Feed, Input, News } from '@synod/tui';
 import type { Ending } from '@synod/lab';
-import { fateRow, type BegunSet, type FateRow, type PlayedTransfer, type PlayObserver } from '../play/fates.js';
+import {
+  transferRow,
+  type BegunSet,
+  type TransferRow,
+  type PlayedTransfer,
+  type PlayObserver,
+} from '../play/played-transfer.js';
 
 /** Reports the exits of processes. */
 interface Endings {
@@ -22,8 +28,8 @@ export class LocalFeed implements Feed, PlayObserver {
   #batch: Input[] = [];
   #set: BegunSet | undefined;
   /** The transfers of the current set, by id. */
-  readonly #fates = new Map<string, FateRow>();
-  readonly #late: FateRow[] = [];
+  readonly #rows = new Map<string, TransferRow>();
+  readonly #late: TransferRow[] = [];
   #isOutdated = false;
 
   constructor(options: LocalFeedOptions) {
@@ -32,9 +38,9 @@ export class LocalFeed implements Feed, PlayObserver {
 
   start(deliver: (inputs: readonly Input[]) => void): () => void {
     this.#deliver = deliver;
-    this.#tellPlan(0);
+    this.#sendPlan(0);
     const stops = this.#options.processes.map((one) =>
-      one.onEnd(({ server, reason }) => this.#tell({ type: 'reach', server, reach: 'down', reason })),
+      one.onEnd(({ server, reason }) => this.#send({ type: 'reach', server, reach: 'down', reason })),
     );
     return () => {
       this.#deliver = undefined;
@@ -47,53 +53,53 @@ export class LocalFeed implements Feed, PlayObserver {
 
   setBegan(set: BegunSet): void {
     this.#set = set;
-    this.#fates.clear();
+    this.#rows.clear();
     this.#late.length = 0;
     this.#isOutdated = false;
-    this.#tellPlan(set.number);
-    this.#tellSet(set);
+    this.#sendPlan(set.number);
+    this.#sendSet(set);
   }
 
   decided(played: PlayedTransfer): void {
-    this.#tellFate(fateRow(played));
+    this.#sendRow(transferRow(played));
   }
 
   leftQueue(played: PlayedTransfer, isOfThisSet: boolean): void {
-    const row = fateRow(played);
+    const row = transferRow(played);
     if (isOfThisSet) {
-      this.#fates.set(row.id, row);
+      this.#rows.set(row.id, row);
       this.#isOutdated = true;
     } else {
       this.#late.push(row);
-      this.#tell({ type: 'late', row });
+      this.#send({ type: 'late', row });
     }
   }
 
   setEnded(stopped?: Error): void {
     // A row that was sent cannot be corrected, so send the whole set again in its final state.
     if (this.#set && this.#isOutdated) {
-      this.#tellSet(this.#set);
-      for (const row of this.#fates.values()) this.#tellFate(row);
-      for (const row of this.#late) this.#tell({ type: 'late', row });
+      this.#sendSet(this.#set);
+      for (const row of this.#rows.values()) this.#sendRow(row);
+      for (const row of this.#late) this.#send({ type: 'late', row });
     }
-    this.#tell({ type: 'set-ended', stopped: stopped?.message ?? '' });
-    if (this.#set && stopped) this.#tellPlan(this.#set.number - 1);
+    this.#send({ type: 'set-ended', stopped: stopped?.message ?? '' });
+    if (this.#set && stopped) this.#sendPlan(this.#set.number - 1);
   }
 
-  #tellPlan(begun: number): void {
-    if (this.#options.plan) this.#tell({ type: 'plan', ...this.#options.plan, begun });
+  #sendPlan(begun: number): void {
+    if (this.#options.plan) this.#send({ type: 'plan', ...this.#options.plan, begun });
   }
 
-  #tellSet({ name, live, total }: BegunSet): void {
-    this.#tell({ type: 'set-began', set: name, live, total });
+  #sendSet({ name, live, total }: BegunSet): void {
+    this.#send({ type: 'set-began', set: name, live, total });
   }
 
-  #tellFate(row: FateRow): void {
-    this.#fates.set(row.id, row);
-    this.#tell({ type: 'decided', row });
+  #sendRow(row: TransferRow): void {
+    this.#rows.set(row.id, row);
+    this.#send({ type: 'decided', row });
   }
 
-  #tell(news: News): void {
+  #send(news: News): void {
     if (!this.#deliver) return;
     if (this.#batch.length === 0) setImmediate(() => this.#flush());
     this.#batch.push({ timeMs: Date.now(), news });

@@ -5,7 +5,7 @@ import type { LocalKv } from '@synod/lab/internal/cluster';
 import { KeyMirror } from '../../cluster/key-mirror.js';
 import { RemoteReplicas } from '../../cluster/remote-cluster/remote-replicas.js';
 import { renderChanges } from '../../commands/answers/member-answers.js';
-import { tellLauncher } from '../launch/launched.js';
+import { notifyLauncher } from '../launch/launched.js';
 import type { Screen } from '../screen.js';
 
 const pollMs = 500;
@@ -33,7 +33,7 @@ export async function showKv(local: LocalKv, { screen, notes, hasTerminal, inter
     const overview = await monitor.inspect();
     const updates = monitor.updates(overview, (changes) => screen[hasTerminal ? 'log' : 'print'](...changes));
     if (hasTerminal) {
-      tellLauncher({ hasScreen: true });
+      notifyLauncher({ hasScreen: true });
       const { signal, control, onLeasesShown } = monitor;
       return await runKvTui({ overview, updates, signal, notes, control, onLeasesShown });
     }
@@ -42,7 +42,7 @@ export async function showKv(local: LocalKv, { screen, notes, hasTerminal, inter
     }
   } finally {
     monitor.close();
-    tellLauncher({ hasScreen: false });
+    notifyLauncher({ hasScreen: false });
   }
 }
 

@@ -5,7 +5,7 @@ import type { FoundCluster } from '../../cluster/remote-cluster/find-clusters.js
 import { RemoteReplicas } from '../../cluster/remote-cluster/remote-replicas.js';
 import { renderChanges, renderMembers } from '../../commands/answers/member-answers.js';
 import { writeOut } from '../../commands/write-out.js';
-import { tellLauncher } from '../launch/launched.js';
+import { notifyLauncher } from '../launch/launched.js';
 
 /** Between two polls. */
 const pollMs = 250;
@@ -26,7 +26,7 @@ export async function showReplicas(found: FoundCluster, { hasTerminal, interrupt
   try {
     const { overview } = await Promise.race([interrupted, replicas.inspect(statusMs)]);
     const updates = poll(replicas, overview, ended.signal);
-    if (hasTerminal) tellLauncher({ hasScreen: true });
+    if (hasTerminal) notifyLauncher({ hasScreen: true });
     const shown = hasTerminal ? runReplicaTui({ overview, updates, signal: ended.signal }) : print(overview, updates);
     await Promise.race([interrupted, shown]);
   } catch (error) {
@@ -36,7 +36,7 @@ export async function showReplicas(found: FoundCluster, { hasTerminal, interrupt
     ended.abort();
     replicas.close();
     if (hasTerminal) {
-      tellLauncher({ hasScreen: false });
+      notifyLauncher({ hasScreen: false });
       process.stdin.destroy();
     }
   }

@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import { connect, type ServerAddress } from '@synod/client';
 import { clusterFeed, mergeFeeds, runTui, type Feed } from '@synod/tui';
-import { tellLauncher } from '../launch/launched.js';
+import { notifyLauncher } from '../launch/launched.js';
 import type { Interpreter } from '../menu/interpreter.js';
 import type { Screen } from '../screen.js';
 import { historyPath } from './history-path.js';
@@ -34,7 +34,7 @@ export async function showTerminal(shown: ShownTerminal): Promise<void> {
   const shortId = (id: string) => interpreter.shortId(id);
   const feeds = clients.map((client) => clusterFeed(client, { shortId }));
   screen.progress('');
-  tellLauncher({ hasScreen: true });
+  notifyLauncher({ hasScreen: true });
   try {
     await runTui({
       feed: mergeFeeds(...feeds, local),
@@ -43,7 +43,7 @@ export async function showTerminal(shown: ShownTerminal): Promise<void> {
       signal: leave.signal,
     });
   } finally {
-    tellLauncher({ hasScreen: false });
+    notifyLauncher({ hasScreen: false });
     for (const client of clients) client.close();
   }
 }

@@ -6,26 +6,26 @@ import type { LedgerClient } from '@synod/client';
 import { commands } from '../menu/commands.js';
 import { Screen } from '../screen.js';
 import { captureOutput } from '../../../test/captured-output.js';
-import { StandInOperator, type StandInOptions } from '../../../test/stand-in-operator.js';
+import { FakeOperator, type FakeOperatorOptions } from '../../../test/fake-operator.js';
 import { logWithoutTimes } from '../../../test/without-times.js';
 import { TerminalCommands } from './terminal-commands.js';
 
 let folder: string;
 let screen: Screen;
-let standIn: StandInOperator;
+let fake: FakeOperator;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'synod-terminal-'));
   screen = new Screen(folder, { toStderr: false });
 });
 afterEach(() => {
-  standIn.close();
+  fake.close();
   screen.close();
   rmSync(folder, { recursive: true });
 });
 
-const open = (options?: StandInOptions): TerminalCommands => {
-  standIn = new StandInOperator(options);
-  return new TerminalCommands(standIn.interpreter, screen);
+const open = (options?: FakeOperatorOptions): TerminalCommands => {
+  fake = new FakeOperator(options);
+  return new TerminalCommands(fake.interpreter, screen);
 };
 const unavailable = ({ rows }: TerminalCommands) =>
   Object.fromEntries(rows.flatMap(({ name, unavailable: why }) => (why === undefined ? [] : [[name, why]])));
@@ -63,7 +63,7 @@ describe('the rows', () => {
       CrashServer: processes,
       RestartServer: processes,
     });
-    for (const server of ['R1', 'R2']) standIn.registers.refusing.add(server);
+    for (const server of ['R1', 'R2']) fake.registers.refusing.add(server);
     const faults = 'the servers were started without --allow-faults';
     expect(unavailable(terminal)).toMatchObject({ Silence: faults, Unsilence: faults });
   });
@@ -102,7 +102,7 @@ describe('what is given', () => {
     const value = { id: '1-1', from: 'S1', to: 'S2', amount: 5n };
     const entries = Array.from({ length: 200_000 }, (_, i) => ({ owner: 'S1', sequence: i + 1, value }));
     const log = async () => ({ entries, pending: [] });
-    standIn.ledger.answers = { status: async () => ({}), log } as unknown as LedgerClient;
+    fake.ledger.answers = { status: async () => ({}), log } as unknown as LedgerClient;
     const { failed, lines } = await terminal.run('PrintLog S1');
     expect([failed, lines.length]).toEqual([false, 200_001]);
     expect(logWithoutTimes(screen.path)).toBe(`> PrintLog S1\n${lines.join('\n')}\n`);
@@ -110,7 +110,7 @@ describe('what is given', () => {
 
   test('never rejects: a bug is reported with its stack trace', async () => {
     const terminal = open();
-    standIn.ledger.linking = Promise.reject(new RangeError('a mistake'));
+    fake.ledger.linking = Promise.reject(new RangeError('a mistake'));
     const { failed, lines } = await terminal.run('Disconnect S1');
     expect(failed).toBe(true);
     expect(lines[0]).toBe('RangeError: a mistake');

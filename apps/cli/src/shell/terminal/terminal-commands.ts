@@ -1,7 +1,7 @@
 import { escapeControls } from '@synod/kernel';
 import type { CommandOutcome, CommandRow, Commands } from '@synod/tui';
 import { usage, type Command } from '../menu/command.js';
-import type { Interpreter, Tell } from '../menu/interpreter.js';
+import type { Interpreter, PrintLines } from '../menu/interpreter.js';
 import { choicesFor } from '../menu/known-names.js';
 import type { Screen } from '../screen.js';
 
@@ -24,20 +24,20 @@ export class TerminalCommands implements Commands {
   }
 
   async run(line: string): Promise<CommandOutcome> {
-    const told: (readonly string[])[] = [];
-    const failed = await this.#take(line, (lines) => told.push(lines));
-    const lines = told.flat().map(escapeControls);
+    const output: (readonly string[])[] = [];
+    const failed = await this.#take(line, (lines) => output.push(lines));
+    const lines = output.flat().map(escapeControls);
     // Log in one write, so that the output of concurrent commands does not interleave.
     this.#screen.log([`> ${line}`, ...lines].join('\n'));
     return { failed, lines };
   }
 
-  async #take(line: string, tell: Tell): Promise<boolean> {
+  async #take(line: string, print: PrintLines): Promise<boolean> {
     try {
-      return (await this.#interpreter.take(line, tell)) === 'failed';
+      return (await this.#interpreter.take(line, print)) === 'failed';
     } catch (error) {
       // Commands that are in flight when the servers stop end here.
-      tell([String(error)]);
+      print([String(error)]);
       return true;
     }
   }

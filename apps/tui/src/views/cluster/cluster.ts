@@ -11,7 +11,7 @@ import { explanation, nextStep } from './next-step.js';
 import { roundLines } from './round-lines.js';
 import { serverDetail } from './server-detail.js';
 import { ledgerTable, registerTable } from './server-table.js';
-import { fateLines, noFile, planHead, setHead } from './set-lines.js';
+import { transferLines, noFile, planHead, setHead } from './set-lines.js';
 
 /** The state of all servers, the current round and set, and a hint on what to do next. */
 export const clusterView: View = {
@@ -29,7 +29,7 @@ export const clusterView: View = {
     const top = isLedger || !isRegisters ? ledgerTable(model.servers, selected, columns) : [];
     const nodes = isRegisters ? registerTable(model.servers, selected, columns) : [];
     const round = isLedger ? roundLines(model) : [];
-    const least = topLines(model, columns).length + Math.min(leastFates, model.set?.fates.length ?? 0);
+    const least = topLines(model, columns).length + Math.min(leastTransfers, model.set?.fates.length ?? 0);
     const lengths = (...sections: readonly Line[][]) => sections.reduce((sum, lines) => sum + lines.length, 0);
     // The second table is omitted if it would crowd out the other sections.
     const hasBoth = lengths(top, nodes, detail, round, next) + least <= rows;
@@ -55,7 +55,7 @@ function cursorOf({ servers }: Model, { cursor = 0 }: ViewState): number {
 }
 
 /** How many transfers are shown even at the cost of the blank lines between sections. */
-const leastFates = 4;
+const leastTransfers = 4;
 
 /** The heading of the set. Before the first set, an introduction and the progress through the file. */
 function topLines(model: Model, columns: number): Line[] {
@@ -71,14 +71,14 @@ function middleLines(model: Model, { columns, rows }: Size): Line[] {
   const room = Math.max(0, rows - top.length);
   const { set } = model;
   if (columns < wide) {
-    const fates = set ? fateLines(set, room, columns) : [];
+    const fates = set ? transferLines(set, room, columns) : [];
     return [...top, ...fates, ...eventLines(model, room - fates.length, columns)];
   }
   const half = Math.floor(columns / 2);
   const hasTimeline = rows >= timelineRows * 2 && model.trace.messages.length > 0;
   const diagram = hasTimeline ? drawTimeline(model, { columns: half, rows: timelineRows }) : [];
   const right = [...diagram, ...eventLines(model, room - diagram.length, half)];
-  const left = set ? fateLines(set, room, half - 2) : [];
+  const left = set ? transferLines(set, room, half - 2) : [];
   return [...top, ...beside(left, right, columns - half)];
 }
 

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import { textOf } from '../../layout/line.js';
-import { beginSet, decide, type FateRow, type SetModel } from '../../model/sets.js';
-import { fateLines } from './set-lines.js';
+import { beginSet, decide, type TransferRow, type SetModel } from '../../model/sets.js';
+import { transferLines } from './set-lines.js';
 
-const row = (n: number, reason = ''): FateRow => {
+const row = (n: number, reason = ''): TransferRow => {
   return { id: `1-${n}`, transfer: `S1 → S2: ${n}`, fate: reason === '' ? 'local' : 'pending', reason };
 };
 const shown = (set: SetModel, rows: number) =>
-  fateLines(set, rows, 80).map((line) => textOf(line).trim().split(' ')[0]);
+  transferLines(set, rows, 80).map((line) => textOf(line).trim().split(' ')[0]);
 
 describe('dispositions of more transfers than there is room for', () => {
   const playing = [row(1), row(2, 'short'), row(3), row(4), row(5)].reduce(decide, beginSet('1', ['S1', 'S2'], 5));

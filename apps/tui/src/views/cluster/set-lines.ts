@@ -4,9 +4,9 @@ import { count } from '../../layout/text.js';
 import { cut, padEnd } from '../../layout/width.js';
 import { latest } from '../../model/latest.js';
 import type { Sequence } from '../../model/sequence.js';
-import type { Plan, Fate, FateRow, SetModel } from '../../model/sets.js';
+import type { Plan, TransferDisposition, TransferRow, SetModel } from '../../model/sets.js';
 
-const fateSigns: Readonly<Record<Fate, { readonly sign: string; readonly style: Style }>> = {
+const dispositionSigns: Readonly<Record<TransferDisposition, { readonly sign: string; readonly style: Style }>> = {
   local: { sign: '✓', style: 'good' },
   consensus: { sign: '◆', style: 'accent' },
   pending: { sign: '…', style: 'warn' },
@@ -23,7 +23,7 @@ export function setHead(set: SetModel, plan: Plan | undefined): Line {
   const ending = stopped === '' ? span('done  ', 'good') : span('stopped  ', 'bad');
   const progress = isDone ? ending : span(`${padEnd(bar(done, total, barWidth), barWidth)} `, 'accent');
   const summary = Object.entries(counts).flatMap(([fate, n]): Span[] => {
-    const { sign, style } = fateSigns[fate as Fate];
+    const { sign, style } = dispositionSigns[fate as TransferDisposition];
     return [span('  '), span(`${sign} ${n} ${fate}`, style)];
   });
   const where = plan ? ` (${plan.begun} of ${plan.sets})` : '';
@@ -35,15 +35,15 @@ export function setHead(set: SetModel, plan: Plan | undefined): Line {
  * The newest transfers, oldest first, followed by those from the queues of earlier sets. Once the set is done,
  * transfers that were not executed take precedence.
  */
-export function fateLines(set: SetModel, rows: number, columns: number): Line[] {
-  const late = set.late.map((row) => fateLine({ ...row, reason: 'pending since an earlier set' }, columns));
+export function transferLines(set: SetModel, rows: number, columns: number): Line[] {
+  const late = set.late.map((row) => transferLine({ ...row, reason: 'pending since an earlier set' }, columns));
   const room = Math.max(0, rows - late.length);
-  const shown = set.isDone ? mostTelling(set.fates, room) : set.fates.slice(set.fates.length - room);
-  return [...shown.map((row) => fateLine(row, columns)), ...late].slice(-rows);
+  const shown = set.isDone ? mostRelevant(set.fates, room) : set.fates.slice(set.fates.length - room);
+  return [...shown.map((row) => transferLine(row, columns)), ...late].slice(-rows);
 }
 
 /** Picks the transfers that have a reason, then the newest others. Returns them in their original order. */
-function mostTelling(fates: Sequence<FateRow>, rows: number): readonly FateRow[] {
+function mostRelevant(fates: Sequence<TransferRow>, rows: number): readonly TransferRow[] {
   const reasons = withReason(fates);
   const kept = new Set(reasons.slice(Math.max(0, reasons.length - rows)));
   for (let i = fates.length - 1; i >= 0 && kept.size < rows; i--) kept.add(i);
@@ -51,12 +51,12 @@ function mostTelling(fates: Sequence<FateRow>, rows: number): readonly FateRow[]
 }
 
 /** The indexes of the transfers that have a reason. */
-const withReason = latest((fates: Sequence<FateRow>): readonly number[] => {
+const withReason = latest((fates: Sequence<TransferRow>): readonly number[] => {
   return Array.from(fates, ({ reason }, i) => (reason === '' ? -1 : i)).filter((i) => i >= 0);
 });
 
-function fateLine({ id, transfer, fate, reason }: FateRow, columns: number): Line {
-  const { sign, style } = fateSigns[fate];
+function transferLine({ id, transfer, fate, reason }: TransferRow, columns: number): Line {
+  const { sign, style } = dispositionSigns[fate];
   const width = Math.min(30, Math.floor(columns / 3));
   return join(
     '  ',

@@ -1,7 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import { span, type Line, type Style } from '../../layout/line.js';
 import { cut, padEnd, widthOf } from '../../layout/width.js';
-import { fateOf, type Arrow } from '../../model/arrows.js';
+import { outcomeOf, type Arrow } from '../../model/arrows.js';
 import type { ServerState } from '../../model/server-model.js';
 import { messageType } from './message-types.js';
 
@@ -72,7 +72,7 @@ export class LaneRow {
     if (from === undefined || to === undefined || from === to) return;
     const { letter, style, isReply } = messageType(message.type);
     const step = to > from ? 1 : -1;
-    const fate = fateOf(message, nowUs);
+    const fate = outcomeOf(message, nowUs);
     const end =
       fate === 'arrived' ? span(step > 0 ? '►' : '◄', style) : span(arrowEnds[fate], fate === 'lost' ? 'bad' : style);
     this.#put(from, '●', style);

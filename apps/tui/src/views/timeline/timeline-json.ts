@@ -1,4 +1,4 @@
-import { fateOf } from '../../model/arrows.js';
+import { outcomeOf } from '../../model/arrows.js';
 import type { Model } from '../../model/model.js';
 import { arrowsOf } from './timeline.js';
 
@@ -7,7 +7,7 @@ export function timelineJson(model: Model): string {
   const nowUs = model.nowMs * 1000;
   const messages = arrowsOf(model.trace.messages, model.trace.background).map((arrow) => {
     const { type, subject, from, to, sentUs = null, receivedUs = null } = arrow;
-    return { type, subject, from, to, sentUs, receivedUs, fate: fateOf(arrow, nowUs) };
+    return { type, subject, from, to, sentUs, receivedUs, fate: outcomeOf(arrow, nowUs) };
   });
   const states = [...model.trace.changes];
   return `${JSON.stringify({ cluster: model.cluster, servers: model.servers.map(({ id }) => id), messages, states }, null, 2)}\n`;

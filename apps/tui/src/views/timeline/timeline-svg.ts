@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import { clock } from '../../layout/text.js';
-import { beginOf, fateOf, type Arrow } from '../../model/arrows.js';
+import { beginOf, outcomeOf, type Arrow } from '../../model/arrows.js';
 import type { Model } from '../../model/model.js';
 import type { StateChange } from '../../model/trace.js';
 import { messageType, legendOf } from './message-types.js';
@@ -101,7 +101,7 @@ const ends = { arrived: '', lost: '✗', 'under way': '…', 'not seen': '?' } a
 
 function message(arrow: Arrow, y: (server: NodeId) => number, scale: TimeScale, nowUs: number): string {
   const { letter, colour } = messageType(arrow.type);
-  const fate = fateOf(arrow, nowUs);
+  const fate = outcomeOf(arrow, nowUs);
   const x1 = left + scale.x(beginOf(arrow));
   const y1 = y(arrow.from);
   const isWhole = fate === 'arrived';

@@ -3,7 +3,7 @@ import { join, line, span, type Line } from '../../layout/line.js';
 import { clock } from '../../layout/text.js';
 import { fit, padEnd, widthOf } from '../../layout/width.js';
 import { clamp, windowUpTo } from '../../layout/window.js';
-import { fateOf, pairMessages, type Arrow, type ArrowFate } from '../../model/arrows.js';
+import { outcomeOf, pairMessages, type Arrow, type ArrowOutcome } from '../../model/arrows.js';
 import { latest } from '../../model/latest.js';
 import type { Model } from '../../model/model.js';
 import type { Sequence } from '../../model/sequence.js';
@@ -174,9 +174,9 @@ class StatesAt {
 /** Covers only the rows on the screen, to save room. */
 function legend(rows: readonly TimelineRow[], nowUs: number): string {
   const arrows = rows.flatMap((row) => (row.kind === 'messages' ? row.arrows : row.kind === 'step' ? row.arrow : []));
-  const fates = new Set(arrows.map((arrow) => fateOf(arrow, nowUs)));
+  const fates = new Set(arrows.map((arrow) => outcomeOf(arrow, nowUs)));
   const ends = Object.entries(arrowEnds).flatMap(([fate, sign]) =>
-    fates.has(fate as ArrowFate) ? `${sign} ${fate === 'under way' ? 'in flight' : fate}` : [],
+    fates.has(fate as ArrowOutcome) ? `${sign} ${fate === 'under way' ? 'in flight' : fate}` : [],
   );
   return [legendOf(new Set(arrows.map(({ type }) => type))), ...ends].join('  ');
 }

@@ -30,12 +30,12 @@ export async function verifyLedger(cluster: Cluster, clients: readonly WorkerPro
     await sameHeight(client, ids, findings);
     const held = await holdings(client, ids);
     for (const id of ids) {
-      const told = acknowledged.get(`acked ${id}`) ?? 0;
+      const acked = acknowledged.get(`acked ${id}`) ?? 0;
       const highest = acknowledged.get(`highest ${id}`) ?? 0;
       const executed = held.executed.get(id) ?? 0;
       findings.checked += executed;
-      if (executed < Math.max(told, highest)) {
-        findings.lose(`${id} acknowledged ${told} transfers up to number ${highest}, but holds ${executed}`);
+      if (executed < Math.max(acked, highest)) {
+        findings.lose(`${id} acknowledged ${acked} transfers up to number ${highest}, but holds ${executed}`);
       }
     }
     const initial = cluster.ledger.accounts.reduce((sum, account) => sum + account.initial, 0n);

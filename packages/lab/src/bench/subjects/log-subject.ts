@@ -28,18 +28,18 @@ export class LogSubject implements Subject {
   readonly #self: NodeId;
   readonly #valueBytes: number;
   readonly #server: RunningServer;
-  readonly #door: RequestGate<Log>;
+  readonly #gate: RequestGate<Log>;
   readonly #findings = new Findings();
   #next = 0;
   #acked = 0;
   #highest = 0;
 
   static async open({ self, servers, directory, valueBytes }: LogTask): Promise<LogSubject> {
-    let door: RequestGate<Log> | undefined;
+    let gate: RequestGate<Log> | undefined;
     const members = servers.map(({ id }) => id);
     const cluster = { id: 'bench', servers: servers.map(({ id, address }) => ({ id, address, admin: undefined })) };
     const server = await startServer<Log>({ cluster, id: self, dataDirectory: directory }, (instruments) => {
-      door = new RequestGate<Log>(instruments);
+      gate = new RequestGate<Log>(instruments);
       const definition = replicatedLog<Transfer>({
         self,
         members,
@@ -54,25 +54,25 @@ export class LogSubject implements Subject {
         codec: paxosMessageCodec,
         subjectOf: ({ height }) => `height ${height}`,
         failpointTypes: [],
-        door,
+        door: gate,
         services: [],
         ready: async () => true,
         recovered: async () => ({ text: 'a log', fields: {} }),
       };
     });
-    return new LogSubject(self, valueBytes, server, door!);
+    return new LogSubject(self, valueBytes, server, gate!);
   }
 
-  private constructor(self: NodeId, valueBytes: number, server: RunningServer, door: RequestGate<Log>) {
+  private constructor(self: NodeId, valueBytes: number, server: RunningServer, gate: RequestGate<Log>) {
     this.#self = self;
     this.#valueBytes = valueBytes;
     this.#server = server;
-    this.#door = door;
+    this.#gate = gate;
   }
 
   begin(ended: Ended): void {
     const id = String(this.#next++).padStart(this.#valueBytes, '0');
-    this.#door.invoke({ type: 'append', value: { id, from: 'a', to: 'b', amount: 1n } }, (result) => {
+    this.#gate.invoke({ type: 'append', value: { id, from: 'a', to: 'b', amount: 1n } }, (result) => {
       if (result.type === 'error') return ended('entry', result.error);
       if (result.type === 'appended') {
         this.#acked++;
@@ -126,6 +126,6 @@ export class LogSubject implements Subject {
   }
 
   #read(from: number) {
-    return this.#door.ask({ type: 'read', from }, 'blocks');
+    return this.#gate.ask({ type: 'read', from }, 'blocks');
   }
 }

@@ -11,16 +11,16 @@ import type {
 import type { RegisterHandler } from './register-handler.js';
 
 /** Handles the tokens' client requests. Each operation is timed, logged, and awaited at shutdown. */
-export class TokenDesk implements TokenBackend {
+export class TokenHandler implements TokenBackend {
   readonly #tokens: TokenManager;
-  readonly #door: RegisterHandler;
+  readonly #gate: RegisterHandler;
   readonly #instruments: Instruments;
   /** The ids of this node's tokens as JSON, cached so that all log events share one string. */
   #ids: string | undefined;
 
-  constructor(tokens: TokenManager, door: RegisterHandler, instruments: Instruments) {
+  constructor(tokens: TokenManager, gate: RegisterHandler, instruments: Instruments) {
     this.#tokens = tokens;
-    this.#door = door;
+    this.#gate = gate;
     this.#instruments = instruments;
   }
 
@@ -63,10 +63,10 @@ export class TokenDesk implements TokenBackend {
     const arrived = performance.now();
     const ended = (status: string, token?: Partial<Token>): void => {
       this.#instruments.metrics.decided(tokenKey(id), status, performance.now() - arrived);
-      void this.#tell(what, id, status, token);
+      void this.#log(what, id, status, token);
     };
     try {
-      const answer = await this.#door.during(operate);
+      const answer = await this.#gate.during(operate);
       ended(what, found(answer));
       return answer;
     } catch (error) {
@@ -78,7 +78,7 @@ export class TokenDesk implements TokenBackend {
   /**
    * Logs a request at debug level, with the token from the response or else from the local replica, and all token ids.
    */
-  async #tell(what: string, id: string, status: string, answered: Partial<Token> | undefined): Promise<void> {
+  async #log(what: string, id: string, status: string, answered: Partial<Token> | undefined): Promise<void> {
     const { events } = this.#instruments;
     if (!events.wantsDebug) return;
     const { name, domain, partial, final } = answered ?? (await this.#held(id));
@@ -92,7 +92,7 @@ export class TokenDesk implements TokenBackend {
 
   async #held(id: string): Promise<Partial<Token>> {
     try {
-      const { cell } = await this.#door.ask({ type: 'inspect', key: tokenKey(id) }, 'cell');
+      const { cell } = await this.#gate.ask({ type: 'inspect', key: tokenKey(id) }, 'cell');
       const value = cell?.value && decodeToken(cell.value);
       return value && value.kind === 'written' ? value : {};
     } catch {

@@ -4,11 +4,11 @@ import type { RegisterCluster } from '@synod/lab';
 import { shownName } from '@synod/lab/internal/text';
 import type { TokenLayout } from '@synod/transport/client';
 import { doesNotAnswer, hasCrashed, refusesFaults, startedElsewhere } from './said.js';
-import type { ServerForecast } from './server-commands.js';
+import type { ServerPreview } from './server-commands.js';
 import { count } from './count.js';
 
 /** One-line previews of the token commands. Each throws `SynodError` if the command would be refused. */
-export class RegisterForecast implements ServerForecast {
+export class RegisterPreview implements ServerPreview {
   readonly #cluster: RegisterCluster;
   readonly #hasProcesses: boolean;
 

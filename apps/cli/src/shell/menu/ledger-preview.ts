@@ -4,10 +4,10 @@ import type { LedgerCluster } from '@synod/lab';
 import type { Player } from '../play/player.js';
 import type { OneAtATime } from './one-at-a-time.js';
 import { doesNotAnswer, hasCrashed, startedElsewhere } from './said.js';
-import type { ServerForecast } from './server-commands.js';
+import type { ServerPreview } from './server-commands.js';
 import { count } from './count.js';
 
-export interface LedgerForecastOptions {
+export interface LedgerPreviewOptions {
   readonly cluster: LedgerCluster;
   readonly player: Player | undefined;
   readonly hasProcesses: boolean;
@@ -18,14 +18,14 @@ export interface LedgerForecastOptions {
 }
 
 /** One-line previews of the ledger commands. Each throws `SynodError` if the command would be refused. */
-export class LedgerForecast implements ServerForecast {
+export class LedgerPreview implements ServerPreview {
   readonly #cluster: LedgerCluster;
   readonly #player: Player | undefined;
   readonly #hasProcesses: boolean;
   readonly #turns: OneAtATime;
   readonly #fileCommands: OneAtATime;
 
-  constructor({ cluster, player, hasProcesses, turns, fileCommands }: LedgerForecastOptions) {
+  constructor({ cluster, player, hasProcesses, turns, fileCommands }: LedgerPreviewOptions) {
     this.#cluster = cluster;
     this.#player = player;
     this.#hasProcesses = hasProcesses;
@@ -68,11 +68,11 @@ export class LedgerForecast implements ServerForecast {
   crash(server: NodeId): string {
     if (!this.#hasProcesses) throw startedElsewhere(server, 'kill');
     this.requireRunning(server);
-    const { underWay } = this.#turns;
+    const { running } = this.#turns;
     const left = this.#cluster.running().length - 1;
     const majority =
       left < this.#cluster.majority ? `: ${left} of ${this.#cluster.servers.length} are left, no majority` : '';
-    return `kills the process of ${server} (SIGKILL)${underWay === undefined ? '' : `, while ${underWay}`}${majority}`;
+    return `kills the process of ${server} (SIGKILL)${running === undefined ? '' : `, while ${running}`}${majority}`;
   }
 
   restart(server: NodeId): string {

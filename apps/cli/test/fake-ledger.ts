@@ -4,7 +4,7 @@ import type { AdminConnection } from '@synod/transport/client';
 import { LedgerCluster, type InitialBalance } from '@synod/lab';
 
 /** A fake ledger without real servers. S1 to S3 are each the home of an account of the same name. */
-export class StandInLedger extends LedgerCluster {
+export class FakeLedger extends LedgerCluster {
   readonly down = new Set<NodeId>();
   /** The methods of its client. */
   answers: Partial<LedgerClient> = {};
@@ -14,7 +14,7 @@ export class StandInLedger extends LedgerCluster {
   constructor() {
     const ids = ['S1', 'S2', 'S3'];
     super({
-      id: 'stand-in',
+      id: 'fake',
       servers: ids.map((id) => ({ id, address: '127.0.0.1:1' })),
       homes: new Map(ids.map((id) => [id, id])),
     });

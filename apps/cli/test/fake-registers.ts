@@ -3,14 +3,14 @@ import type { ServerConnection } from '@synod/transport/client';
 import { RegisterCluster } from '@synod/lab';
 
 /** Fake registers without real servers: token 101, written by R1 and replicated on R2. */
-export class StandInRegisters extends RegisterCluster {
+export class FakeRegisters extends RegisterCluster {
   readonly down = new Set<NodeId>();
   readonly refusing = new Set<NodeId>();
 
   constructor() {
     const replicas = ['R1', 'R2'];
     const nodes = replicas.map((id) => ({ id, address: '127.0.0.1:1' }));
-    super({ id: 'stand-in', layout: { nodes, registers: [], tokens: [{ id: '101', writer: 'R1', replicas }] } });
+    super({ id: 'fake', layout: { nodes, registers: [], tokens: [{ id: '101', writer: 'R1', replicas }] } });
   }
 
   override get refusesFaults(): ReadonlySet<NodeId> {

@@ -1,14 +1,14 @@
 import type { NodeId, SynodError } from '@synod/kernel';
-import type { Fate } from '@synod/lab/internal/cluster';
+import type { TransferDisposition } from '@synod/lab/internal/cluster';
 import { showTransfer } from '@synod/ledger';
 import type { FileTransfer } from '@synod/ledger/file';
 
-export { isExecuted, type Fate } from '@synod/lab/internal/cluster';
+export { isExecuted, type TransferDisposition } from '@synod/lab/internal/cluster';
 
 /** A transfer and its disposition so far. */
 export interface PlayedTransfer {
   readonly transfer: FileTransfer;
-  fate: Fate;
+  fate: TransferDisposition;
   /** Why it was skipped, is pending or was rejected; empty if it was executed. */
   reason: string;
   /** Its number in its owner's log; 0 if it was not executed. */
@@ -16,16 +16,16 @@ export interface PlayedTransfer {
 }
 
 /** A transfer of the file and its disposition, formatted for display. */
-export interface FateRow {
+export interface TransferRow {
   readonly id: string;
   /** `S1 → S3: 45` */
   readonly transfer: string;
-  readonly fate: Fate;
+  readonly fate: TransferDisposition;
   /** Why it was skipped, is pending or was rejected; empty if it was executed. */
   readonly reason: string;
 }
 
-export function fateRow({ transfer, fate, reason }: PlayedTransfer): FateRow {
+export function transferRow({ transfer, fate, reason }: PlayedTransfer): TransferRow {
   return { id: transfer.id, transfer: showTransfer(transfer), fate, reason };
 }
 
