@@ -38,7 +38,10 @@ afterEach(async () => {
 
 const at = (...path: string[]) => join(folder, ...path);
 const stopAll = () => Promise.all(running.splice(0).map((server) => server.stop()));
-const keep = <T extends { stop(): unknown }>(server: T): T => (running.push(server), server);
+const keep = <T extends { stop(): unknown }>(server: T): T => {
+  running.push(server);
+  return server;
+};
 const configure = (rest: object = {}) =>
   writeFile(at('cluster.yaml'), JSON.stringify({ cluster: 'c', servers, ...rest }));
 const backUp = () =>

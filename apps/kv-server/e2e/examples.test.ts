@@ -20,10 +20,15 @@ function run(example: string, options: readonly object[]) {
     const env = { ...process.env, KV: JSON.stringify(each) };
     const child = spawn(process.execPath, [file], { env, stdio: ['ignore', 'pipe', 'inherit'] });
     const ended = once(child, 'close').then(([code]) => code as number | null);
-    const kill = () => (child.kill('SIGKILL'), ended);
+    const kill = () => {
+      child.kill('SIGKILL');
+      return ended;
+    };
     cleanups.push(kill);
     createInterface(child.stdout).on('line', (text) => output.emit('line', { text, kill }));
-    void ended.then((code) => code && output.emit('line', { text: `exit code ${code}`, kill }));
+    void ended.then((code) => {
+      if (code) output.emit('line', { text: `exit code ${code}`, kill });
+    });
     return ended;
   });
   const next = async () => ((await lines.next()).value as [{ text: string; kill: () => Promise<unknown> }])[0];

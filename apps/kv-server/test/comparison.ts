@@ -59,7 +59,10 @@ class Side {
       if (stream !== this.#stream) return;
       const response = plain(message);
       head = response.events = [...head, ...response.events];
-      if (response.fragment) return void this.fragments++;
+      if (response.fragment) {
+        this.fragments++;
+        return;
+      }
       head = [];
       this.responses.push(response);
       this.#arrived.emit('response');

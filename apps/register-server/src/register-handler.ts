@@ -54,7 +54,10 @@ export class RegisterHandler extends RequestGate<RegisterProtocol> implements Re
       case 'write':
       case 'delete': {
         const token = this.#tokens.get(command.key);
-        if (token !== undefined) return void setImmediate(done, { type: 'error', error: isToken(command.key, token) });
+        if (token !== undefined) {
+          setImmediate(done, { type: 'error', error: isToken(command.key, token) });
+          return;
+        }
         return this.#timed(command, command.key, done);
       }
       case 'read':

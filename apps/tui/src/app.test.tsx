@@ -15,7 +15,13 @@ afterEach(() => cleanup());
 
 function open(isColoured = false) {
   let deliver: (inputs: readonly Input[]) => void = () => undefined;
-  const feed: Feed = { start: (to) => ((deliver = to), () => undefined), want: () => undefined };
+  const feed: Feed = {
+    start(to) {
+      deliver = to;
+      return () => undefined;
+    },
+    want: () => undefined,
+  };
   let left = 0;
   const around = { save: async (name: string) => name, remember: () => undefined, leave: () => void left++ };
   const commands = new NotedCommands();

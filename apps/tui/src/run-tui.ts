@@ -27,7 +27,9 @@ export async function runTui(options: TuiOptions): Promise<void> {
         feed: options.feed,
         commands: options.commands,
         save: (name, text) => save(join(options.directory ?? process.cwd(), name), text),
-        remember: (line) => historyFile !== undefined && appendHistory(historyFile, line),
+        remember: (line) => {
+          if (historyFile !== undefined) appendHistory(historyFile, line);
+        },
         leave,
       },
       size,

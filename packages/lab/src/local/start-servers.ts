@@ -77,7 +77,10 @@ export async function startAll(
   const ledger = cluster && (await startLedger(cluster, place));
   try {
     const registers = setup && (await startRegisters(setup, place));
-    return { ledger, registers, stop: async () => void (await Promise.all([ledger?.stop(), registers?.stop()])) };
+    const stop = async (): Promise<void> => {
+      await Promise.all([ledger?.stop(), registers?.stop()]);
+    };
+    return { ledger, registers, stop };
   } catch (error) {
     await ledger?.stop();
     throw error;

@@ -131,7 +131,9 @@ export class FaultyServers implements Breakable {
   restart(server: NodeId, stop: () => Promise<void>): Promise<void> {
     return this.#inTurn(server, async () => {
       if (!this.#local.isRunning(server) || this.#paused.has(server)) return;
-      this.#ending.set(server, (how) => how === 'signal SIGKILL' && this.failpoints.caught(server));
+      this.#ending.set(server, (how) => {
+        if (how === 'signal SIGKILL') this.failpoints.caught(server);
+      });
       await stop().finally(() => this.#ending.delete(server));
       this.failpoints.gone(server);
       await sleep(drawFrom(this.#random, downMs));

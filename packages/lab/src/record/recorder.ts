@@ -39,7 +39,9 @@ export class Recorder {
   async drained(): Promise<void> {
     if (this.#failure) throw this.#failure;
     if (!this.#output.writableNeedDrain) return;
-    this.#draining ??= once(this.#output, 'drain').then(() => void (this.#draining = undefined));
+    this.#draining ??= once(this.#output, 'drain').then(() => {
+      this.#draining = undefined;
+    });
     await this.#draining;
   }
 

@@ -16,7 +16,9 @@ async function recorded(calls: number, options: Partial<RecordingOptions> = {}) 
   const registers = new MemoryRegisters(seededRandom(1, 'registers'));
   const output = new MemoryHistory();
   const stop = new AbortController();
-  registers.onCall = () => registers.asked.length >= calls && stop.abort();
+  registers.onCall = () => {
+    if (registers.asked.length >= calls) stop.abort();
+  };
   const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(timeoutMs)]);
   const standard = { clients: 4, keys: ['x', 'y'], readShare: 0, seed: 1, subjects: [registers], signal, output };
   const faults = await record({ ...standard, ...options });

@@ -30,7 +30,9 @@ type Setting = WorkloadOptions & { readonly output: Writable };
 async function record(registers: MemoryRegisters, calls: number, setting: Partial<WorkloadOptions> = {}) {
   const output = new MemoryHistory();
   const { stop, recorder, workload } = workloadOn(registers, { output, ...setting });
-  registers.onCall = () => registers.asked.length >= calls && stop.abort();
+  registers.onCall = () => {
+    if (registers.asked.length >= calls) stop.abort();
+  };
   await workload.run();
   await recorder.end();
   return { history: output.history, counts: workload.counts };
@@ -65,7 +67,11 @@ describe.each([0, 1, 2, 3].map((i) => firstSeed + i))('SEED=%i', (seed) => {
     let calls = 0;
     const subject: Subject = {
       read: (key) => turn().then(() => ({ value: values.get(key) ?? null })),
-      write: (key, value) => turn().then(() => (values.set(key, value), {})),
+      write: (key, value) =>
+        turn().then(() => {
+          values.set(key, value);
+          return {};
+        }),
       compareAndSet: async (key, expected, value) => {
         const call = ++calls;
         if (call === 200) stop.abort();

@@ -9,7 +9,9 @@ export class Menu {
   readonly #interpreter: Interpreter;
   readonly #screen: Screen;
   /** Prints the lines as one string, because a long result would overflow the stack as arguments. */
-  readonly #print: PrintLines = (lines) => lines.length > 0 && this.#screen.print(lines.join('\n'));
+  readonly #print: PrintLines = (lines) => {
+    if (lines.length > 0) this.#screen.print(lines.join('\n'));
+  };
 
   constructor(interpreter: Interpreter, screen: Screen) {
     this.#interpreter = interpreter;
@@ -21,10 +23,15 @@ export class Menu {
     const lines = createInterface({ input, output: isTerminal ? process.stdout : undefined, terminal: isTerminal });
     let isBusy = false;
     // Ctrl-C leaves the menu; during a command it is a signal as it would be without the line editor.
-    lines.on('SIGINT', () => (isBusy ? process.kill(process.pid, 'SIGINT') : lines.close()));
+    lines.on('SIGINT', () => {
+      if (isBusy) process.kill(process.pid, 'SIGINT');
+      else lines.close();
+    });
     let isOver = false;
     lines.once('close', () => (isOver = true));
-    const prompt = () => isTerminal && !isOver && lines.prompt();
+    const prompt = () => {
+      if (isTerminal && !isOver) lines.prompt();
+    };
     let given = 0;
     prompt();
     for await (const line of lines) {

@@ -82,7 +82,9 @@ class KvMonitor {
       .catch((error: Error) => void this.#messages.push(error.message));
   };
 
-  readonly onLeasesShown = (leases: readonly bigint[]): void => void (this.#shownLeases = leases);
+  readonly onLeasesShown = (leases: readonly bigint[]): void => {
+    this.#shownLeases = leases;
+  };
 
   /** Lists the keys and follows their changes. After a failure, it lists them again. */
   async mirrorKeys(): Promise<void> {
@@ -129,7 +131,12 @@ class KvMonitor {
       this.#leases = (await kv.leases({ timeoutMs })).sort((a, b) => (a < b ? -1 : 1));
       return Promise.all(this.#shownLeases.map(async (id) => [id, await kv.timeToLive(id, { timeoutMs })] as const));
     };
-    const ttls = new Map(await readTtls().catch(() => void (problem = 'the leases may be out of date')));
+    const ttls = new Map(
+      await readTtls().catch(() => {
+        problem = 'the leases may be out of date';
+        return [];
+      }),
+    );
     const clientPorts = new Map(await Promise.all(revisions));
     const { keys, locks, keysPerLease } = (this.#mirror ?? new KeyMirror([])).state();
     const leases = this.#leases.map((id) => ({ id, keys: keysPerLease.get(id) ?? 0, ...ttls.get(id) }));

@@ -5,7 +5,10 @@ export function valuesOf(bytes: number, random: Random): () => Uint8Array {
   const next = Uint8Array.from({ length: bytes }, () => random() * 256);
   return () => {
     // Increment as a little-endian counter.
-    for (let at = 0; at < bytes && ++next[at]! === 256; at++);
+    for (let at = 0; at < bytes; at++) {
+      next[at]!++;
+      if (next[at] !== 0) break;
+    }
     return new Uint8Array(next);
   };
 }
