@@ -47,7 +47,7 @@ beforeAll(async () => {
 }, 240_000);
 afterAll(() => bench.close());
 
-/** Who has not played the set names its transfers by their ids on the wire. */
+/** Removes the run's prefix, because a process that has not played the set shows transfers by their ids on the wire. */
 const withoutRun = (text: string) => text.replace(/\b[0-9a-f]{12}\//g, '');
 const inMenu = async (line: string) => withoutRun(await menu.ask(line)).split('\n');
 const inJson = async (line: string) => JSON.parse(withoutRun(await menu.ask(`${line} --json`))) as JsonFacts;
@@ -57,7 +57,7 @@ async function onTerminal(line: string, pty = terminal): Promise<string[]> {
   return lines.map(withoutRun);
 }
 
-/** All that the JSON holds stands on lines of the text, in its order. */
+/** Expects the text to show everything in the JSON, in the same order. */
 function expectSameFacts(lines: readonly string[], facts: JsonFacts): void {
   let rest = lines;
   for (const words of wordsOfLines(facts)) {
@@ -100,7 +100,7 @@ describe('every command shows the same on the terminal, in the line menu and as 
   });
 
   test('Performance', async () => {
-    // What changes from one moment to the next is left out.
+    // Omits the figures that change from one moment to the next.
     const lasting = (lines: readonly string[]) =>
       lines.map((line) => line.replace(/^( {2}\w+\/\w+|  RPC method).*/, '$1').replace(/, [\d.]+\/s$/, ''));
     for (const line of ['Performance S1', `4 ${b}`, 'Performance all']) {

@@ -6,7 +6,7 @@ import { randomFile } from './random-file.js';
 
 const five = ['S1', 'S2', 'S3', 'S4', 'S5'];
 
-/** What a file leaves where five servers are the homes of one account each, every account with 100. */
+/** Plays a file on five servers, each the home of one account that starts with 100. */
 function play(text: string, short: ShortPolicy = 'queue') {
   const file = readTransactionFile(text, { servers: five, accounts: new Map(five.map((id) => [id, id])) });
   return playOnPaper(file, { servers: five, accounts: ownAccounts(five, 100n), short });

@@ -62,7 +62,7 @@ async function replace(id: string, asked: string): Promise<void> {
   for (const block of await chainAt(id)) audit.committed(id, block);
 }
 
-/** What all of them hold, once they all hold the same chain and nobody's log has anything. */
+/** Audits all servers, once they hold the same chain and their logs are empty. */
 async function auditAll(): Promise<readonly string[]> {
   const height = Math.max(...(await Promise.all([...calls.keys()].map(async (id) => (await chainAt(id)).length))));
   const holdings = [...calls].map(async ([id, { ledger }]) => {

@@ -54,7 +54,7 @@ test('a dead server is replaced while the others go on, also when all start agai
   await workspace.until('S1', ({ status }) => status.connected.join() === 'S2,S3,S4,S5');
   await untilReady(next);
 
-  // What a block holds is known, what it does not is lost: the money is there again.
+  // A transfer in a block is remembered. One that was in no block is lost, so its money is available again.
   expect(brief(await transferAt(next, 'kept', 10n))).toBe('kept consensus 1');
   expect(brief(await transferAt(next, 'after', 90n))).toBe('after local 2');
   expect((await workspace.node('S5').describe()).servers).toContainEqual({ id: 'S4', address: next.address });

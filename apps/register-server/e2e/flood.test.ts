@@ -14,7 +14,7 @@ const mib = (bytes: number): number => Math.round(bytes / MiB);
 /** What docs/operating/limits.md promises beyond a server at rest: its bounds together, and what waits to be collected. */
 const mostMiB = 400;
 
-/** What a well-behaved client does meanwhile. */
+/** How many operations a well-behaved client runs meanwhile. */
 const operations = isSoak ? 100 : 10;
 
 let workspace: Workspace;

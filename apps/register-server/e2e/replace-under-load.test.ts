@@ -6,7 +6,7 @@ import type { RegisterConnection, ServerConnection } from '@synod/transport/clie
 import { RecordedTraffic } from '../test/recorded-traffic.js';
 import { Workspace } from '../test/workspace.js';
 
-/** What clients use; reads of it heal nodes that lack something. */
+/** The keys that clients use. Reading them repairs nodes that lack a value. */
 const keys = ['config/colour', 'config/size', 'shared'];
 
 /** Written once at the beginning, and not read before the end. */

@@ -103,7 +103,7 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
     }
   }
 
-  /** What is asked of a server that is killed meanwhile fails, and is of no interest. */
+  /** Ignores the failure of a request to a server that is killed meanwhile. */
   async function ifAlive(server: NodeId, ask: (admin: AdminConnection) => Promise<void>): Promise<void> {
     if (!cluster.isRunning(server)) return;
     await ask(cluster.admin(server)).catch((error: unknown) => {

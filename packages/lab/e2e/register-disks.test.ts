@@ -13,7 +13,7 @@ const timeoutMs = 30_000;
 /** docs/operating/replacing.md */
 const dataDirectoryRefused = 3;
 
-/** Of r1 the writer is S1, of r3 S2; r2 may be written by all. */
+/** S1 writes r1, S2 writes r3, and any server writes r2. */
 let temporary: TemporaryRegisters;
 let local: LocalRegisters;
 beforeEach(async () => {

@@ -20,7 +20,7 @@ const byChance = 'read:after-write';
 /** At once: all but the last take timestamps that are never imposed. */
 const writesAtOnce = 3;
 
-/** What all servers hold that run: the value under each tag, key by key. */
+/** The cells of all running servers, as pairs of tag and value. */
 async function held(local: LocalRegisters): Promise<(readonly [tag: string, value: string])[]> {
   const cells: (readonly [string, string])[] = [];
   for (const server of local.running()) {

@@ -2,9 +2,9 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { connect, type SynodClient } from '@synod/client';
 import { temporaryRegisters, type TemporaryRegisters } from '../src/record/temporary-registers.js';
 
-/** Of r1 the writer is S1, of r3 S2; r2 may be written by all. */
+/** S1 writes r1, S2 writes r3, and any server writes r2. */
 const keys = 3;
-/** For what can not succeed. */
+/** The timeout for requests that cannot succeed. */
 const timeoutMs = 1000;
 
 let temporary: TemporaryRegisters | undefined;

@@ -5,7 +5,7 @@ import { keysOf, patternsOf, writersOf } from './register-keys.js';
 
 const servers = ['S1', 'S2', 'S3'];
 
-/** Who may write each of the first keys. */
+/** The writer of each of the first five keys. */
 function writersOfKeys(writer: WriterChoice): (string | undefined)[] {
   const patterns = patternsOf(writer, servers);
   const replicationOf = replicationByPattern(patterns);

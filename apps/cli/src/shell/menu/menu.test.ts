@@ -26,7 +26,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** What is shown when the log of S1, which is this one, is printed, and S2 is killed. */
+/** The output of printing this log as that of S1, and then killing S2. */
 async function shown(log: Pick<LocalLog, 'entries' | 'pending'>): Promise<string[]> {
   fake.ledger.answers = { status: async () => ({}), log: async () => log } as unknown as LedgerClient;
   const output = captureOutput();
