@@ -78,7 +78,7 @@ const mayInTesting = { server: ['transport'], replica: ['simulator'], kv: [] };
 const secrets = [
   { owners: ['transport', 'rpc', 'kv'], path: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/' },
   { owners: ['storage'], path: 'node_modules/(classic-level|fs-native-extensions)/' },
-  { owners: ['rpc', 'transport', 'kv'], path: '/rpc/src/(?!(index|client|server|testing/index)\\.ts$)' },
+  { owners: ['rpc', 'transport'], path: '/rpc/src/(?!(index|client|etcd|server|testing/index)\\.ts$)' },
 ];
 
 // No application below the replica: whoever embeds a replicated log installs none of these.

@@ -2,11 +2,9 @@
 import { randomInt } from 'node:crypto';
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type * as pb from '@synod/rpc/internal/gen/etcdserverpb/rpc';
-import type { Event } from '@synod/rpc/internal/gen/mvccpb/kv';
+import type { Event, pb } from '@synod/rpc/etcd';
 
-export * as pb from '@synod/rpc/internal/gen/etcdserverpb/rpc';
-export { Event_EventType as EventType, type Event, type KeyValue } from '@synod/rpc/internal/gen/mvccpb/kv';
+export { EventType, pb, type Event, type KeyValue } from '@synod/rpc/etcd';
 
 interface Calls {
   range: [pb.RangeRequest, pb.RangeResponse];

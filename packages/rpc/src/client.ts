@@ -11,6 +11,8 @@ export type {
 } from './admin/admin-backend.js';
 export { AdminConnection } from './admin/admin-connection.js';
 export { setDefaultTls, usesProxy, type CallOptions, type ConnectionOptions } from './connection/call-options.js';
+export { Connection } from './connection/connection.js';
+export { fromServiceError } from './errors/wire-errors.js';
 export type { NodeDescription, NodeStatus, ServerAddress } from './node/node-backend.js';
 export { NodeConnection, type WatchedEvent, type WatchedMessage } from './node/node-connection.js';
 export { checkKey } from './encoding/name-checks.js';

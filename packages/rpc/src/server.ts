@@ -1,5 +1,5 @@
 export type { AccessControl, Audit, Role } from './access/authoriser.js';
-export type { Right } from './access/rights.js';
+export { rightsOf, type Right, type Rights } from './access/rights.js';
 export type {
   AdminBackend,
   BackupPage,
@@ -13,11 +13,13 @@ export type {
   StoreDescription,
 } from './admin/admin-backend.js';
 export { adminService, type AdminServiceOptions } from './admin/admin-service.js';
+export { toStatus } from './errors/wire-errors.js';
 export { callerOf, type Caller } from './host/caller.js';
 export { GrpcHost, type GrpcHostOptions } from './host/grpc-host.js';
 export { silenceGrpcLog } from './host/grpc-internals.js';
 export type { GrpcService } from './host/grpc-service.js';
 export { defaultLimits, type GrpcLimits } from './host/limits.js';
+export { Unreadable } from './host/unreadable.js';
 export type { MessageCodec } from './encoding/message-codec.js';
 export { Generation } from './peer/generation.js';
 export type { DiskIdentity, LinkIdentity } from './peer/handshake.js';
@@ -34,6 +36,7 @@ export { replicaService } from './replica/replica-service.js';
 export { Backlog } from './session/backlog.js';
 export { Silences, type NewSilence } from './silence/silences.js';
 export { wholeServer, type Muting, type Topic } from './silence/topic.js';
+export { http2StreamOf } from './stream/layers.js';
 export { namesServer } from './tls/certificate.js';
 export { RefusalLog } from './tls/refusal-log.js';
 export { ServerTls, type ServerCertificates, type ServerTlsOptions } from './tls/server-tls.js';

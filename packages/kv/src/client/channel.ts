@@ -1,7 +1,6 @@
-import { Metadata, status, type ClientDuplexStream, type ServiceError } from '@grpc/grpc-js';
+import { Metadata, status, type ClientDuplexStream, type MethodDefinition, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
-import { Connection, type Method as WireMethod } from '@synod/rpc/internal/connection/connection';
-import { fromServiceError } from '@synod/rpc/internal/errors/wire-errors';
+import { Connection, fromServiceError } from '@synod/rpc/client';
 import { after, type KvClock } from '../clock.js';
 import { errorIn, EtcdError } from '../errors.js';
 import type { RemoteOptions } from '../options.js';
@@ -61,7 +60,7 @@ export class GrpcChannel implements Channel {
 
   call<M extends Method>(method: M, request: Request<M>, options: AttemptOptions): Promise<Response<M>> {
     const { signal, timeoutMs, onBegin } = options;
-    const wire = methods[method] as unknown as WireMethod<Request<M>, Response<M>>;
+    const wire = methods[method] as unknown as MethodDefinition<Request<M>, Response<M>>;
     const [readOnly, metadata] = [isRead(method, request), isLocal(method, request) ? undefined : needsLeader];
     return this.#connection.unary(wire, request, { signal, timeoutMs, onBegin, readOnly, metadata }).catch(rethrow);
   }

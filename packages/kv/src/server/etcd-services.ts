@@ -1,7 +1,6 @@
 import type { handleUnaryCall, Metadata, ServerDuplexStream, ServiceDefinition } from '@grpc/grpc-js';
 import { status } from '@grpc/grpc-js';
-import { rightsOf } from '@synod/rpc/internal/access/rights';
-import type { Backlog, GrpcService } from '@synod/rpc/server';
+import { rightsOf, type Backlog, type GrpcService } from '@synod/rpc/server';
 import { every } from '../clock.js';
 import { EtcdError, statusOf } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';

@@ -1,5 +1,5 @@
 // Applies a client's access rules to requests. Each function throws `SynodError` `permission_denied`.
-import type { Rights } from '@synod/rpc/internal/access/rights';
+import type { Rights } from '@synod/rpc/server';
 import { noBytes, type pb } from '../protocol.js';
 
 interface Keys {

@@ -1,6 +1,5 @@
 import type { Clock } from '@synod/kernel';
-import { http2StreamOf } from '@synod/rpc/internal/stream/layers';
-import { Backlog } from '@synod/rpc/server';
+import { Backlog, http2StreamOf } from '@synod/rpc/server';
 
 const MiB = 1 << 20;
 /** A message up to this size is small. */

@@ -1,8 +1,5 @@
 import type { handleUnaryCall, Metadata } from '@grpc/grpc-js';
-import { rightsOf, type Rights } from '@synod/rpc/internal/access/rights';
-import { toStatus } from '@synod/rpc/internal/errors/wire-errors';
-import { Unreadable } from '@synod/rpc/internal/host/unreadable';
-import { http2StreamOf } from '@synod/rpc/internal/stream/layers';
+import { http2StreamOf, rightsOf, toStatus, Unreadable, type Rights } from '@synod/rpc/server';
 import { EtcdError, statusOf } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import { isRead, pb, type Method, type Request, type Response } from '../protocol.js';

@@ -1,3 +1,4 @@
+export { restrict } from '../access/rights.js';
 export { cleanup } from './cleanup.js';
-export { grpcMessage, RawStreams } from './raw-streams.js';
+export { codeAtEnd, grpcMessage, RawStreams } from './raw-streams.js';
 export { TestCa, type TestCertificates } from './test-ca.js';
