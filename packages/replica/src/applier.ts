@@ -8,7 +8,7 @@ import { ReplayCheck } from './replay-check.js';
 import { applyCommand, Results, type Outcome } from './results.js';
 import { SnapshotWriter } from './snapshot-writer.js';
 import type { Progress, Submission } from './submissions.js';
-import { messageOf, Thrown } from './thrown.js';
+import { messageOf } from './thrown.js';
 
 /** What a block counts for beside its commands, in bytes. */
 const blockOverhead = 128;
@@ -66,7 +66,7 @@ export class Applier<Command> implements Progress {
     this.#machine = machine;
     this.#events = events;
     this.#after = machine.after ?? 0;
-    this.#check = new ReplayCheck(log, new Thrown(ports), machine.acceptChangedOutcomes ?? false);
+    this.#check = new ReplayCheck(ports, machine.acceptChangedOutcomes ?? false);
     this.#provenance = new Provenance(ports, machine);
     this.#head = log.head;
     this.#stored = log.head.height;
@@ -76,6 +76,11 @@ export class Applier<Command> implements Progress {
   /** Why the state that the application brought must not be used. */
   get mismatch(): SynodError | undefined {
     return this.#provenance.mismatch;
+  }
+
+  /** See `MultiOptions.storeNote`. */
+  get storeNote(): string {
+    return this.#provenance.note;
   }
 
   /** Restores the snapshot and applies the blocks that were on disk. */
@@ -278,7 +283,8 @@ export class Applier<Command> implements Progress {
       throw new SynodError('config', message);
     }
     this.#isPaused = this.#isRestoring = true;
-    snapshots.pin(id);
+    // Only a `wake` deletes chunks, and the loop steps it after all commands that are waiting, so this is in time.
+    this.#ports.invoke({ type: 'pin', snapshot: id });
     const done = (failure?: { error: unknown }): void => {
       if (this.#phase === 'ended') return;
       if (failure) {
@@ -287,7 +293,7 @@ export class Applier<Command> implements Progress {
         const isStore = failure.error instanceof SynodError && failure.error.code === 'corrupt';
         return this.#events.fail(new SynodError(isStore ? 'corrupt' : 'config', message, { cause: failure.error }));
       }
-      snapshots.pin(undefined);
+      this.#ports.invoke({ type: 'pin', snapshot: undefined });
       this.height = head.height;
       this.#snapshotIndex = this.index = head.index;
       this.#logBytes = 0;

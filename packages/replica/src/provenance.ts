@@ -1,5 +1,4 @@
 import { SynodError } from '@synod/kernel';
-import type { Context } from '@synod/paxos/multi';
 import type { VersionTag } from './commands.js';
 import type { ExactOptions } from './options.js';
 import type { Ports } from './ports.js';
@@ -40,7 +39,6 @@ export class Provenance<Command> {
   /** Why the state that the application brought must not be used. */
   mismatch: SynodError | undefined;
   readonly #ports: Ports;
-  readonly #log: Context['log'];
   readonly #after: number;
   readonly #readers: ReadonlyMap<VersionTag, Reader<Command>>;
   readonly #oldest: VersionTag;
@@ -48,27 +46,33 @@ export class Provenance<Command> {
 
   constructor(ports: Ports, machine: StateMachine<Command>) {
     const { version, after = 0, earlierVersions = [] } = machine;
+    const { log, identity } = ports.context;
     this.#ports = ports;
-    this.#log = ports.context.log;
     this.#after = after;
     const readers = earlierVersions.map(({ version, apply, restore = machine.restore, codec = machine.codec }) => {
       return [tagOf(version), { apply, restore, codec }] as const;
     });
     this.#readers = new Map<VersionTag, Reader<Command>>([...readers, [tagOf(version), machine]]);
     this.#oldest = readers.length > 0 ? readers[0]![0] : tagOf(version);
-    this.#note = JSON.parse(this.#log.note(0) ?? JSON.stringify({ unnamed: this.#oldest })) as Note;
-    const { height } = this.#log.head;
+    this.#note = JSON.parse(log.note(0) ?? JSON.stringify({ unnamed: this.#oldest })) as Note;
+    const { height } = log.head;
     // A restored founder that has not taken part holds the whole log.
-    if (ports.context.identity.isNew && height > 0 && after > height) this.mismatch = this.#beyond(height);
+    if (identity.isNew && height > 0 && after > height) this.mismatch = this.#beyond(height);
     else if (after === this.#note.foreignAfter) this.mismatch = this.#beyond(undefined);
-    else this.#save({ unnamed: this.#note.unnamed });
+    else this.#note = { unnamed: this.#note.unnamed };
+  }
+
+  /** See `MultiOptions.storeNote`. */
+  get note(): string {
+    return JSON.stringify(this.#note);
   }
 
   /** Whether this height of the whole cluster's log is the first proof that the state is foreign. Later starts know it. */
   refutes(height: number): boolean {
     if (this.mismatch || height >= this.#after) return false;
     this.mismatch = this.#beyond(height);
-    this.#save({ ...this.#note, foreignAfter: this.#after });
+    this.#note = { ...this.#note, foreignAfter: this.#after };
+    this.#ports.invoke({ type: 'note', height: 0, text: this.note });
     this.#ports.invoke({ type: 'flush' });
     this.#ports.report('error', 'state-refused', this.mismatch.message);
     return true;
@@ -94,10 +98,5 @@ export class Provenance<Command> {
     const advice =
       'Move the state aside, and start with an empty one or with a backup of it that is older than the log';
     return new SynodError('config', `${message}. ${advice}`, { definite: false });
-  }
-
-  #save(note: Note): void {
-    const text = JSON.stringify((this.#note = note));
-    if (text !== this.#log.note(0)) this.#log.setNote(0, text);
   }
 }

@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/kernel';
-import type { Context } from '@synod/paxos/multi';
+import type { Ports } from './ports.js';
 import type { Outcome } from './results.js';
-import { messageOf, type Thrown } from './thrown.js';
+import { messageOf, Thrown } from './thrown.js';
 
 /** How many characters of an error's message are stored. */
 const storedMessageLength = 200;
@@ -14,7 +14,7 @@ type Throws = [place: number, message: string | null][];
 
 /** Records which commands threw when they were first applied on this server, and holds a replay to that. */
 export class ReplayCheck {
-  readonly #log: Context['log'];
+  readonly #ports: Ports;
   readonly #thrown: Thrown;
   readonly #acceptsChanges: boolean;
   #height = 0;
@@ -23,18 +23,19 @@ export class ReplayCheck {
   #recorded: Map<number, string | null> | 'first' | 'unknown' = 'first';
   #throws: Throws = [];
 
-  constructor(log: Context['log'], thrown: Thrown, acceptsChanges: boolean) {
-    this.#log = log;
-    this.#thrown = thrown;
+  constructor(ports: Ports, acceptsChanges: boolean) {
+    this.#ports = ports;
+    this.#thrown = new Thrown(ports);
     this.#acceptsChanges = acceptsChanges;
   }
 
   begin(height: number, isReplay: boolean): void {
+    const { log } = this.#ports.context;
     this.#height = height;
     this.#throws = [];
-    this.#note = isReplay ? this.#log.note(height) : undefined;
+    this.#note = isReplay ? log.note(height) : undefined;
     if (!isReplay) this.#recorded = 'first';
-    else if (this.#note === undefined && height > this.#log.applied) this.#recorded = 'unknown';
+    else if (this.#note === undefined && height > log.applied) this.#recorded = 'unknown';
     else this.#recorded = new Map(JSON.parse(this.#note ?? '[]') as Throws);
   }
 
@@ -55,11 +56,12 @@ export class ReplayCheck {
     if (threw) this.#throws.push([place, first === undefined ? messageOf(value).slice(0, storedMessageLength) : first]);
   }
 
-  /** Ends the block. Its record goes with the next write. */
+  /** Ends the block. Its record is stored with the next write, the note no later than the height that vouches for it. */
   end(): void {
-    const note = this.#throws.length > 0 ? JSON.stringify(this.#throws) : undefined;
-    if (note !== this.#note) this.#log.setNote(this.#height, note);
-    this.#log.setApplied(this.#height);
+    const height = this.#height;
+    const text = this.#throws.length > 0 ? JSON.stringify(this.#throws) : undefined;
+    if (text !== this.#note) this.#ports.invoke({ type: 'note', height, text });
+    if (height > this.#ports.context.log.applied) this.#ports.invoke({ type: 'applied', height });
   }
 }
 

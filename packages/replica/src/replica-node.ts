@@ -64,7 +64,8 @@ export class ReplicaNode<Command, Result> {
     this.#options = options;
     this.#calls = new Calls(options.clock, options.quorumTimeoutMs, () => this.#whyNotReady());
     const applied = (): number => (this.mismatch ? 0 : this.#applier.height);
-    this.definition = multiPaxos({ ...options.log, applied }, (log) => this.#recovered(log));
+    const storeNote = (): string => this.#applier.storeNote;
+    this.definition = multiPaxos({ ...options.log, applied, storeNote }, (log) => this.#recovered(log));
   }
 
   /** Whether the cluster has admitted this disk. */

@@ -112,13 +112,13 @@ export class Log {
     return record?.type === 'note' ? record.text : undefined;
   }
 
-  /** Sets or removes the note of a block. It may be called between steps, and goes with the next write. */
+  /** Sets or removes the note of a block. It is stored with the next write. */
   setNote(height: number, text: string | undefined): void {
     this.#notes.set(height, text);
     this.#write ??= 'later';
   }
 
-  /** Raises {@link Log.applied}. It may be called between steps, and goes with the next write. */
+  /** Raises {@link Log.applied}. It is stored with the next write. */
   setApplied(height: number): void {
     if (height <= this.applied) return;
     this.applied = height;

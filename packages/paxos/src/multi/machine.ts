@@ -17,7 +17,8 @@ const delaySample = { weight: 0.3, mostMs: 200 };
 /**
  * A replicated log on Multi-Paxos, with snapshots and changes of membership (docs/concepts/replica.md).
  *
- * @param onStart - Receives the machine after each recovery. Its owner reads blocks and snapshots from `context`.
+ * @param onStart - Receives the machine after each recovery. Its owner reads blocks and snapshots from `context`, and
+ *   changes them only through commands.
  */
 export function multiPaxos(
   options: MultiOptions,
@@ -99,8 +100,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     context.now = now;
     const { end } = context.identity;
     if (!end) {
-      if (!this.#hasBegun) context.identity.begin();
-      this.#hasBegun = true;
+      if (!this.#hasBegun) this.#begin();
       this.#handle(input);
       this.#review();
       context.log.save();
@@ -108,6 +108,14 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     else if (input.kind === 'deliver' && input.message.type === 'echo' && input.message.at === 0) throw end;
     effects.head = context.log.head;
     return effects;
+  }
+
+  #begin(): void {
+    const { identity, log, options } = this.context;
+    this.#hasBegun = true;
+    identity.begin();
+    const note = options.storeNote?.();
+    if (note !== undefined && note !== log.note(0)) log.setNote(0, note);
   }
 
   #handle(input: Input<MultiProtocol>): void {
@@ -150,6 +158,15 @@ export class MultiPaxos implements Machine<MultiProtocol> {
         if (command.head) snapshots.seal(this.#draft ?? snapshots.begin(), command.head, command.reserved);
         else if (this.#draft) snapshots.discard(this.#draft);
         this.#draft = undefined;
+        break;
+      case 'pin':
+        snapshots.pin(command.snapshot);
+        break;
+      case 'note':
+        log.setNote(command.height, command.text);
+        break;
+      case 'applied':
+        log.setApplied(command.height);
         break;
       case 'flush':
         log.flush();

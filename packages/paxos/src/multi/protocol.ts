@@ -86,6 +86,12 @@ export interface MultiProtocol {
     | { readonly type: 'store'; readonly data: Uint8Array }
     /** Completes that snapshot, or without `head` discards it. */
     | { readonly type: 'seal'; readonly head: Head | undefined; readonly reserved: number }
+    /** Keeps a snapshot until the next `pin`, even if a newer one arrives. */
+    | { readonly type: 'pin'; readonly snapshot: number | undefined }
+    /** Sets or removes the application's note on a block. It is stored with the next write, so `done` may come first. */
+    | { readonly type: 'note'; readonly height: number; readonly text: string | undefined }
+    /** The notes of all blocks up to this height are complete. It is stored with the next write, like a note. */
+    | { readonly type: 'applied'; readonly height: number }
     /** Writes what would otherwise wait for the next write. */
     | { readonly type: 'flush' }
     /** Hands the leadership over, and never seeks it again. */
@@ -125,5 +131,7 @@ export interface MultiOptions {
   readonly wallClock: () => number;
   /** The last block that the application's state includes. A server gets its vote only when that has caught up. */
   readonly applied?: (() => number) | undefined;
+  /** The application's note on the store as a whole. The first step reads it, and stores it as the note of block 0. */
+  readonly storeNote?: (() => string) | undefined;
   readonly tuning?: Partial<Tuning> | undefined;
 }
