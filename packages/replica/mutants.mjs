@@ -572,8 +572,8 @@ export const mutants = [
     name: 'a batch that names no predecessor',
     rule: 'the commands of one server keep their order',
     file: multi('requests'),
-    find: 'this.#appends[at - 1]?.batch.sequence ?? 0;',
-    replace: '0;',
+    find: 'this.#appends[at - 1]?.batch.sequence ?? noPreviousBatch;',
+    replace: 'noPreviousBatch;',
     killedBy: voting('names the predecessor'),
   },
   {

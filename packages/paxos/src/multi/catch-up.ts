@@ -1,7 +1,7 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { Context } from './context.js';
 import { sizeOf, type Block, type Manifest } from './model.js';
-import type { Body } from './protocol.js';
+import { notForElection, type Body } from './protocol.js';
 import type { Draft } from './snapshots.js';
 
 /** How often a chunk is asked for before the download is given up. */
@@ -62,7 +62,7 @@ export class CatchUp {
     if (!this.#download && this.#behind?.height === log.head.height && now - this.#behind.at > 2 * timeoutMs) {
       // The peer that is ahead does not get the requests. The answers to a probe show who else has the blocks.
       this.#behind = this.#request = undefined;
-      this.#context.send(linked, { type: 'probe', at: 0 });
+      this.#context.send(linked, { type: 'probe', at: notForElection });
     }
     if (!this.#request || now - this.#request.at < timeoutMs) return;
     if (this.#download && ++this.#download.attempts < pullAttempts) this.#pull(this.#download);

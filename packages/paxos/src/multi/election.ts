@@ -3,7 +3,7 @@ import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js'
 import type { Context } from './context.js';
 import { Leader } from './leader.js';
 import { isMajority, type Config } from './model.js';
-import type { Body, Message, Vote } from './protocol.js';
+import { notForElection, type Body, type Message, type Vote } from './protocol.js';
 
 /** The timeout grows to at most this multiple of `electionMs`. */
 const longest = 16;
@@ -133,7 +133,7 @@ export class Election {
   /** Passes the news of a commit on to the peers that do not hear the leader. */
   committed(): void {
     for (const [peer, at] of this.#dependents) {
-      if (this.#context.now - at < this.#context.timeoutMs) this.#answerProbe(peer, 0);
+      if (this.#context.now - at < this.#context.timeoutMs) this.#answerProbe(peer, notForElection);
       else this.#dependents.delete(peer);
     }
   }

@@ -2,7 +2,7 @@ import { quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/ke
 import { newIdentity } from '../membership/disk-registration.js';
 import type { Log } from './log.js';
 import { memberOf, type Config, type Member } from './model.js';
-import type { Message, Sender } from './protocol.js';
+import { notRecorded, stopEchoAt, type Message, type Sender } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
 import type { Step } from './step.js';
 
@@ -157,7 +157,7 @@ export class Identity {
     // Another disk does not know which disks the founder of its name has recorded.
     if (this.founders === '') return;
     if (founders !== this.founders)
-      return context.send(from, { type: 'acquainted', founders: this.founders, disk: '' });
+      return context.send(from, { type: 'acquainted', founders: this.founders, disk: notRecorded });
     let disk = this.#known.get(from);
     // What a new disk met first may have been another empty one. That must not stop the real one.
     if (disk === undefined || (this.isNew && sender.since === 0 && disk !== sender.disk)) {
@@ -208,7 +208,7 @@ export class Identity {
     if (!settled || this.#end || this.since === undefined || config.height <= this.since) return;
     this.#end = this.#endBy(config);
     this.#save();
-    this.#context.send(this.#context.self, { type: 'echo', at: 0 }); // the server stops when this is durable
+    this.#context.send(this.#context.self, { type: 'echo', at: stopEchoAt });
   }
 
   get #role(): ClusterView['role'] {

@@ -2,7 +2,7 @@ import type { NodeId, Time } from '@synod/kernel';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { Context } from './context.js';
 import { isMajority, isSettled, memberOf, type Batch, type Block, type Config, type Member } from './model.js';
-import type { Body, Message } from './protocol.js';
+import { commitNoticeRound, type Body, type Message } from './protocol.js';
 import { Reconfiguration } from './reconfiguration.js';
 
 /** Followers without a batch in a block hear of its commit this much later, unless the next block comes first. */
@@ -118,7 +118,7 @@ export class Leader {
     const { ballot } = this;
     if ((this.#reads.at(-1)?.round ?? 0) > this.#round) this.#heartbeat();
     if (this.#announced < this.#context.log.head.height) {
-      this.#context.send(this.#waiting, { type: 'heartbeat', ballot, round: 0 });
+      this.#context.send(this.#waiting, { type: 'heartbeat', ballot, round: commitNoticeRound });
     }
     this.#waiting = [];
   }

@@ -5,6 +5,7 @@ import { Context } from './context.js';
 import { Election, type Route } from './election.js';
 import { multiRecordCodec } from './encoding.js';
 import { isMajority, isSettled, type Head } from './model.js';
+import { commitNoticeRound, stopEchoAt } from './protocol.js';
 import type { Body, Message, MultiOptions, MultiProtocol, Sender } from './protocol.js';
 import { multiKeys } from './records.js';
 import { Requests } from './requests.js';
@@ -105,7 +106,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
       this.#review();
       context.log.save();
     } else if (input.kind === 'invoke') context.fail(input.id, end);
-    else if (input.kind === 'deliver' && input.message.type === 'echo' && input.message.at === 0) throw end;
+    else if (input.kind === 'deliver' && input.message.type === 'echo' && input.message.at === stopEchoAt) throw end;
     effects.head = context.log.head;
     return effects;
   }
@@ -255,8 +256,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
         if (isMember) election.leader?.accepted(from, message);
         return;
       case 'heartbeat':
-        // Round 0 only carries the news of a commit.
-        if (election.follow(message.ballot) && message.round > 0) this.#acknowledge(from, message);
+        if (election.follow(message.ballot) && message.round !== commitNoticeRound) this.#acknowledge(from, message);
         return;
       case 'ack':
         if (isMember) election.leader?.acknowledged(from, message);

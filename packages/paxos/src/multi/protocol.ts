@@ -27,10 +27,23 @@ export interface Vote {
   readonly block: Block;
 }
 
+// Values that give a message a second meaning. They are part of the wire format.
+
+/** The `round` of a heartbeat that only announces a commit. It is not acknowledged. */
+export const commitNoticeRound = 0;
+/** The `at` of the echo that stops a server, once the end of its membership is durable. */
+export const stopEchoAt = 0;
+/** The `at` of a probe or stance that is sent only for the height in its header. It is older than any later election. */
+export const notForElection = 0;
+/** The `previous` of a forwarded batch that waits for no other. Sequences count from 1. */
+export const noPreviousBatch = 0;
+/** The `disk` in the answer to a founder whose disk was not recorded. */
+export const notRecorded = '';
+
 interface Bodies {
-  /** Pre-vote: would the recipient vote for the sender? It changes nothing there. */
+  /** Pre-vote: would the recipient vote for the sender? It changes nothing there. `at`: a time, or {@link notForElection}. */
   probe: { at: number };
-  /** The answer to a probe. `leader`: the ballot of the leader that the sender hears directly. */
+  /** The answer to a probe, with its `at`. `leader`: the ballot of the leader that the sender hears directly. */
   stance: { at: number; willing: boolean; promised: Ballot; leader: Ballot | undefined };
   /** Phase 1a, for all heights that the recipient has not committed. */
   prepare: { ballot: Ballot };
@@ -39,12 +52,13 @@ interface Bodies {
   accept: { ballot: Ballot; block: Block };
   accepted: { ballot: Ballot; height: number };
   nack: { promised: Ballot };
+  /** `round` counts from 1, or is {@link commitNoticeRound}. */
   heartbeat: { ballot: Ballot; round: number };
   /** The sender has promised no higher ballot. `delayMs`: how slowly it responds; undefined if it is unfit to lead. */
   ack: { ballot: Ballot; round: number; delayMs: number | undefined };
   /** The leader has stepped down and asks the recipient to prepare at once. */
   takeover: { ballot: Ballot };
-  /** A batch for the leader. It may be committed only after the batch `previous` of its session; 0 if there is none. */
+  /** A batch for the leader. It may be committed only after the batch `previous` of its session, or {@link noPreviousBatch}. */
   forward: { batch: Batch; since: number; previous: number };
   sync: { id: number };
   synced: { id: number; height: number };
@@ -59,12 +73,12 @@ interface Bodies {
   chunk: { id: number; index: number; data: Uint8Array };
   /** A founder asks the others to record its disk. */
   introduce: { founders: string };
-  /** `disk`: the one on record for the recipient. Empty if the two do not agree on the founders. */
+  /** `disk`: the one on record for the recipient. {@link notRecorded} if the two do not agree on the founders. */
   acquainted: { founders: string; disk: string };
   join: { address: string; learner: boolean };
   /** Informs the holder of `disk` that it was admitted, or that it is no member. */
   members: { disk: string; config: Config };
-  /** Sent by a server to itself only. It returns once all earlier writes are durable. */
+  /** Sent by a server to itself only. It returns once all earlier writes are durable. `at`: a time plus 1, or {@link stopEchoAt}. */
   echo: { at: number };
 }
 

@@ -2,7 +2,10 @@ import { keyPart, type NodeId } from '@synod/kernel';
 import type { Ballot } from '../ballot.js';
 import type { Block, Head, Manifest } from './model.js';
 
-/** Records that are no longer needed: the chunks `from` to `to` of a snapshot, or for snapshot 0 those blocks. */
+/** The `snapshot` of garbage that consists of blocks. Snapshots count from 1. */
+export const blockGarbage = 0;
+
+/** Records that are no longer needed: the chunks `from` to `to` of a snapshot, or for {@link blockGarbage} those blocks. */
 export interface Garbage {
   readonly snapshot: number;
   readonly from: number;

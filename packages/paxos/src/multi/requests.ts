@@ -4,7 +4,7 @@ import { membersAfter, unknownServer } from './changes.js';
 import type { Context } from './context.js';
 import type { Election, Route } from './election.js';
 import { isSettled, memberOf, type Batch, type Config } from './model.js';
-import type { Body, Change, MultiProtocol } from './protocol.js';
+import { noPreviousBatch, type Body, type Change, type MultiProtocol } from './protocol.js';
 
 interface PendingChange {
   readonly operation: OperationId;
@@ -158,7 +158,7 @@ export class Requests {
 
   #sendAppend(at: number): void {
     const since = this.#since;
-    const previous = this.#appends[at - 1]?.batch.sequence ?? 0;
+    const previous = this.#appends[at - 1]?.batch.sequence ?? noPreviousBatch;
     if (since !== undefined) this.#toLeader({ type: 'forward', batch: this.#appends[at]!.batch, since, previous });
   }
 

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Time } from '@synod/kernel';
 import type { Log } from './log.js';
 import type { Head, Manifest } from './model.js';
-import { multiKeys, type Garbage, type MultiRecord } from './records.js';
+import { blockGarbage, multiKeys, type Garbage, type MultiRecord } from './records.js';
 import type { Step } from './step.js';
 
 type Context = Step & { readonly log: Log };
@@ -99,7 +99,7 @@ export class Snapshots {
     if (current) this.#collect(chunksOf(current));
     const { log } = this.#context;
     if (head.height > log.head.height) {
-      this.#collect({ snapshot: 0, from: this.first, to: log.head.height + 1 });
+      this.#collect({ snapshot: blockGarbage, from: this.first, to: log.head.height + 1 });
       this.first = head.height + 1;
       log.skipTo(head);
     }
@@ -138,12 +138,12 @@ export class Snapshots {
     if (last < this.first) return;
     const from = this.first;
     this.first = last + 1;
-    this.#collect({ snapshot: 0, from, to: last });
+    this.#collect({ snapshot: blockGarbage, from, to: last });
   }
 
   #delete(snapshot: number, at: number): void {
     const { effects, log } = this.#context;
-    if (snapshot > 0) return effects.put(multiKeys.chunk(snapshot, at), undefined);
+    if (snapshot !== blockGarbage) return effects.put(multiKeys.chunk(snapshot, at), undefined);
     effects.put(multiKeys.block(at), undefined);
     if (log.note(at) !== undefined) log.setNote(at, undefined);
   }
