@@ -1084,8 +1084,8 @@ export const mutants = [
     name: 'a put by a reader',
     rule: 'a write needs the right to write',
     file: 'src/server/etcd-services.ts',
-    find: "(demandKeys(rights, 'write', request), [",
-    replace: "(demandKeys(rights, 'read', request), [",
+    find: "demandKeys(rights, 'write', request);\n          return [",
+    replace: "demandKeys(rights, 'read', request);\n          return [",
     killedBy: access('for each key that it may read or write'),
   },
   {
@@ -1164,8 +1164,8 @@ export const mutants = [
     name: "a put under another client's lease",
     rule: 'a lease needs the rights for its keys',
     file: 'src/server/etcd-services.ts',
-    find: ', [request.lease]))',
-    replace: ', []))',
+    find: 'return [request.lease];',
+    replace: 'return [];',
     killedBy: access('that names a lease'),
   },
   {

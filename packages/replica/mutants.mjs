@@ -316,8 +316,8 @@ export const mutants = [
     name: 'a vote beyond a gap',
     rule: 'a server votes only for the height after its last committed block',
     file: multi('machine'),
-    find: 'return void (this.#early = message);',
-    replace: "return context.send(ballot.server, { type: 'accepted', ballot, height: block.height });",
+    find: 'this.#early = message;',
+    replace: "context.send(ballot.server, { type: 'accepted', ballot, height: block.height });",
     killedBy: voting('votes only for the height after'),
   },
 
@@ -940,7 +940,7 @@ export const mutants = [
     file: multi('machine'),
     find: '    if (!identity.takes(message)) return;\n',
     replace: '',
-    killedBy: members('takes no part until a majority'),
+    killedBy: members('does not vote until a majority'),
   },
   {
     name: 'a founder that one peer admits',
@@ -948,7 +948,7 @@ export const mutants = [
     file: multi('identity'),
     find: 'quorumSize(this.#context.log.head.config.members.length - 1)',
     replace: '1',
-    killedBy: members('takes no part until a majority'),
+    killedBy: members('does not vote until a majority'),
   },
   {
     name: 'a founder that ignores the record of another disk',

@@ -18,7 +18,14 @@ export async function startStore(servers = 3) {
 /** Asks for a lock whose task runs until `release`. */
 export function contend(kv: FullKv, name: string, options: LockOptions = {}) {
   const [begun, done] = [gate<Holding>(), gate()];
-  const contender = { isHolding: false, begun, release: () => (done.open(), ended) };
+  const contender = {
+    isHolding: false,
+    begun,
+    release: () => {
+      done.open();
+      return ended;
+    },
+  };
   const task = async (held: Holding) => {
     contender.isHolding = true;
     begun.open(held);

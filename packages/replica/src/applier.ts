@@ -10,7 +10,7 @@ import { SnapshotWriter } from './snapshot-writer.js';
 import type { Progress, Submission } from './submissions.js';
 import { messageOf } from './thrown.js';
 
-/** What a block counts for beside its commands, in bytes. */
+/** The bytes that are counted for a block in addition to its commands. */
 const blockOverhead = 128;
 /** After so many bytes of blocks, the event loop gets a turn. */
 const sliceBytes = 256 << 10;
@@ -43,7 +43,7 @@ export class Applier<Command> implements Progress {
   readonly #provenance: Provenance<Command>;
   /** The blocks up to this height were on disk at the start. */
   readonly #stored: number;
-  /** This server founds the cluster with this start, so there were no other blocks. Of four founders, one can be late. */
+  /** This start founds the cluster, so no peer has other blocks. Not so with four founders or more: they can begin without one. */
   readonly #isFounding: boolean;
   /** The head that is durable, and may be applied. */
   #head: Head;
@@ -96,8 +96,10 @@ export class Applier<Command> implements Progress {
     if (this.#phase === 'replaying') this.#phase = 'live';
     if (this.#isFounding) this.checkHeight(this.#stored);
     else if (this.#after > this.#stored) {
-      // The sooner it asks, the less can another log have grown past the state.
-      this.#ports.invoke({ type: 'sync' }, (result) => result.type === 'done' && this.checkHeight(result.height));
+      // Asks at once, because a foreign log can be recognised only while it is shorter than the state.
+      this.#ports.invoke({ type: 'sync' }, (result) => {
+        if (result.type === 'done') this.checkHeight(result.height);
+      });
     }
     this.#run();
   }
@@ -180,7 +182,9 @@ export class Applier<Command> implements Progress {
     const repeats = new Set<number>();
     let count = 0;
     for (const { batch, ids } of batches) {
-      ids.forEach((id, at) => results.add(id!) || repeats.add(count + at));
+      ids.forEach((id, at) => {
+        if (!results.add(id!)) repeats.add(count + at);
+      });
       count += batch.count;
     }
     let last = count - 1;

@@ -5,12 +5,17 @@ import { until } from '@synod/kernel/testing';
 import { WordCluster, type Words } from '../test/words.js';
 
 let cluster: WordCluster;
-beforeEach(async () => void (cluster = await WordCluster.make(3)));
+beforeEach(async () => {
+  cluster = await WordCluster.make(3);
+});
 afterEach(() => cluster.close());
 
 const stop = (...replicas: Words[]) => Promise.all(replicas.map((replica) => replica.stop()));
 const move = (from: string, to: string) => rename(cluster.dataOf(from), cluster.dataOf(to));
-const read = async (replica: Words) => (await replica.sync(), replica.words);
+const read = async (replica: Words) => {
+  await replica.sync();
+  return replica.words;
+};
 const voters = (replica: Words) => replica.status().members.filter(({ role }) => role === 'voter').length;
 
 /** A logger that keeps the kinds of the events. */

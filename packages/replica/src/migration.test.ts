@@ -142,7 +142,10 @@ test('a migration that is killed after any of its writes ends with the same reco
   while (
     await migrate(storage).then(
       () => false,
-      ({ message }: Error) => (assert.match(message, /^kill/), true),
+      ({ message }: Error) => {
+        assert.match(message, /^kill/);
+        return true;
+      },
     )
   );
   expect(kills).toBeGreaterThanOrEqual(5);
@@ -152,7 +155,9 @@ test('a migration that is killed after any of its writes ends with the same reco
 describe('servers that start on old stores', () => {
   const blocks = oldChain([{ words: { S1: ['a'], S2: ['b'] } }, { words: { S3: ['c'] } }, { words: { S1: ['d'] } }]);
   let cluster: WordCluster;
-  beforeEach(async () => void (cluster = await WordCluster.make(3)));
+  beforeEach(async () => {
+    cluster = await WordCluster.make(3);
+  });
   afterEach(() => cluster.close());
 
   test('agree from different heights, and keep a block that may have been chosen', async () => {

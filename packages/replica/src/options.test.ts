@@ -19,7 +19,10 @@ async function alone(options: Partial<ReplicaOptions<never, unknown>> = {}) {
 function counter(snapshot: (total: () => Buffer) => unknown) {
   const state = { total: 0, applied: 0 };
   const options = {
-    apply: () => (state.applied++, ++state.total),
+    apply: () => {
+      state.applied++;
+      return ++state.total;
+    },
     snapshot: () => snapshot(() => Buffer.from(String(state.total))),
     async restore(data: AsyncIterable<Uint8Array>) {
       let text = '';

@@ -56,7 +56,7 @@ export class Provenance<Command> {
     this.#oldest = readers.length > 0 ? readers[0]![0] : tagOf(version);
     this.#note = JSON.parse(log.note(0) ?? JSON.stringify({ unnamed: this.#oldest })) as Note;
     const { height } = log.head;
-    // A restored founder that has not taken part holds the whole log.
+    // A restored founder that is not admitted yet holds the whole log.
     if (identity.isNew && height > 0 && after > height) this.mismatch = this.#beyond(height);
     else if (after === this.#note.foreignAfter) this.mismatch = this.#beyond(undefined);
     else this.#note = { unnamed: this.#note.unnamed };

@@ -42,7 +42,7 @@ export class ReplayCheck {
   /** Throws `SynodError` `config` if the command throws although it first returned. The reverse is a warning. */
   check(place: number, { threw, value }: Outcome): void {
     const [height, recorded] = [this.#height, this.#recorded];
-    if (threw) this.#thrown.tell(height, value);
+    if (threw) this.#thrown.log(height, value);
     const first = recorded === 'first' ? undefined : recorded === 'unknown' ? null : recorded.get(place);
     // A throw may be the fault of this start. Recording it would lock out a corrected `apply`.
     if (first === null && threw) this.#thrown.unverified(height, value);

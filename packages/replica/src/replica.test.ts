@@ -41,7 +41,7 @@ test('what `apply` throws stands in the log, also when it is read back', async (
   expect(log.match(/apply threw for a command of block 1: not that word/g)).toHaveLength(2);
 });
 
-test('a server that others refuse tells why to whoever waits', async () => {
+test('a server that others refuse gives the reason to waiting callers', async () => {
   await cluster.startAll();
   const [address] = await freeAddresses(1);
   const servers = cluster.servers.map((server) => (server.id === 'S3' ? { ...server, address: address! } : server));

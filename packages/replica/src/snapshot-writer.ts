@@ -25,7 +25,7 @@ export class SnapshotWriter {
   readonly #job: Job;
   readonly #reserved: number;
   #source: Iterator<unknown> | AsyncIterator<unknown> | undefined;
-  /** What the source gave last and no chunk holds yet. */
+  /** The bytes from the source that are not in a chunk yet. */
   #rest: Uint8Array = new Uint8Array();
   #chunk: Buffer;
   #filled = 0;
@@ -73,8 +73,12 @@ export class SnapshotWriter {
       const step = this.#source!.next();
       if (isPromise(step)) {
         this.#read();
-        const resume = (arrived: unknown): void => this.#guard(() => this.#take(arrived as Step) && this.#fill());
-        return void step.then(resume, (error) => this.#fail(error));
+        const resume = (arrived: unknown): void =>
+          this.#guard(() => {
+            if (this.#take(arrived as Step)) this.#fill();
+          });
+        step.then(resume, (error) => this.#fail(error));
+        return;
       }
       if (!this.#take(step)) return;
     }
@@ -111,7 +115,7 @@ export class SnapshotWriter {
     this.#job.onRead();
   }
 
-  #guard(task: () => unknown): void {
+  #guard(task: () => void): void {
     if (this.#hasEnded) return;
     try {
       task();

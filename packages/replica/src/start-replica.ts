@@ -49,7 +49,9 @@ export async function startReplica<Command, Result>(
     node = built.node;
     return built.application;
   });
-  const replayed = new Promise<undefined>((resolve) => server.failed || node.replay(() => resolve(undefined)));
+  const replayed = new Promise<undefined>((resolve) => {
+    if (!server.failed) node.replay(() => resolve(undefined));
+  });
   const failure = await Promise.race([server.ended, replayed]);
   if (failure) {
     await server.stop();

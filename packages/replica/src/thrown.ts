@@ -5,27 +5,31 @@ import type { Ports } from './ports.js';
 const quietMs = 1_000;
 
 /**
- * Tells the log what `apply` throws. It may be an answer like any other; but a server whose `apply` throws where those of the
- * others do not has another state than they, and nobody else would notice.
+ * Logs the errors that `apply` throws. A throw can be a normal answer. But if `apply` throws on only one server, that
+ * server's state differs from the others, and this log line is the only sign of it.
  */
 export class Thrown {
   readonly #ports: Ports;
   /** Kinds of warnings that are logged once for each start. */
   readonly #warned = new Set<string>();
-  #saidAt = -Infinity;
-  #unsaid = 0;
+  #loggedAt = -Infinity;
+  #suppressed = 0;
 
   constructor(ports: Ports) {
     this.#ports = ports;
   }
 
-  tell(height: number, error: unknown): void {
+  log(height: number, error: unknown): void {
     const now = this.#ports.clock.now();
-    if (now - this.#saidAt < quietMs) return void this.#unsaid++;
-    const before = this.#unsaid === 0 ? '' : `, and ${this.#unsaid} times since the last log line`;
+    if (now - this.#loggedAt < quietMs) {
+      this.#suppressed++;
+      return;
+    }
+    const before = this.#suppressed === 0 ? '' : `, and ${this.#suppressed} times since the last log line`;
     const message = `apply threw for a command of block ${height}${before}: ${messageOf(error)}`;
     this.#ports.report('warn', 'apply-threw', message, { height: String(height) });
-    [this.#saidAt, this.#unsaid] = [now, 0];
+    this.#loggedAt = now;
+    this.#suppressed = 0;
   }
 
   /** A command threw on replay, and no first outcome is on record. */

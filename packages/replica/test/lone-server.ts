@@ -212,7 +212,11 @@ export class LoneServer {
     };
     const before = this.#unreleased.at(-1);
     if (this.hasSlowDisk && output.persist.length > 0) this.#unreleased.push(release);
-    else if (before) this.#unreleased.splice(-1, 1, () => (before(), release()));
+    else if (before)
+      this.#unreleased.splice(-1, 1, () => {
+        before();
+        release();
+      });
     else release();
   }
 }

@@ -78,7 +78,12 @@ describe('letting go', () => {
     const { store, kv, other } = await startStore();
     await contend(other, 'x').begun;
     kv.faults.delay(20);
-    const refused = kv.lock('x', () => {}, { timeoutMs }).catch((error: unknown) => (kv.faults.crash(), error));
+    const refused = kv
+      .lock('x', () => {}, { timeoutMs })
+      .catch((error: unknown) => {
+        kv.faults.crash();
+        return error;
+      });
     expect(await store.advanceUntil(refused)).toMatchObject({ code: 'deadline', busy: true });
     expect([(await other.list('x/')).length, (await other.leases()).length]).toEqual([1, 1]);
   });

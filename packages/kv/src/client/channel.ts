@@ -71,8 +71,9 @@ export class GrpcChannel implements Channel {
       (stream = await this.#connection.duplex(pb.WatchService.watch, timing.connectMs, needsLeader).catch(rethrow));
     return {
       responses: this.#responses(open, value, signal),
-      requestProgress: () =>
-        stream?.writable && stream.write({ requestUnion: { $case: 'progressRequest', value: {} } }),
+      requestProgress: () => {
+        if (stream?.writable) stream.write({ requestUnion: { $case: 'progressRequest', value: {} } });
+      },
     };
   }
 
@@ -123,6 +124,7 @@ export class GrpcChannel implements Channel {
 function rethrow(error: unknown): never {
   if (!(error instanceof SynodError)) throw error;
   const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
+  // gRPC's libraries report this, and the reset below, as RESOURCE_EXHAUSTED. Only their texts distinguish the cases.
   if (/received message larger than max.* vs\.? 2097152/i.test(details)) throw new EtcdError('tooLarge');
   if (code === status.UNIMPLEMENTED) {
     throw new SynodError('refused', `this is not the client port of a key-value server: ${details}`, { cause: error });

@@ -81,7 +81,9 @@ test('a server that is behind its watcher catches up before it reports progress'
   cluster.partition([c.id]);
   const revision = BigInt(await a.put('k', ''));
   const call = new EventEmitter();
-  const write = ({ watchId, header }: pb.WatchResponse) => watchId === -1n && call.emit('progress', header!.revision);
+  const write = ({ watchId, header }: pb.WatchResponse) => {
+    if (watchId === -1n) call.emit('progress', header!.revision);
+  };
   const watch = etcd.services.find(({ name }) => name.endsWith('Watch'))!.implementation['watch']!;
   (watch as (call: object) => void)(Object.assign(call, { write, metadata: new Metadata() }));
   const progress = once(call, 'progress');

@@ -11,8 +11,14 @@ async function queue(...all: LockOptions[]) {
     contenders.push(contend(kv, 'x', options));
     await store.advance(0);
   }
-  const holding = async () => (await store.advance(0), contenders.flatMap(({ isHolding }, i) => (isHolding ? i : [])));
-  const release = async (place: number) => (await contenders[place]!.release(), holding());
+  const holding = async () => {
+    await store.advance(0);
+    return contenders.flatMap(({ isHolding }, i) => (isHolding ? i : []));
+  };
+  const release = async (place: number) => {
+    await contenders[place]!.release();
+    return holding();
+  };
   return { store, other, contenders, holding, release };
 }
 
@@ -90,7 +96,10 @@ test('an observer gets each leader and each of its values, and nothing for waite
 
 test('a registered key comes back after an outage and after a delete, and goes when it is closed', async () => {
   const { store, kv, other } = await startStore();
-  const isThere = async (afterMs: number) => (await store.advance(afterMs), (await other.get('web/1')) !== undefined);
+  const isThere = async (afterMs: number) => {
+    await store.advance(afterMs);
+    return (await other.get('web/1')) !== undefined;
+  };
   const registration = await kv.register('web/1', 'host:80', { ttl: 2 });
   expect(await isThere(5_000)).toBe(true);
   kv.faults.cut();

@@ -64,7 +64,10 @@ describe('a holder', () => {
     const { clock, kv } = await setUp(async (method, send) => {
       if (isCutOff && method === 'leaseKeepAlive') throw new Error('cut off');
       const response = await send();
-      if (method === slow) isCutOff = (await sleep(clock, 500), true);
+      if (method === slow) {
+        await sleep(clock, 500);
+        isCutOff = true;
+      }
       return response;
     });
     const start = clock.now();
@@ -120,13 +123,23 @@ describe('a waiter', () => {
     const done = gate();
     const held = started.a.lock('x', () => done, long);
     await started.clock.advance(0);
-    return { ...started, release: () => (done.open(), held) };
+    return {
+      ...started,
+      release: () => {
+        done.open();
+        return held;
+      },
+    };
   }
 
   test('whose key is deleted does not take the lock beside the next one', async () => {
     const { clock, a, b, c, release } = await taken();
     const order: string[] = [];
-    const task = (name: string) => async () => (order.push(name), await sleep(clock, 10), order.push(name));
+    const task = (name: string) => async () => {
+      order.push(name);
+      await sleep(clock, 10);
+      order.push(name);
+    };
     const dropped = b.lock('x', task('b'), { ...long, value: 'b' });
     await clock.advance(0);
     await a.delete((await a.list('x/')).find(({ value }) => value === 'b')!.key);

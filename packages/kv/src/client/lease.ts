@@ -136,7 +136,9 @@ export class RenewedLease implements Lease {
     this.#renewIn(this.#ttlMs / 3);
     const next = this.#cancelRenewal;
     const limits = { maxSilenceMs: this.#ttlMs / 6, timeoutMs: this.#ttlMs, signal: this.signal };
-    this.#keepAlive(limits).catch(() => this.#isActive && this.#cancelRenewal === next && this.#renewIn(retryMs));
+    this.#keepAlive(limits).catch(() => {
+      if (this.#isActive && this.#cancelRenewal === next) this.#renewIn(retryMs);
+    });
   }
 
   async #keepAlive(options: BackendOptions): Promise<void> {

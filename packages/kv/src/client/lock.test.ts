@@ -9,9 +9,23 @@ const long = { ttl: 600 };
 /** Resolves when the lock is held. The task ends when the test releases it. */
 async function hold(kv: Kv, name: string, options = long) {
   const [held, release] = [gate<Held>(), gate()];
-  const ended = kv.lock(name, (given) => (held.open(given), release), options);
+  const ended = kv.lock(
+    name,
+    (given) => {
+      held.open(given);
+      return release;
+    },
+    options,
+  );
   ended.catch(() => {});
-  return { ...(await held), ended, release: () => (release.open(), ended) };
+  return {
+    ...(await held),
+    ended,
+    release: () => {
+      release.open();
+      return ended;
+    },
+  };
 }
 
 /** Resolves when the next contender has put its key. */
@@ -28,7 +42,16 @@ test('waiters get a lock in the order of their arrival, with rising tokens, even
   const first = await hold(a, 'x');
   const [order, tokens, leave] = [[] as string[], [first.token], new AbortController()];
   const wait = (kv: Kv, name: string, signal?: AbortSignal) =>
-    queued(kv, () => kv.lock('x', ({ token }) => void (order.push(name), tokens.push(token)), { ...long, signal }));
+    queued(kv, () =>
+      kv.lock(
+        'x',
+        ({ token }) => {
+          order.push(name);
+          tokens.push(token);
+        },
+        { ...long, signal },
+      ),
+    );
   const waiters = [await wait(c, 'c'), await wait(b, 'gone', leave.signal), await wait(a, 'a'), await wait(b, 'b')];
   leave.abort();
   await expect(waiters.splice(1, 1)[0]!.result).rejects.toMatchObject({ code: 'cancelled' });
@@ -50,7 +73,16 @@ test.each(['a', 'c'] as const)(
     const old = await hold(holder, 'x', { ttl: 2 });
     old.signal.addEventListener('abort', () => order.push(`lost after ${Math.round(clock.now() - start)} ms`));
     cluster.partition([holder.id]);
-    const token = await clock.advanceUntil(b.lock('x', ({ token }) => (order.push('next'), token), long));
+    const token = await clock.advanceUntil(
+      b.lock(
+        'x',
+        ({ token }) => {
+          order.push('next');
+          return token;
+        },
+        long,
+      ),
+    );
     expect(order).toEqual(['lost after 1800 ms', 'next']);
     expect(clock.now() - start).toBeGreaterThanOrEqual(2_000);
     expect(token).toBeGreaterThan(old.token);

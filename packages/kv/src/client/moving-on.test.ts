@@ -36,7 +36,7 @@ describe('a watch', () => {
     ['as Synod does', 0],
     ['only when it is asked, as etcd does', 6_500],
   ])(
-    'that has missed nothing survives a compaction and a lost connection, if the server tells the revision %s',
+    'that has missed nothing survives a compaction and a lost connection, if the server reports the revision %s',
     async (_, ms) => {
       const { clock, a } = await startCluster();
       const spy = jest.spyOn(WatchStream.prototype, 'create').mockImplementationOnce(function (

@@ -80,7 +80,7 @@ export async function* leaders(
   isEmpty: boolean,
 ): AsyncGenerator<Entry | undefined> {
   const queue = new Map<string, Entry>();
-  let told: Entry | undefined | null = isEmpty ? undefined : null;
+  let reported: Entry | undefined | null = isEmpty ? undefined : null;
   if (isEmpty) yield undefined;
   for await (const { key, entry, last } of changes) {
     if (entry && isQueued(name, entry)) queue.set(key, entry);
@@ -88,7 +88,9 @@ export async function* leaders(
     if (!last) continue;
     let first: Entry | undefined;
     for (const each of queue.values()) if (!first || each.createRevision < first.createRevision) first = each;
-    if (first !== told) yield (told = first) && unmarked(first);
+    if (first === reported) continue;
+    reported = first;
+    yield first && unmarked(first);
   }
 }
 

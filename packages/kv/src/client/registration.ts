@@ -58,6 +58,9 @@ export async function register(
     unfollow();
     await cleanups.briefly(current.lease.revoke());
   })();
-  const close = (): Promise<void> => (ended.abort(), kept);
+  const close = (): Promise<void> => {
+    ended.abort();
+    return kept;
+  };
   return { close, [Symbol.asyncDispose]: close };
 }

@@ -87,11 +87,14 @@ export class RemoteCall<M extends Method> {
   #send(link: Link): void {
     const { method, request, options } = this.#call;
     const { answers } = link;
+    const onBegin = (): void => {
+      if (this.#open.has(link)) this.#open.set(link, true);
+    };
     const sent = link.channel.call(method, request, {
       signal: options.onLate ? undefined : (this.#controller?.signal ?? options.signal),
       timeoutMs: Math.max(options.onLate ? timing.lateMs : 1, this.#deadline - this.#clock.now()),
       mayRepeat: this.#mayRepeat,
-      onBegin: this.#readOnly ? () => this.#open.has(link) && this.#open.set(link, true) : undefined,
+      onBegin: this.#readOnly ? onBegin : undefined,
     });
     link.users++;
     this.#open.set(link, false);

@@ -7,11 +7,11 @@ import { Refusals, type Endpoints, type Link } from './endpoints.js';
 import { rangeOf, revisionOf, type Keys } from './requests.js';
 
 const limits = {
-  /** A stream that has been quiet for so long asks for the revision, unless its server tells that by itself. */
+  /** A stream that has been quiet for so long asks for the revision, unless its server reports it unasked. */
   quietMs: 2_000,
-  /** After so many quiet periods the server may hang. One that tells the revision does so every 5 to 10 seconds. */
+  /** After so many quiet periods the server may hang. One that reports the revision does so every 5 to 10 seconds. */
   quietPeriods: 2,
-  quietPeriodsIfTold: 5,
+  quietPeriodsIfReporting: 5,
   streams: 3,
 };
 
@@ -114,11 +114,12 @@ export class RemoteWatch {
     const request = { ...this.#request, startRevision: this.#next, progressNotify: true, fragment: true };
     const call = link.channel.watch(request, signal);
     const reportedBefore = this.#reported;
-    let [events, report, quiet, isTold] = [[] as Event[], 0n, 0, false];
+    let [events, report, quiet, isReporting] = [[] as Event[], 0n, 0, false];
     const tick = (): void => {
       if (this.#inbox.length > 0) return; // the reader is behind
-      if (quiet++ > 0 && !isTold) call.requestProgress();
-      if (quiet > (isTold ? limits.quietPeriodsIfTold : limits.quietPeriods)) this.#context.probe(this.#ownKey);
+      if (quiet++ > 0 && !isReporting) call.requestProgress();
+      if (quiet > (isReporting ? limits.quietPeriodsIfReporting : limits.quietPeriods))
+        this.#context.probe(this.#ownKey);
     };
     const stopTicks = every(clock, limits.quietMs, tick, { background: true });
     try {
@@ -132,7 +133,7 @@ export class RemoteWatch {
         if (canceled) return this.#cancelled(cancelReason);
         if (created) await this.#checkHistory(revision, signal);
         else if (watchId === -1n) [this.#reported, report] = [max(this.#reported, report), revision + 1n];
-        else if ((events = events.concat(response.events)).length === 0) isTold = true;
+        else if ((events = events.concat(response.events)).length === 0) isReporting = true;
         if (revision > this.#seen) this.#seen = revision;
         if (!created && !fragment && watchId !== -1n) await this.#deliver(link, events.splice(0), revision);
       }

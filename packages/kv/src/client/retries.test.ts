@@ -1,4 +1,4 @@
-// What a client sends again when a server fails, and what it then tells its caller.
+// What a client sends again when a server fails, and what it then returns to its caller.
 import { Server, ServerCredentials, status, type sendUnaryData, type ServerDuplexStream } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';

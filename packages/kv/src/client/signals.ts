@@ -54,7 +54,10 @@ export async function waitWithin(
     unfollow = follow({ abort: cancel }, signal);
     if (isLimited) cancelTimer = after(clock, timeoutMs, expire);
     void ready.then(resolve);
-  }).finally(() => (cancelTimer(), unfollow()));
+  }).finally(() => {
+    cancelTimer();
+    unfollow();
+  });
   return { signal, timeoutMs: isLimited ? Math.max(1, Math.ceil(timeoutMs - (clock.now() - began))) : timeoutMs };
 }
 
@@ -67,7 +70,10 @@ export function checkedController(check: () => unknown): AbortController {
   const { signal } = controller;
   for (const name of ['aborted', 'reason']) {
     Object.defineProperty(signal, name, {
-      get: (): unknown => (check(), Reflect.get(AbortSignal.prototype, name, signal)),
+      get: (): unknown => {
+        check();
+        return Reflect.get(AbortSignal.prototype, name, signal);
+      },
     });
   }
   Object.defineProperty(signal, 'throwIfAborted', {

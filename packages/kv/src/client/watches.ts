@@ -41,6 +41,12 @@ export class Watches {
     })();
     // A generator would wait for its next item before it returns.
     const end = items.return.bind(items);
-    return Object.assign(items, { return: () => (controller.abort(), unfollow(), end(undefined)) });
+    return Object.assign(items, {
+      return: () => {
+        controller.abort();
+        unfollow();
+        return end(undefined);
+      },
+    });
   }
 }

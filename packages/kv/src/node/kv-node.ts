@@ -87,7 +87,12 @@ export class KvNode implements Omit<Backend, 'close'> {
     const queue: [pb.WatchResponse, () => void][] = [];
     let wake = (): void => {};
     const onAbort = (): void => wake();
-    const stream = new WatchStream(this, { send: (response, taken) => void (queue.push([response, taken]), wake()) });
+    const stream = new WatchStream(this, {
+      send: (response, taken) => {
+        queue.push([response, taken]);
+        wake();
+      },
+    });
     signal.addEventListener('abort', onAbort);
     try {
       stream.create({ ...request, fragment: false });
@@ -160,10 +165,12 @@ export class KvNode implements Omit<Backend, 'close'> {
         if (!error.definite) options.onLate?.({ header: undefined, ID, TTL, error: '' });
         throw error;
       });
-      const bind = (): Promise<unknown> | false =>
-        isTtlLease(ID) && this.endsTtlLeases() && this.#replica.submit({ type: 'bind', id: ID }, options);
+      const bind = (): Promise<unknown> | undefined => {
+        if (!isTtlLease(ID) || !this.endsTtlLeases()) return undefined;
+        return this.#replica.submit({ type: 'bind', id: ID }, options);
+      };
       // A server that is behind may learn only with the grant that the command is enabled.
-      const [response] = await Promise.all([granted, bind() || granted.then(bind)]);
+      const [response] = await Promise.all([granted, bind() ?? granted.then(bind)]);
       return response;
     },
     leaseRevoke: (request, options) => this.#submit('leaseRevoke', request, options),

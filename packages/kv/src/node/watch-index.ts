@@ -69,7 +69,7 @@ export class WatchIndex {
     for (const { flush } of all) flush();
   }
 
-  /** Tells the subscribers of a compaction. */
+  /** Notifies the subscribers of a compaction. */
   compacted(): void {
     for (const subscriber of this.#all) subscriber.compacted(this.store.compacted);
   }

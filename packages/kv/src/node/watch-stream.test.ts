@@ -16,7 +16,12 @@ function setUp() {
   const node = new KvNode({ cluster: 'c', id: 'S1', quotaBytes: Infinity, keepRevisions: Infinity });
   const sent: pb.WatchResponse[] = [];
   const unread: (() => void)[] = [];
-  const stream = new WatchStream(node, { send: (response, taken) => void (sent.push(response), unread.push(taken)) });
+  const stream = new WatchStream(node, {
+    send: (response, taken) => {
+      sent.push(response);
+      unread.push(taken);
+    },
+  });
   let index = 0;
   return {
     node,
@@ -169,7 +174,14 @@ test('a watcher that is behind gets no periodic progress, which would make it sk
 test('the watchers of all streams share a bound, which long keys cannot use up and a cancellation frees', () => {
   const { node } = setUp();
   const [watchers, sent] = [{ bytes: 0 }, [] as pb.WatchResponse[]];
-  const open = () => new WatchStream(node, { watchers, send: (response, taken) => (sent.push(response), taken()) });
+  const open = () =>
+    new WatchStream(node, {
+      watchers,
+      send: (response, taken) => {
+        sent.push(response);
+        taken();
+      },
+    });
   const [first, second] = [open(), open()];
   const refusalOf = (stream: WatchStream, key: string) => {
     stream.create(pb.WatchCreateRequest.create(keysOf(key)));

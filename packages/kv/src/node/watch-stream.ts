@@ -12,16 +12,16 @@ const limits = {
   unreadBytes: 1 << 20,
   /** The event loop gets a turn after a stream has looked at so many changes. */
   scannedChanges: 100_000,
-  /** What a stream may leave unread while its sink is pressed. */
+  /** The most that a stream may leave unread while other streams have too much unread. */
   pressedBytes: 2 << 10,
   /** The memory of all watchers of a port. Those with long keys get only a part, so that they cannot keep others out. */
   watcherBytes: 80 << 20,
   longWatcherBytes: 32 << 20,
   longKeyBytes: 1 << 10,
 };
-/** What a watcher counts for beside its keys. */
+/** The bytes that are counted for a watcher in addition to its keys. */
 const watcherOverhead = 768;
-/** What a response counts for beside its events. */
+/** The bytes that are counted for a response in addition to its events. */
 const responseOverhead = 512;
 
 /** The client's end of a stream. */
@@ -126,7 +126,9 @@ export class WatchStream {
       next: request.startRevision === 0n ? index.revision + 1 : Number(request.startRevision),
       isIdle: true,
       reported: (Number(request.startRevision) || index.revision + 1) - 1,
-      compacted: (revision) => watcher.reported < revision && this.#report(watcher),
+      compacted: (revision) => {
+        if (watcher.reported < revision) this.#report(watcher);
+      },
       isCompacted: false,
       flush: this.#flush,
       changed: (revision) => {

@@ -26,10 +26,10 @@ async function setUp() {
     string,
     (call: object, respond?: (error: { code: status } | null) => void) => void
   >;
-  const callOf = <T extends object>(call: T) => (
-    restrict(call, rights),
-    Object.assign(call, { metadata: new Metadata() })
-  );
+  const callOf = <T extends object>(call: T) => {
+    restrict(call, rights);
+    return Object.assign(call, { metadata: new Metadata() });
+  };
   const codeOf = (method: string, request: object) =>
     new Promise((resolve) => handlers[method]!(callOf({ request }), (error) => resolve(error?.code ?? status.OK)));
   return { a, handlers, callOf, codeOf };
@@ -57,7 +57,10 @@ test('a request needs the right for each key that it may read or write', async (
 
 test('a request that names a lease needs the right for the keys of that lease', async () => {
   const { a, codeOf } = await setUp();
-  const leaseOf = async (key: string) => (await a.put(key, '', { ttl: 600 }), (await a.get(key))!.lease!);
+  const leaseOf = async (key: string) => {
+    await a.put(key, '', { ttl: 600 });
+    return (await a.get(key))!.lease!;
+  };
   const [own, shared, secret] = [await leaseOf('own/a'), await leaseOf('shared/a'), await leaseOf('secret')];
   const requests: [method: string, of: (lease: bigint) => object, allowed: bigint, denied: bigint][] = [
     ['leaseTimeToLive', (ID) => ({ ID, keys: true }), shared, secret],

@@ -26,7 +26,12 @@ async function setUp(limits: Partial<GrpcLimits> = {}) {
   const etcd = new EtcdServices(a.node, 'http');
   const { services, backlog } = etcd;
   const host = await GrpcHost.listen({ address: '127.0.0.1:0', services, backlog, limits });
-  opened({ close: () => (etcd.close(), host.close(0)) });
+  opened({
+    close: () => {
+      etcd.close();
+      return host.close(0);
+    },
+  });
   const connect = (takes: number) => {
     const raw = opened(new RawStreams(host.address, { takes }));
     const send = <T>(wire: Wire<T>, request: T, times = 1) => {

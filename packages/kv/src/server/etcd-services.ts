@@ -59,7 +59,10 @@ export class EtcdServices {
     this.services = [
       service('KV', kvService, {
         range: this.#unary('range', (rights, request) => demandKeys(rights, 'read', request)),
-        put: this.#unary('put', (rights, request) => (demandKeys(rights, 'write', request), [request.lease])),
+        put: this.#unary('put', (rights, request) => {
+          demandKeys(rights, 'write', request);
+          return [request.lease];
+        }),
         deleteRange: this.#unary('deleteRange', (rights, request) => demandKeys(rights, 'write', request)),
         txn: this.#unary('txn', demandTxn),
         compact: this.#unary('compact'),
@@ -133,7 +136,9 @@ export class EtcdServices {
       stream.create(request);
     };
     // The watchers go on after the client's last request.
-    call.on('end', () => void (stream.isEmpty && this.#streams.delete(call) && call.end()));
+    call.on('end', () => {
+      if (stream.isEmpty && this.#streams.delete(call)) call.end();
+    });
     call.on('data', ({ requestUnion: request }: pb.WatchRequest) => {
       if (!this.#streams.has(call)) return;
       if (request?.$case === 'createRequest') {
@@ -170,7 +175,11 @@ export class EtcdServices {
         if (response && this.#streams.has(call)) call.write(response, taken);
       });
     });
-    call.on('end', () => void responded.then(() => this.#streams.delete(call) && call.end()));
+    call.on('end', () => {
+      void responded.then(() => {
+        if (this.#streams.delete(call)) call.end();
+      });
+    });
   };
 
   /** Returns false if the call was refused. */

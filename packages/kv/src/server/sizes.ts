@@ -8,7 +8,7 @@ import { maxDepth, maxOperations, maxWriteBytes } from '../store/validate.js';
 
 /** A request that walks over more keys counts as large, whatever it returns. */
 const maxProbedKeys = 10_000;
-/** What a key counts for that is walked over, so that many such requests wait for each other too. */
+/** The bytes that are counted for each scanned key, so that requests which scan much and return little are queued too. */
 const scannedKeyBytes = 4;
 /** The memory of a decoded comparison or operation, beside its keys and value. */
 const operationBytes = 512;
@@ -31,7 +31,10 @@ export class EncodedTxn {
         if (field > 3) return;
         count++;
         if (field === 1) return; // a comparison
-        if (depth > maxDepth) return void (refusal ??= new EtcdError('tooDeep'));
+        if (depth > maxDepth) {
+          refusal ??= new EtcdError('tooDeep');
+          return;
+        }
         forEachField(operation, (kind, request) => {
           if (kind === 4) visit(request, depth + 1);
           hasWrite ||= kind === 2 || kind === 3;

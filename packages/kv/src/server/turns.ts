@@ -6,7 +6,7 @@ const MiB = 1 << 20;
 export const smallBytes = 64 << 10;
 /** A message up to this size takes less memory than its call, so each call may have one whatever others hold. */
 export const tinyBytes = 2 << 10;
-const limits = { underWayBytes: 16 * MiB, unreadBytes: 64 * MiB, waitingBytes: 96 * MiB };
+const limits = { inFlightBytes: 16 * MiB, unreadBytes: 64 * MiB, waitingBytes: 96 * MiB };
 
 /** Small responses, large responses and large requests each have their own queue, so one kind cannot delay another. */
 export type Lane = 'small' | 'large' | 'request';
@@ -16,7 +16,7 @@ type Held = Record<Lane, number>;
 /** A connection waits while it holds so much. */
 const shares: Held = { small: 8 * MiB, large: 16 * MiB, request: 4 * MiB };
 /** One message counts for at most half of its bound, so that one connection cannot keep the others waiting. */
-const mostCounted: Held = { small: Infinity, large: limits.unreadBytes / 2, request: limits.underWayBytes / 2 };
+const mostCounted: Held = { small: Infinity, large: limits.unreadBytes / 2, request: limits.inFlightBytes / 2 };
 
 /** The memory of one call. Without a `lane`, bytes are those of a response. */
 export interface Account {
@@ -101,7 +101,7 @@ export class Turns {
 
   #hasRoom(lane: Lane, connection: Held): boolean {
     if (connection[lane] >= shares[lane]) return false;
-    if (lane === 'request') return this.backlog.underWay < limits.underWayBytes;
+    if (lane === 'request') return this.backlog.underWay < limits.inFlightBytes;
     return lane === 'large' ? !this.backlog.isUnread : connection.small === 0 || this.backlog.takes(smallBytes);
   }
 

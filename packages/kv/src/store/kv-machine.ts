@@ -85,7 +85,8 @@ export class KvMachine {
         return lease?.renewal === command.renewal ? this.#revoke(lease, next) : undefined;
       }
       case 'advertise':
-        return void clientUrls.set(command.server, command.url);
+        clientUrls.set(command.server, command.url);
+        return undefined;
       case 'enable':
         this.state.level = Math.max(this.state.level ?? 1, command.level);
         this.state.agedAt ??= index;

@@ -28,7 +28,12 @@ test('a transaction does not compare the values again for each range that sorts 
   let reads = 0;
   for (const change of machine.state.store.log) {
     const { value } = change;
-    Object.defineProperty(change, 'value', { get: () => (reads++, value) });
+    Object.defineProperty(change, 'value', {
+      get: () => {
+        reads++;
+        return value;
+      },
+    });
   }
   machine.txn(txn(Array.from({ length: 100 }, () => read(byValue(Order.ASCEND, { limit: 1n })))));
   expect(reads).toBeLessThan(2_000);

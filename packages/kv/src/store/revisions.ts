@@ -114,7 +114,9 @@ export class Revisions {
   /** All changes that the store holds now. Appending them to an empty store and compacting it gives an equal store. */
   capture(): Change[] {
     const older: Change[] = [];
-    this.#index.forEachPair((_, [first]) => void (first!.mod < this.compacted && older.push(first!)));
+    this.#index.forEachPair((_, [first]) => {
+      if (first!.mod < this.compacted) older.push(first!);
+    });
     return older.concat(this.log);
   }
 }

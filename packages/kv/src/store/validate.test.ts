@@ -61,7 +61,12 @@ test('the search for duplicate keys does not compare each put with each delete, 
   let reads = 0;
   const { sort } = Array.prototype;
   const spy = jest.spyOn(Array.prototype, 'sort').mockImplementationOnce(function (this: string[]) {
-    return new Proxy(sort.call(this) as string[], { get: (keys, name) => (reads++, keys[name as never]) });
+    return new Proxy(sort.call(this) as string[], {
+      get: (keys, name) => {
+        reads++;
+        return keys[name as never];
+      },
+    });
   });
   const found = hasDuplicateKey(operations);
   spy.mockRestore();

@@ -47,8 +47,15 @@ export class ClientProcess implements Clock, ClientFaults {
 
   at(time: Time, task: () => void): () => void {
     let isCancelled = false;
-    const cancel = this.#world.at(time / this.#rate, () => this.run(() => isCancelled || task()));
-    return () => ((isCancelled = true), cancel());
+    const cancel = this.#world.at(time / this.#rate, () =>
+      this.run(() => {
+        if (!isCancelled) task();
+      }),
+    );
+    return () => {
+      isCancelled = true;
+      cancel();
+    };
   }
 
   soon(task: () => void): void {
@@ -65,7 +72,10 @@ export class ClientProcess implements Clock, ClientFaults {
   carry(arrive: () => void, afterMs = 0): void {
     const [least, most] = this.#delayMs;
     const ms = afterMs + least + (most - least) * this.#random();
-    const land = (): void => void (this.#inTransit ? this.#inTransit.push(arrive) : arrive());
+    const land = (): void => {
+      if (this.#inTransit) this.#inTransit.push(arrive);
+      else arrive();
+    };
     if (ms === 0) this.#world.soon(land);
     else this.#world.at(this.#world.now() + ms, land);
   }

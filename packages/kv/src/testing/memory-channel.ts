@@ -23,8 +23,13 @@ export class MemoryPort {
 
   constructor(node: KvNode) {
     this.node = node;
-    node.replica.on('majority', ({ hasMajority }) => hasMajority || this.onNoLeader.forEach((listener) => listener()));
-    void node.replica.ended.then(() => ((this.isOpen = false), this.onEnd.forEach((listener) => listener())));
+    node.replica.on('majority', ({ hasMajority }) => {
+      if (!hasMajority) this.onNoLeader.forEach((listener) => listener());
+    });
+    void node.replica.ended.then(() => {
+      this.isOpen = false;
+      this.onEnd.forEach((listener) => listener());
+    });
   }
 }
 
@@ -59,8 +64,9 @@ class MemoryChannel implements Channel {
         if (!isLocal(method, request) && !port.node.replica.status().hasMajority) throw new EtcdError('noLeader');
         return port.node.call(method, request, { timeoutMs: serverMs });
       };
-      const reply = (settle: () => void): void =>
-        void (port.isOpen && process.carry(() => process.run(() => end(settle))));
+      const reply = (settle: () => void): void => {
+        if (port.isOpen) process.carry(() => process.run(() => end(settle)));
+      };
       const succeed = (response: Response<M>): void => reply(() => resolve(response));
       const fail = (error: Error): void => reply(() => reject(errorIn(statusOf(error).details) ?? error));
       process.carry(() => port.node.clock.soon(() => void serve().then(succeed, fail)));
@@ -73,12 +79,20 @@ class MemoryChannel implements Channel {
     const process = this.#process;
     const [sent, arrived]: [Item[], Item[]] = [[], []];
     let wake = (): void => {};
-    const take = (item: Item): void => (arrived.push(item), wake());
+    const take = (item: Item): void => {
+      arrived.push(item);
+      wake();
+    };
     // Whichever message lands first carries the oldest item, so the order is kept.
-    const send = (item: Item): void => (sent.push(item), process.carry(() => process.run(() => take(sent.shift()!))));
+    const send = (item: Item): void => {
+      sent.push(item);
+      process.carry(() => process.run(() => take(sent.shift()!)));
+    };
     const { port, end } = this.#begin({ signal, timeoutMs: Infinity }, true, take);
     const server = port && serveWatch(port, request, send);
-    const ask = (task: (() => void) | undefined): void => task && process.carry(() => port!.node.clock.soon(task));
+    const ask = (task: (() => void) | undefined): void => {
+      if (task) process.carry(() => port!.node.clock.soon(task));
+    };
     ask(server?.open);
     async function* responses(): AsyncGenerator<pb.WatchResponse> {
       try {
@@ -114,15 +128,25 @@ class MemoryChannel implements Channel {
     if (!this.#port?.isOpen) this.#port = process.isCut ? undefined : this.#find();
     const port = this.#port?.isOpen && !signal?.aborted && !this.#closed.signal.aborted ? this.#port : undefined;
     const undo: (() => void)[] = [];
-    const end = (settle: () => void): void => (undo.splice(0).forEach((each) => each()), settle());
+    const end = (settle: () => void): void => {
+      undo.splice(0).forEach((each) => each());
+      settle();
+    };
     const failWith = (code: SynodError['code'], message: string) => (): void => {
       if (undo.length > 0) end(() => fail(new SynodError(code, message, { definite: readOnly || !port })));
     };
     const lose = (): void => process.soon(failWith('unavailable', 'the connection was lost'));
-    const [onReset, onEnd] = [(): void => ((this.#port = undefined), lose()), (): void => process.carry(lose)];
+    const onReset = (): void => {
+      this.#port = undefined;
+      lose();
+    };
+    const onEnd = (): void => process.carry(lose);
     process.onReset.add(onReset);
     port?.onEnd.add(onEnd);
-    undo.push(() => (process.onReset.delete(onReset), port?.onEnd.delete(onEnd)));
+    undo.push(() => {
+      process.onReset.delete(onReset);
+      port?.onEnd.delete(onEnd);
+    });
     const limitMs = port ? timeoutMs : Math.min(timeoutMs, process.isCut ? connectMs : 1);
     const expire = port ? failWith('deadline', 'no answer in time') : failWith('unavailable', 'it cannot be reached');
     if (limitMs < Infinity) undo.push(after(process, limitMs, expire));
@@ -139,7 +163,12 @@ function serveWatch(
   request: pb.WatchCreateRequest,
   send: (item: Item) => void,
 ): Record<'open' | 'close' | 'requestProgress', () => void> {
-  const stream = new WatchStream(node, { send: (response, taken) => (send(response), node.clock.soon(taken)) });
+  const stream = new WatchStream(node, {
+    send: (response, taken) => {
+      send(response);
+      node.clock.soon(taken);
+    },
+  });
   let state: 'new' | 'open' | 'closed' = 'new';
   let stopReports = (): void => {};
   const close = (): void => {
@@ -149,7 +178,10 @@ function serveWatch(
     onNoLeader.delete(refuse);
     onEnd.delete(close);
   };
-  const refuse = (): void => (close(), send(new EtcdError('noLeader')));
+  const refuse = (): void => {
+    close();
+    send(new EtcdError('noLeader'));
+  };
   const open = (): void => {
     if (state === 'closed') return;
     if (!node.replica.status().hasMajority) return refuse();
@@ -159,5 +191,8 @@ function serveWatch(
     stopReports = every(node.clock, progressMs, () => stream.reportProgress());
     stream.create(request);
   };
-  return { open, close, requestProgress: () => state === 'open' && !stream.isAhead && stream.requestProgress() };
+  const requestProgress = (): void => {
+    if (state === 'open' && !stream.isAhead) stream.requestProgress();
+  };
+  return { open, close, requestProgress };
 }

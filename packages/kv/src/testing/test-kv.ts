@@ -70,7 +70,10 @@ export async function startTestKv(options: { readonly servers?: number | undefin
   };
   cluster.ids.forEach(open);
   await clock.advance(warmUpMs);
-  const stop = (): Promise<void> => (processes.forEach((process) => process.crash()), cluster.stop());
+  const stop = (): Promise<void> => {
+    processes.forEach((process) => process.crash());
+    return cluster.stop();
+  };
   return {
     servers: cluster.ids,
     client({ timeoutMs } = {}) {
@@ -85,8 +88,11 @@ export async function startTestKv(options: { readonly servers?: number | undefin
         { random: Math.random, timeoutMs },
       );
       const closeNow = kv.close.bind(kv);
-      const close = async (): Promise<void> =>
-        faults.isAlive ? (faults.resume(), clock.advanceUntil(closeNow())) : undefined;
+      const close = async (): Promise<void> => {
+        if (!faults.isAlive) return;
+        faults.resume();
+        return clock.advanceUntil(closeNow());
+      };
       return Object.assign(kv, { faults, close });
     },
     advance: (ms) => clock.advance(ms),

@@ -57,7 +57,7 @@ export class Context implements Step {
       if (memberOf(config, id)?.disk !== disk) formerDisks.add(disk);
       if (formerDisks.size > maxFormerDisks) formerDisks.delete(formerDisks.values().next().value!);
     }
-    // What was heard from one disk must not be taken for its successor's.
+    // A peer's progress belongs to its disk, so it is forgotten when another disk takes over the id.
     for (const id of peers.keys()) {
       if (memberOf(config, id)?.since !== memberOf(before, id)?.since) peers.delete(id);
     }

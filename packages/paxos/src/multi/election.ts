@@ -106,7 +106,10 @@ export class Election {
   }
 
   link(peer: NodeId, up: boolean): void {
-    if (up) return this.#probing && this.#probe();
+    if (up) {
+      if (this.#probing) this.#probe();
+      return;
+    }
     this.#probing?.willing.delete(peer);
     this.#dependents.delete(peer);
     this.leader?.linkDown(peer);
@@ -204,7 +207,7 @@ export class Election {
     if (ballot.round > this.#highest.round) this.#highest = ballot;
   }
 
-  /** Becomes a follower: of a leader, or of whoever wins the election that has begun. */
+  /** Becomes a follower: of a leader, or of the winner of the election that has begun. */
   #wait(route: Route | undefined): void {
     const { now, timeoutMs, options } = this.#context;
     this.leader = this.#candidacy = this.#probing = undefined;

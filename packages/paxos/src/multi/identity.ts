@@ -49,7 +49,7 @@ export class Identity {
     this.since = stored?.since;
     this.#end = stored?.end;
     const wanted = replacement ? '' : founders.map(({ id }) => id).join(' ');
-    // A disk that has never taken part follows its options, except that a founding cannot begin with a peer's log.
+    // A disk that was never admitted follows its options, except that a founding cannot begin with a peer's log.
     const keepsRole =
       stored?.since !== undefined || (wanted !== '' && (stored?.founders !== '' || holdsPeersLog(context)));
     this.founders = stored && keepsRole ? stored.founders : wanted;
@@ -73,7 +73,7 @@ export class Identity {
     return this.#end && new SynodError(this.#end.code, this.#end.reason);
   }
 
-  /** A founder that too few others have recorded. It may stand in for a lost disk, so it takes no part. */
+  /** A founder that too few others have recorded. It may be an empty disk in place of a lost one, so it must not vote. */
   get isNew(): boolean {
     return this.since === undefined && this.founders !== '';
   }
@@ -159,7 +159,7 @@ export class Identity {
     if (founders !== this.founders)
       return context.send(from, { type: 'acquainted', founders: this.founders, disk: notRecorded });
     let disk = this.#known.get(from);
-    // What a new disk met first may have been another empty one. That must not stop the real one.
+    // The first disk that a new one recorded for this peer may have been empty too. It must not keep the admitted one out.
     if (disk === undefined || (this.isNew && sender.since === 0 && disk !== sender.disk)) {
       this.#known.set(from, (disk = sender.disk));
       context.effects.put(multiKeys.peer(from), { type: 'peer', id: from, disk });
@@ -170,7 +170,8 @@ export class Identity {
   acquainted(from: NodeId, { founders, disk }: Message<'acquainted'>, unproven: readonly NodeId[]): void {
     if (this.founders === '') return;
     if (founders !== this.founders) {
-      return void this.refusals.set(from, `${from} was started with the servers ${founders}, not ${this.founders}`);
+      this.refusals.set(from, `${from} was started with the servers ${founders}, not ${this.founders}`);
+      return;
     }
     if (disk !== this.disk) throw new SynodError('disk_lost', this.#lost(from));
     this.refusals.delete(from);
@@ -182,7 +183,7 @@ export class Identity {
   }
 
   /** A peer reports the membership, because this disk asked to be admitted or is no longer a member. */
-  told(from: NodeId, config: Config): void {
+  membersReported(from: NodeId, config: Config): void {
     if (this.since === undefined && !this.selfIn(config)) {
       const { self } = this.#context;
       if (memberOf(config, self)) throw new SynodError('disk_lost', this.#lost(from));
@@ -193,6 +194,11 @@ export class Identity {
     }
     if (config.height > (this.reported?.height ?? 0)) this.reported = config;
     this.review(config, true);
+  }
+
+  /** @deprecated Use {@link Identity.membersReported}. */
+  told(from: NodeId, config: Config): void {
+    this.membersReported(from, config);
   }
 
   /** Follows a membership that admits this disk, or that has settled without it. */

@@ -148,7 +148,8 @@ export class MultiPaxos implements Machine<MultiProtocol> {
         this.#election.leader?.handOver();
         log.flush();
         if (this.#election.leader?.successor === undefined) break;
-        return void this.#retiring.push(id);
+        this.#retiring.push(id);
+        return;
       case 'abandon':
         this.#requests.abandon(command.ticket);
         break;
@@ -222,8 +223,9 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     if (trust === 'unadmitted') return;
     if (message.type === 'members') {
       if (message.disk !== identity.disk) return;
-      identity.told(from, message.config);
-      return identity.end && this.#requests.settleChanges(message.config, true);
+      identity.membersReported(from, message.config);
+      if (identity.end) this.#requests.settleChanges(message.config, true);
+      return;
     }
     if (!identity.takes(message)) return;
     const { head } = log;
@@ -293,7 +295,10 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     const { log } = context;
     const { ballot, block } = message;
     if (!this.#election.follow(ballot)) return;
-    if (block.height > log.head.height + 1) return void (this.#early = message);
+    if (block.height > log.head.height + 1) {
+      this.#early = message;
+      return;
+    }
     // For a block that is committed here, the header of this answer informs the leader.
     if (block.height <= log.head.height) return context.send(ballot.server, { type: 'nack', promised: log.promised });
     if (log.accept({ ballot, block })) context.send(ballot.server, { type: 'accepted', ballot, height: block.height });

@@ -110,7 +110,7 @@ export function advance(head: Head, { height, ballot, time, batches, members }: 
   return { height, ballot, index, time, hasIds, config, watermarks };
 }
 
-/** What a block counts for, in bytes: its commands, and 512 for the rest. */
+/** The estimated size of a block, in bytes: its commands, and 512 for the rest. */
 export function sizeOf({ batches }: Block): number {
   return batches.reduce((sum, { data }) => sum + data.length, 512);
 }

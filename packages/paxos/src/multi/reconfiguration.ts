@@ -66,7 +66,7 @@ export class Reconfiguration {
     })?.id;
   }
 
-  /** The members that the next block should make, if any. Whoever is passed over asks again. */
+  /** The members that the next block should make, if any. The other requests are dropped, and their senders repeat them. */
   next(): Member[] | undefined {
     if (!this.hasWork) return undefined;
     const { config, height } = this.#context.log.head;

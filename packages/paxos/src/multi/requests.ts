@@ -186,8 +186,9 @@ export class Requests {
 
   #toLeader(message: Body<'forward' | 'change'>, from = this.#context.self): void {
     const { leader } = this.#election;
-    if (!leader) return this.route && this.#context.send(this.route.via, message);
-    if (message.type === 'forward') leader.forward(message);
+    if (!leader) {
+      if (this.route) this.#context.send(this.route.via, message);
+    } else if (message.type === 'forward') leader.forward(message);
     else leader.reconfiguration.request(from, message);
   }
 }

@@ -1,4 +1,4 @@
-// The safety rules between the log and the application: what is applied when, and what a caller is told.
+// The safety rules between the log and the application: what is applied when, and what a caller gets.
 import { describe, expect, test } from '@jest/globals';
 import { batch, LoneServer } from '../../test/lone-server.js';
 import type { StateMachine } from '../applier.js';

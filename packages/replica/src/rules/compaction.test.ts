@@ -6,7 +6,10 @@ import { ballot, LoneServer } from '../../test/lone-server.js';
 /** A server with three blocks, which keeps none behind a snapshot. */
 function setUp() {
   const s = new LoneServer({ tuning: { keptBlocks: 0 } });
-  const heads = [1, 2, 3].map(() => (s.learn(), s.head));
+  const heads = [1, 2, 3].map(() => {
+    s.learn();
+    return s.head;
+  });
   const store = (text: string) => s.invoke({ type: 'store', data: Buffer.from(text) });
   const take = (text: string, height: number) => {
     store(text);

@@ -233,7 +233,7 @@ describe('a replacement', () => {
 });
 
 describe("a founder's disk", () => {
-  test('takes no part until a majority of the other founders has recorded it', () => {
+  test('does not vote until a majority of the other founders has recorded it', () => {
     const s = new LoneServer({ isNew: true });
     const recorded = { type: 'acquainted', founders, disk: s.context.identity.disk } as const;
     s.receive('S2', recorded);

@@ -195,7 +195,10 @@ describe('a leader', () => {
   test('takes one of two copies of a batch that arrive together', () => {
     const s = new LoneServer();
     s.lead();
-    s.inOneTurn(() => (forward(s), forward(s)));
+    s.inOneTurn(() => {
+      forward(s);
+      forward(s);
+    });
     expect(proposed(s)).toMatchObject([{ batches: [{ sequence: 1 }] }]);
   });
 
@@ -206,7 +209,11 @@ describe('a leader', () => {
     s.learn({ members: s.membersWith('S4', { role: 'learner', since: 3 }) });
     s.learn();
     s.lead();
-    s.inOneTurn(() => (forward(s), forward(s, { session: 2 }), forward(s, { session: 2, sequence: 2 })));
+    s.inOneTurn(() => {
+      forward(s);
+      forward(s, { session: 2 });
+      forward(s, { session: 2, sequence: 2 });
+    });
     expect(proposed(s)).toMatchObject([{ batches: [{ session: 2, sequence: 2 }] }]);
   });
 
@@ -216,7 +223,10 @@ describe('a leader', () => {
     s.learn({ members: s.membersWith('S2', { disk: 'new', since: 2 }) });
     s.learn();
     s.lead();
-    s.inOneTurn(() => (forward(s, { session: 2 }), forward(s, { session: 1 }, 2)));
+    s.inOneTurn(() => {
+      forward(s, { session: 2 });
+      forward(s, { session: 1 }, 2);
+    });
     expect(proposed(s)).toMatchObject([{ batches: [{ session: 1 }] }]);
   });
 });

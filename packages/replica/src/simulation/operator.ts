@@ -72,10 +72,11 @@ export class Operator<Command> {
   }
 
   remove(id: NodeId): boolean {
-    return memberOf(this.#cluster.head.config, id) !== undefined && this.#change({ type: 'remove', id }, 'removed');
+    if (!memberOf(this.#cluster.head.config, id)) return false;
+    return this.#change({ type: 'remove', id }, 'removed');
   }
 
-  /** The old process is left running, and is never told. */
+  /** The old process is left running, and is never notified. */
   replace(id: NodeId): boolean {
     const address = spareOf(id);
     const { simulation, head } = this.#cluster;

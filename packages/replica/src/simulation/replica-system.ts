@@ -104,7 +104,10 @@ class Run implements RunningSystem<ReplicaOperation> {
   #repeat(word: string, pick: number): void {
     let answers = 0;
     const attempt = (at: number): void => {
-      if (answers >= 2) return void this.#repeating--;
+      if (answers >= 2) {
+        this.#repeating--;
+        return;
+      }
       const replica = this.#cluster.servers.replica(this.#cluster.pick(at));
       if (replica) this.#history.submit(replica, word, word, (isAnswered) => (answers += Number(isAnswered)));
       this.simulation.after(at * 1_500, () => attempt((at + 0.618) % 1));

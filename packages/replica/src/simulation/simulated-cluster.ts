@@ -54,7 +54,9 @@ export class SimulatedCluster<Command, Result> {
           this.#replicas.get(node)!.released(output, input);
         },
       }),
-      check: (simulation) => this.#ends.forEach((end, node) => simulation.isUp(node) || end()),
+      check: (simulation) => {
+        for (const [node, end] of this.#ends) if (!simulation.isUp(node)) end();
+      },
       expected: (error, node) => {
         const code = error instanceof SynodError ? error.code : 'internal';
         if (code === 'disk_cut') return this.simulation.disk(node).cut;
@@ -126,7 +128,10 @@ export class SimulatedCluster<Command, Result> {
 
   #wrap(node: NodeId, id: NodeId, replica: ReplicaNode<Command, Result>): Replica<Command, Result> {
     const ended = new Promise<undefined>((resolve) =>
-      this.#ends.set(node, () => resolve(void this.#ends.delete(node))),
+      this.#ends.set(node, () => {
+        this.#ends.delete(node);
+        resolve(undefined);
+      }),
     );
     return new Replica({ server: { id, ended, stop: async () => this.simulation.crash(node) }, node: replica });
   }

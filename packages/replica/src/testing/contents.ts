@@ -16,7 +16,10 @@ export function contentsOf(values: Readonly<Record<string, unknown>>): Contents 
   const contents = new Map<string, string>();
   const ancestors = new Set<unknown>();
   const visit = (path: string, part: unknown): void => {
-    if (ancestors.has(part)) return void contents.set(path, 'a circular reference');
+    if (ancestors.has(part)) {
+      contents.set(path, 'a circular reference');
+      return;
+    }
     const [text, children = []] = split(part);
     contents.set(path, text);
     ancestors.add(part);

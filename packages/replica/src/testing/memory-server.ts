@@ -42,7 +42,7 @@ export class MemoryServer<Command, Result> {
     this.#node = new ReplicaNode({
       ...options,
       machine: { ...options.machine, restore: restoreFrom(options.machine.restore) },
-      invoke: (command, done) => this.#loop!.invoke(command, (result) => this.isRunning && done(result)),
+      invoke: (command, done) => this.#loop!.invoke(command, this.#whileRunning(done)),
       onFatal: (error) => this.end(error),
     });
     const ended = new Promise<Error | undefined>((resolve) => (this.#onEnded = resolve));
@@ -60,13 +60,12 @@ export class MemoryServer<Command, Result> {
         definition: this.#node.definition,
         storage,
         clock,
-        // The loop of a crashed server finishes its turn, which nobody may notice.
         transport: {
-          start: (events) => this.isRunning && transport.start(events),
-          send: (messages, number) => this.isRunning && transport.send(messages, number),
-          announce: (number) => this.isRunning && transport.announce(number),
+          start: this.#whileRunning((events) => transport.start(events)),
+          send: this.#whileRunning((messages, number) => transport.send(messages, number)),
+          announce: this.#whileRunning((number) => transport.announce(number)),
         },
-        observer: { released: (output, input) => this.isRunning && this.#node.released(output, input) },
+        observer: { released: this.#whileRunning(this.#node.released) },
         onFatal: (error) => this.end(error),
       });
     } catch (error) {
@@ -87,6 +86,13 @@ export class MemoryServer<Command, Result> {
     this.#options.network.leave(this.replica.id);
     this.#endNode();
     this.#onEnded(cause);
+  }
+
+  /** The loop of a crashed server finishes its turn, which must have no visible effect. */
+  #whileRunning<Args extends unknown[]>(task: (...args: Args) => void): (...args: Args) => void {
+    return (...args) => {
+      if (this.isRunning) task(...args);
+    };
   }
 
   #endNode(): void {
