@@ -1,6 +1,6 @@
-import { isText, SynodError, type Input, type MachineDefinition, type Output, type Time } from '@synod/kernel';
-import { isMajority, multiPaxos } from '@synod/paxos/multi';
-import type { Change, Config, Head, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
+import { isText, SynodError, type Input, type MachineDefinition, type Output } from '@synod/kernel';
+import { multiPaxos } from '@synod/paxos/multi';
+import type { Change, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
 import { Applier, type StateMachine } from './applier.js';
 import { Calls, type CallListener } from './calls.js';
 import { encodeCommand } from './commands.js';
@@ -8,12 +8,13 @@ import type { CallOptions, SubmitOptions } from './options.js';
 import type { Ports, Settle } from './ports.js';
 import { overridden } from './overridden.js';
 import { tagOf } from './provenance.js';
-import type { ReplicaEvents, ReplicaStatus } from './status.js';
+import { StatusTracker, type StatusOwner } from './status-tracker.js';
+import type { ReplicaStatus } from './status.js';
 import { Submissions } from './submissions.js';
 
 const maxIdLength = 256;
 
-export interface ReplicaNodeOptions<Command> extends Pick<Ports, 'clock' | 'report'> {
+export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' | 'report' | 'onMembership'> {
   readonly log: MultiOptions;
   readonly machine: StateMachine<Command>;
   readonly quorumTimeoutMs: number;
@@ -21,11 +22,6 @@ export interface ReplicaNodeOptions<Command> extends Pick<Ports, 'clock' | 'repo
   readonly invoke: (command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void) => void;
   /** The replica cannot go on, and its owner must end it. */
   readonly onFatal: (error: Error) => void;
-  /** Called at recovery, and when the membership changes or this disk is admitted. */
-  readonly onMembership?: (
-    config: Config,
-    disk: { readonly identity: string; readonly since: number | undefined },
-  ) => void;
   /** Why peers refuse this server, beside what the machine knows. */
   readonly refusals?: () => string[];
   /** Turns a refusal of the application's state into the error that the recovery throws. */
@@ -40,23 +36,14 @@ export interface ReplicaNodeOptions<Command> extends Pick<Ports, 'clock' | 'repo
  */
 export class ReplicaNode<Command, Result> {
   readonly definition: MachineDefinition<MultiProtocol>;
-  /** Receives the events of each change of status. */
-  onChange: ((events: readonly (keyof ReplicaEvents)[], status: ReplicaStatus) => void) | undefined;
-  /** For metrics: elections that this server started, changes of leader that it saw, and snapshots that it stored. */
-  readonly counts = { rounds: 0, leaderChanges: 0, snapshots: 0 };
-  #promised!: Head['ballot'];
-  #lastLeader: string | undefined;
+  onChange: StatusOwner['onChange'] | undefined;
   readonly #options: ReplicaNodeOptions<Command>;
   readonly #calls: Calls;
   #log!: MultiPaxos;
   #ports!: Ports;
   #applier!: Applier<Command>;
   #submissions!: Submissions;
-  #head!: Head;
-  /** What the last check for changes saw. */
-  #seen!: { route: MultiPaxos['route']; config: Config; since: number | undefined; status: ReplicaStatus };
-  /** When this server last lost its leader. */
-  #leaderLostAt: Time = -Infinity;
+  #tracker!: StatusTracker;
   #isStopping = false;
   #hasEnded = false;
 
@@ -90,6 +77,10 @@ export class ReplicaNode<Command, Result> {
     return this.#options.report;
   }
 
+  get counts(): StatusTracker['counts'] {
+    return this.#tracker.counts;
+  }
+
   /** The number of open calls. */
   get inFlight(): number {
     return this.#calls.size;
@@ -98,12 +89,11 @@ export class ReplicaNode<Command, Result> {
   /** The loop has released the output of a step. */
   readonly released = (output: Output<MultiProtocol>, { kind }: Input<MultiProtocol>): void => {
     const { head } = output as MultiOutput;
-    if (head !== this.#head) this.#applier.advance((this.#head = head));
-    const { route, context } = this.#log;
-    if (context.log.promised !== this.#promised) this.#countRound(context.log.promised);
-    const seen = this.#seen;
-    if (this.#config !== seen.config || context.identity.since !== seen.since) this.#announceMembership();
-    else if (route !== seen.route || kind === 'wake' || kind === 'link') this.#announceStatus();
+    if (head !== this.#tracker.head) {
+      this.#tracker.head = head;
+      this.#applier.advance(head);
+    }
+    this.#tracker.released(kind);
   };
 
   /** Brings the state up to what is on disk. A failure goes to `onFatal`. */
@@ -136,29 +126,7 @@ export class ReplicaNode<Command, Result> {
   }
 
   status(): ReplicaStatus {
-    const { context, route } = this.#log;
-    const { self, linked, peers, snapshots, tuning } = context;
-    const { height } = this.#head;
-    const leader = this.#hasEnded ? undefined : route?.ballot.server;
-    const isConnected = (id: string): boolean => id === self || linked.has(id);
-    const members = this.#config.members.map(({ id, address, role }) => {
-      const reached = id === self ? height : peers.get(id)?.height;
-      const lag = leader === self && reached !== undefined ? Math.max(0, height - reached) : undefined;
-      return { id, address, role, connected: isConnected(id), lag };
-    });
-    const isElecting = !this.#hasEnded && this.#options.clock.now() - this.#leaderLostAt < tuning.electionMs;
-    const { current } = snapshots;
-    return {
-      id: self,
-      leader,
-      hasMajority: leader !== undefined || (isElecting && isMajority(this.#config.members, isConnected)),
-      members,
-      height,
-      index: this.#applier.index,
-      lag: Math.max(height, ...[...peers.values()].map((peer) => peer.height)) - this.#applier.height,
-      firstHeight: snapshots.first,
-      snapshot: current && { height: current.head.height, index: current.head.index, bytes: current.bytes },
-    };
+    return this.#tracker.status();
   }
 
   /** Refuses new calls with this error. */
@@ -181,21 +149,13 @@ export class ReplicaNode<Command, Result> {
     this.close(new SynodError('unavailable', `${self} has ended${why}; nothing was done`, { cause }));
     this.#applier.end();
     this.#calls.end(`${self} stopped before it answered${why}`, cause);
-    this.#announceStatus();
-  }
-
-  /** The newest membership that this server knows of. */
-  get #config(): Config {
-    const { reported } = this.#log.context.identity;
-    return reported && reported.height > this.#head.config.height ? reported : this.#head.config;
+    this.#tracker.announceStatus();
   }
 
   #recovered(log: MultiPaxos): void {
     const { clock, report, machine, onFatal } = this.#options;
     const { context } = log;
     this.#log = log;
-    this.#head = context.log.head;
-    this.#promised = context.log.promised;
     this.#ports = { clock, context, report, invoke: (command, done) => this.#invoke(command, done) };
     this.#applier = new Applier(this.#ports, machine, {
       submissionsOf: (batch, height) => this.#submissions.take(batch, height),
@@ -207,9 +167,16 @@ export class ReplicaNode<Command, Result> {
     const hasLeader = (): boolean => log.route !== undefined;
     this.#submissions = new Submissions(this.#ports, this.#calls, this.#applier, hasLeader, tagOf(machine.version));
     for (const message of overridden(context)) report('warn', 'option-overridden', message);
-    const { disk: identity, since } = context.identity;
-    this.#seen = { route: undefined, config: this.#config, since, status: this.status() };
-    this.#options.onMembership?.(this.#config, { identity, since });
+    this.#tracker = new StatusTracker(log, this.#applier, {
+      clock,
+      report,
+      isStopping: () => this.#isStopping,
+      hasEnded: () => this.#hasEnded,
+      onRoute: () => this.#submissions.wake(),
+      onChange: (events, status) => this.onChange?.(events, status),
+      onMembership: this.#options.onMembership,
+    });
+    this.#tracker.announceMembership();
   }
 
   #invoke(command: MultiProtocol['command'], done: (result: MultiProtocol['result']) => void = () => {}): void {
@@ -220,53 +187,6 @@ export class ReplicaNode<Command, Result> {
       // The loop has stopped, and `end` follows.
       if (!(error instanceof SynodError && error.code === 'unavailable')) throw error;
     }
-  }
-
-  #countRound(promised: Head['ballot']): void {
-    if (promised.server === this.#options.log.self && promised.round > this.#promised.round) this.counts.rounds++;
-    this.#promised = promised;
-  }
-
-  #announceMembership(): void {
-    const { disk: identity, since } = this.#log.context.identity;
-    this.#seen = { ...this.#seen, config: this.#config, since };
-    this.#options.onMembership?.(this.#config, { identity, since });
-    this.#announceStatus();
-  }
-
-  #announceStatus(): void {
-    const { route } = this.#log;
-    if (route !== this.#seen.route) this.#submissions.wake();
-    if (!route && this.#seen.route) this.#leaderLostAt = this.#options.clock.now();
-    const [before, status] = [this.#seen.status, this.status()];
-    this.#seen = { ...this.#seen, route, status };
-    const [members, height] = [describeMembers(status), String(status.height)];
-    const { report } = this.#options;
-    const events: (keyof ReplicaEvents)[] = [];
-    if (status.leader !== before.leader) {
-      events.push('leader');
-      if (status.leader && this.#lastLeader && status.leader !== this.#lastLeader) this.counts.leaderChanges++;
-      this.#lastLeader = status.leader ?? this.#lastLeader;
-      if (status.leader) report('info', 'leader-changed', `${status.leader} leads`, { leader: status.leader, height });
-    }
-    if (members !== describeMembers(before)) {
-      events.push('members');
-      report('info', 'members-changed', `the members are ${members}`, { height });
-    }
-    if (status.hasMajority !== before.hasMajority) {
-      events.push('majority');
-      if (!status.hasMajority && !this.#isStopping)
-        report('warn', 'majority-lost', 'no leader with a majority is in reach');
-    }
-    if (status.lag !== before.lag) events.push('lag');
-    if (status.snapshot && status.snapshot.height !== before.snapshot?.height) {
-      events.push('snapshot');
-      this.counts.snapshots++;
-      const fields = { height: String(status.snapshot.height), bytes: String(status.snapshot.bytes) };
-      report('info', 'snapshot-stored', `stored the snapshot of block ${fields.height}, ${fields.bytes} bytes`, fields);
-    }
-    const linksChanged = status.members.some(({ connected }, i) => connected !== before.members[i]?.connected);
-    if (events.length > 0 || linksChanged) this.onChange?.([...events, 'status'], status);
   }
 
   #whyNotReady(): string | undefined {
@@ -282,8 +202,4 @@ export class ReplicaNode<Command, Result> {
       : `${self} has not registered with a majority of its peers yet: ${advice}`;
     return [problem, ...refusals].join('; ');
   }
-}
-
-function describeMembers({ members }: ReplicaStatus): string {
-  return members.map(({ id, address, role }) => `${id} (${role}, ${address})`).join(', ');
 }
