@@ -47,6 +47,14 @@ export function drawSchedule<O>(
   };
 }
 
+/** Adds partitions until the faults of the network alone reach the minimum. A fault of a node that is down does nothing. */
+export function withEnoughFaults<O>(schedule: Schedule<O>): Schedule<O> {
+  const { seed, nodes, forMs, faults } = schedule;
+  const partition = Math.max(0, least.faults - faults.filter((fault) => !('node' in fault)).length);
+  const more = faultPlan(seededRandom(seed, 'partitions'), { nodes, forMs, counts: { partition } });
+  return { ...schedule, faults: [...faults, ...more].sort((a, b) => a.at - b.at) };
+}
+
 /** `S1` to `S<count>`. */
 export function nodesUpTo(count: number): NodeId[] {
   return Array.from({ length: count }, (_, i) => `S${i + 1}`);

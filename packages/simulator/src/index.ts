@@ -8,7 +8,7 @@
 // The stable front.
 export { addCoverage, missing, noCoverage, type Coverage, type Least } from './coverage.js';
 export type { DiskConditions, DiskFaults } from './disk.js';
-export { drawSchedule, nodesUpTo, type OperationDraw } from './draw-schedule.js';
+export { drawSchedule, nodesUpTo, withEnoughFaults, type OperationDraw } from './draw-schedule.js';
 export { execute, violationOf, type Evidence } from './execute.js';
 export { drawCounts, faultPlan, type FaultPlan } from './fault-plan.js';
 export { faultKinds, forgetfulFaults, type DiskStart, type Fault, type FaultKind, type Timed } from './fault.js';

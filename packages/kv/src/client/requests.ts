@@ -4,6 +4,7 @@ import { isUint8Array } from 'node:util/types';
 import { readOptions, isText, SynodError, unknownOptionCheck } from '@synod/kernel';
 import type { Condition, Entry, Key, Lease, Operation, Transaction, Value } from '../api.js';
 import { noBytes, pb, type KeyValue } from '../protocol.js';
+import { maxOperations } from '../store/validate.js';
 
 const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = pb;
 const results = { '=': Result.EQUAL, '!=': Result.NOT_EQUAL, '<': Result.LESS, '>': Result.GREATER };
@@ -120,7 +121,6 @@ export function putOf(key: Key, value: Value, lease: Lease | bigint | undefined,
 
 /** For each guard, that its key still has its lease. A guard keeps the plain form that other programs can take. */
 const leaseConditions = new WeakMap<Condition, Condition>();
-const maxConditions = 128;
 
 export function guardOf(key: string, createRevision: number, lease: bigint): Condition {
   const guard = { key, createRevision };
@@ -138,7 +138,7 @@ export function txnOf(transaction: Transaction): pb.TxnRequest {
   const conditions = transaction.if ?? [];
   const leases = conditions.flatMap((condition) => leaseConditions.get(condition) ?? []);
   return {
-    compare: [...conditions, ...leases.slice(0, Math.max(0, maxConditions - conditions.length))].map(compareOf),
+    compare: [...conditions, ...leases.slice(0, Math.max(0, maxOperations - conditions.length))].map(compareOf),
     success: transaction.then?.map(operationOf) ?? [],
     failure: transaction.else?.map(operationOf) ?? [],
   };

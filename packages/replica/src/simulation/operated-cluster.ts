@@ -1,7 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import { showBallot } from '@synod/paxos';
 import { multiKeys } from '@synod/paxos/multi';
-import { drawIndex, drawSchedule, faultPlan, seededRandom } from '@synod/simulator';
+import { drawIndex, drawSchedule, withEnoughFaults } from '@synod/simulator';
 import type {
   Fault,
   OperationDraw,
@@ -151,14 +151,6 @@ export class OperatedCluster<Command> {
     });
     return true;
   }
-}
-
-/** A fault of a server that has not joined or has left does nothing, so those of the network must make up the minimum. */
-function withEnoughFaults<O>(schedule: Schedule<O>): Schedule<O> {
-  const { seed, nodes, forMs, faults } = schedule;
-  const partition = Math.max(0, 5 - faults.filter((fault) => !('node' in fault)).length);
-  const more = faultPlan(seededRandom(seed, 'partitions'), { nodes, forMs, counts: { partition } });
-  return { ...schedule, faults: [...faults, ...more].sort((a, b) => a.at - b.at) };
 }
 
 /** The servers that are no founders join early. In three runs of four, others come and go all the time. */

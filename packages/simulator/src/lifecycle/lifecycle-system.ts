@@ -1,10 +1,7 @@
 import { historyRecord, SynodError, type NodeId, type Protocol, type Time } from '@synod/kernel';
-import { least } from '../coverage.js';
 import type { DiskImage } from '../disk-image.js';
-import { drawSchedule } from '../draw-schedule.js';
+import { drawSchedule, withEnoughFaults } from '../draw-schedule.js';
 import { faultKinds, forgetfulFaults } from '../fault.js';
-import { faultPlan } from '../fault-plan.js';
-import { seededRandom } from '../random.js';
 import type { Schedule } from '../schedule.js';
 import { Simulation, type Probe } from '../simulation.js';
 import type { RunningSystem, System } from '../system.js';
@@ -32,12 +29,7 @@ export function lifecycleSystem<P extends Protocol>(subject: LifecycleSubject<P>
     plan(seed, options = {}) {
       const limits = { founders: subject.isDynamic ? [5, 3, 1, 2][seed % 4]! : 99 };
       const schedule = drawSchedule(system, seed, options, limits, (draw) => drawOperations(draw, subject.isDynamic));
-      // A fault of a server that the operator has left down does nothing.
-      const partition = options.faults
-        ? 0
-        : least.faults - schedule.faults.filter((fault) => !('node' in fault)).length;
-      const more = faultPlan(seededRandom(seed, 'partitions'), { ...schedule, counts: { partition } });
-      return { ...schedule, faults: [...schedule.faults, ...more].sort((a, b) => a.at - b.at) };
+      return options.faults ? schedule : withEnoughFaults(schedule);
     },
     start: (schedule, probe) => new Run(subject, schedule, probe),
   };
