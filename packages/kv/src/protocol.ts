@@ -2,9 +2,10 @@
 import { randomInt } from 'node:crypto';
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Event, pb } from '@synod/rpc/etcd';
+import type * as pb from '@synod/rpc/etcd';
 
-export { EventType, pb, type Event, type KeyValue } from '@synod/rpc/etcd';
+export * as pb from '@synod/rpc/etcd';
+export { EventType, type Event, type KeyValue } from '@synod/rpc/etcd';
 
 interface Calls {
   range: [pb.RangeRequest, pb.RangeResponse];
@@ -40,7 +41,7 @@ export interface Backend {
    * Yields the events from `startRevision` on, in whole revisions and without gaps. Throws `compacted` otherwise, and
    * `refused` if the store has gone back. `seen`: a revision that the store is known to have had.
    */
-  watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen?: number): AsyncIterable<Event[]>;
+  watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen?: number): AsyncIterable<pb.Event[]>;
   /** True if the store is known to end the lease of a `ttl` with its last key. */
   endsTtlLeases?(): boolean;
   close(): Promise<void>;

@@ -1,8 +1,54 @@
 /**
- * The messages and services of etcd's v3 protocol. They are generated in this package, because the host's access rules
+ * The messages and services of etcd's v3 protocol that `@synod/kv` uses. They are generated in this package, because the host's access rules
  * and reflection cover them.
  *
  * @packageDocumentation
  */
-export * as pb from './gen/etcdserverpb/rpc.js';
+export {
+  AlarmRequest_AlarmAction,
+  ClusterService,
+  CompactionRequest,
+  Compare,
+  Compare_CompareResult,
+  Compare_CompareTarget,
+  DeleteRangeRequest,
+  KVService,
+  LeaseGrantRequest,
+  LeaseKeepAliveRequest,
+  LeaseRevokeRequest,
+  LeaseService,
+  MaintenanceService,
+  PutResponse,
+  RangeRequest,
+  RangeRequest_SortOrder,
+  RangeRequest_SortTarget,
+  RangeResponse,
+  TxnRequest,
+  WatchCreateRequest,
+  WatchCreateRequest_FilterType,
+  WatchResponse,
+  WatchService,
+  type AlarmRequest,
+  type AlarmResponse,
+  type CompactionResponse,
+  type DeleteRangeResponse,
+  type LeaseGrantResponse,
+  type LeaseKeepAliveResponse,
+  type LeaseLeasesRequest,
+  type LeaseLeasesResponse,
+  type LeaseRevokeResponse,
+  type LeaseTimeToLiveRequest,
+  type LeaseTimeToLiveResponse,
+  type Member,
+  type MemberListRequest,
+  type MemberListResponse,
+  type PutRequest,
+  type RequestOp,
+  type ResponseHeader,
+  type ResponseOp,
+  type StatusRequest,
+  type StatusResponse,
+  type TxnResponse,
+  type WatchRequest,
+} from './gen/etcdserverpb/rpc.js';
 export { Event_EventType as EventType, type Event, type KeyValue } from './gen/mvccpb/kv.js';
