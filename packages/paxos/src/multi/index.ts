@@ -6,8 +6,9 @@
 
 // Building blocks for other Synod packages.
 export type { Context } from './context.js';
+export { multiPaxos } from './definition.js';
 export { multiMessageCodec, multiMessageTypes, multiRecordCodec } from './encoding.js';
-export { multiPaxos, type MultiPaxos } from './machine.js';
+export type { MultiPaxos } from './machine.js';
 export { advance, firstHead, isMajority, memberOf } from './model.js';
 export type { Batch, Block, Config, Head, Manifest, Member, Role } from './model.js';
 export type { Change, Message, MultiOptions, MultiProtocol, Tuning } from './protocol.js';

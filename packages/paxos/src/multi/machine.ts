@@ -1,51 +1,16 @@
-import type { Input, Machine, MachineDefinition, NodeId, OperationId, Time } from '@synod/kernel';
+import type { Input, Machine, NodeId, OperationId, Time } from '@synod/kernel';
 import { sameBallot } from '../ballot.js';
 import { CatchUp } from './catch-up.js';
-import { Context } from './context.js';
+import type { Context } from './context.js';
 import { Election, type Route } from './election.js';
-import { multiRecordCodec } from './encoding.js';
 import { isMajority, isSettled, type Head } from './model.js';
-import { commitNoticeRound, stopEchoAt } from './protocol.js';
-import type { Body, Message, MultiOptions, MultiProtocol, Sender } from './protocol.js';
-import { multiKeys } from './records.js';
+import { commitNoticeRound, stopEchoAt, type Body, type Message, type MultiProtocol, type Sender } from './protocol.js';
 import { Requests } from './requests.js';
 import type { Draft } from './snapshots.js';
 import { MultiOutput } from './step.js';
 
 /** The weight of one measurement in `Context.delayMs`, and the most that it counts for, so that one pause fades quickly. */
 const delaySample = { weight: 0.3, mostMs: 200 };
-
-/**
- * A replicated log on Multi-Paxos, with snapshots and changes of membership (docs/concepts/replica.md).
- *
- * @param onStart - Receives the machine after each recovery. Its owner reads blocks and snapshots from `context`, and
- *   changes them only through commands.
- */
-export function multiPaxos(
-  options: MultiOptions,
-  onStart: (machine: MultiPaxos) => void,
-): MachineDefinition<MultiProtocol> {
-  return {
-    codec: multiRecordCodec,
-    live: multiKeys.live,
-    recover(reader, now) {
-      const context = new Context(options, reader, now);
-      return {
-        add(_key, record) {
-          if (record.type === 'log') context.log.recover(record);
-          if (record.type === 'snapshots') context.snapshots.recover(record);
-          if (record.type === 'peer') context.identity.recoverPeer(record);
-        },
-        build() {
-          context.identity.recovered();
-          const machine = new MultiPaxos(context);
-          onStart(machine);
-          return machine;
-        },
-      };
-    },
-  };
-}
 
 /** One server of the log. It passes each input to the part that handles it, and is itself the follower. */
 export class MultiPaxos implements Machine<MultiProtocol> {

@@ -1,0 +1,38 @@
+import type { MachineDefinition } from '@synod/kernel';
+import { Context } from './context.js';
+import { multiRecordCodec } from './encoding.js';
+import { MultiPaxos } from './machine.js';
+import type { MultiOptions, MultiProtocol } from './protocol.js';
+import { multiKeys } from './records.js';
+
+/**
+ * A replicated log on Multi-Paxos, with snapshots and changes of membership (docs/concepts/replica.md).
+ *
+ * @param onStart - Receives the machine after each recovery. Its owner reads blocks and snapshots from `context`, and
+ *   changes them only through commands.
+ */
+export function multiPaxos(
+  options: MultiOptions,
+  onStart: (machine: MultiPaxos) => void,
+): MachineDefinition<MultiProtocol> {
+  return {
+    codec: multiRecordCodec,
+    live: multiKeys.live,
+    recover(reader, now) {
+      const context = new Context(options, reader, now);
+      return {
+        add(_key, record) {
+          if (record.type === 'log') context.log.recover(record);
+          if (record.type === 'snapshots') context.snapshots.recover(record);
+          if (record.type === 'peer') context.identity.recoverPeer(record);
+        },
+        build() {
+          context.identity.recovered();
+          const machine = new MultiPaxos(context);
+          onStart(machine);
+          return machine;
+        },
+      };
+    },
+  };
+}
