@@ -29,10 +29,11 @@ test('every message that the servers send survives its encoding', () => {
     return ArrayBuffer.isView(this[key]) ? [...(this[key] as Uint8Array)] : value;
   };
   const afterEvent = ({ inFlight }: { inFlight: readonly { message: unknown }[] }) => {
-    const message = inFlight.at(-1)?.message as Message | undefined;
-    if (!message || seen.has(`${message.type} ${message.sender.height % 4}`)) return;
-    seen.add(message.type).add(`${message.type} ${message.sender.height % 4}`);
-    deepStrictEqual(plain(multiMessageCodec.decode(multiMessageCodec.encode(message))), plain(message));
+    for (const { message } of inFlight as readonly { message: Message }[]) {
+      if (seen.has(`${message.type} ${message.sender.height % 4}`)) continue;
+      seen.add(message.type).add(`${message.type} ${message.sender.height % 4}`);
+      deepStrictEqual(plain(multiMessageCodec.decode(multiMessageCodec.encode(message))), plain(message));
+    }
   };
   const missing = () => multiMessageTypes.filter((type) => !seen.has(type) && type !== 'declined');
   for (let seed = 1; seed <= 30 && missing().length > 0; seed++)
