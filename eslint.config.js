@@ -48,7 +48,7 @@ export default tseslint.config(
   { files: ['**/*.cjs'], rules: { '@typescript-eslint/no-require-imports': 'off' } },
   { files: ['**/*.tsx'], extends: [reactHooks.configs.flat.recommended] },
   { files: tests, rules: { 'max-lines': ['error', { max: 500, skipBlankLines: true, skipComments: true }] } },
-  { files: ['apps/**', 'examples/**'], rules: { 'no-console': 'off' } },
+  { files: ['apps/**', 'examples/**', 'packages/lab/e2e/**'], rules: { 'no-console': 'off' } },
   {
     // "Synchronous and deterministic" (docs/concepts/architecture.md): what the simulator replays must be all there is.
     files: ['packages/{register,paxos,ledger,kernel,simulator}/src/**'],

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { connect } from '@synod/client';
 import { until } from '@synod/kernel/testing';
-import { cleanup, RegisterStand, type Bank } from '@synod/transport/testing';
+import { cleanup, RegisterTestCluster, type Bank } from '@synod/transport/testing';
 import { servedBanks } from '../../test/served-banks.js';
 import { viewFrame } from '../../test/frame.js';
 import { Watched } from '../../test/watched.js';
@@ -151,8 +151,8 @@ describe('registers', () => {
   const registers = [{ key: 'config/*', writer: 'S1', replicas: three }];
 
   test('layout and cells are shown as people read them, and again when something was written', async () => {
-    const stand = keep(await RegisterStand.serve({ nodes: three, registers, tokens: scheme }));
-    const client = keep(connect({ servers: stand.addresses }));
+    const testCluster = keep(await RegisterTestCluster.serve({ nodes: three, registers, tokens: scheme }));
+    const client = keep(connect({ servers: testCluster.addresses }));
     await client.token('101').write({ name: 'abc', domain: { low: 1n, mid: 5n, high: 10n } });
     await client.register('config/a').write('blue');
     await client.register('config/b').write(Uint8Array.of(255, 0));
@@ -168,23 +168,23 @@ describe('registers', () => {
     expect(cells.get('config/b')!.value).toBe('2 bytes: ff00');
     expect(cells.get('config/c')!.value).toBeUndefined();
     await client.register('config/a').write('red');
-    stand.node('S1').change('figures');
+    testCluster.node('S1').change('figures');
     await feed.until(({ servers }) => servers[0]!.cells!.get('config/a')!.value === 'red');
     expect(viewFrame('registers', feed.model)).toContain('config/a');
   });
 
   test('a node that goes away keeps what it held, and is asked again when it is back', async () => {
-    const stand = keep(await RegisterStand.serve({ nodes: three, registers }));
-    const client = keep(connect({ servers: stand.addresses }));
+    const testCluster = keep(await RegisterTestCluster.serve({ nodes: three, registers }));
+    const client = keep(connect({ servers: testCluster.addresses }));
     await client.register('config/a').write('blue');
     const feed = watch(client);
     feed.want({ type: 'cells' });
     await feed.until(({ servers }) => servers[0]?.cells?.size === 1);
-    await stand.node('S1').hangUp();
+    await testCluster.node('S1').hangUp();
     await feed.until(({ servers }) => servers[0]!.reach === 'unreachable');
     expect(feed.model.servers[0]!.cells!.size).toBe(1);
     const delivered = feed.news('cells').length;
-    await stand.node('S1').serve();
+    await testCluster.node('S1').serve();
     await feed.until(() =>
       feed
         .news('cells')

@@ -131,7 +131,7 @@ test('large writes enter the log a few at a time, and are refused while too many
   for (let i = 0; i < 8; i++) void put(1e6);
   await until(() => !backlog.hasRoomFor(96 * MiB - 8e6));
   await until(() => calls.mock.calls.length >= 5);
-  expect(backlog.underWay).toBeLessThan(6e6);
+  expect(backlog.inFlight).toBeLessThan(6e6);
   calls.mockRestore();
   backlog.defer(56 * MiB);
   expect([await put(1e6), await put(1e4)]).toEqual(['RESOURCE_EXHAUSTED etcdserver: too many requests', 'OK']);

@@ -101,7 +101,7 @@ export class Turns {
 
   #hasRoom(lane: Lane, connection: Held): boolean {
     if (connection[lane] >= shares[lane]) return false;
-    if (lane === 'request') return this.backlog.underWay < limits.inFlightBytes;
+    if (lane === 'request') return this.backlog.inFlight < limits.inFlightBytes;
     return lane === 'large' ? !this.backlog.isUnread : connection.small === 0 || this.backlog.takes(smallBytes);
   }
 

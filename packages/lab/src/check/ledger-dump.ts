@@ -54,7 +54,7 @@ export interface DumpedServer {
 }
 
 /** A submitted transfer, and the disposition that its client received. */
-export interface ToldTransfer {
+export interface SubmittedTransfer {
   readonly transfer: Transfer;
   /** `pending` also stands for an unknown outcome. */
   readonly fate: TransferDisposition;
@@ -63,7 +63,7 @@ export interface ToldTransfer {
 /** Dumps every server's ledger and the submitted transfers. `lost` names the servers whose disks are lost. */
 export async function dumpLedger(
   view: LedgerView,
-  submitted: Iterable<ToldTransfer>,
+  submitted: Iterable<SubmittedTransfer>,
   { shortId = (id) => id, lost = new Set() }: { shortId?: (id: string) => string; lost?: ReadonlySet<NodeId> } = {},
 ): Promise<LedgerDump> {
   const logged = ({ sequence, value: { id, from, to, amount } }: LoggedTransfer): DumpedTransfer => {
@@ -92,7 +92,7 @@ export async function dumpLedger(
     for (const { id, seq } of [...blocks.flatMap(({ txs }) => txs), ...local]) sequences.set(id, seq ?? 0);
   }
   const all = [...submitted].filter(({ fate }) => fate !== 'skipped');
-  const dumped = ({ transfer: { id, from, to, amount } }: ToldTransfer): DumpedTransfer => {
+  const dumped = ({ transfer: { id, from, to, amount } }: SubmittedTransfer): DumpedTransfer => {
     return { id, from, to, amount, seq: sequences.get(id) ?? null };
   };
   const homes = [...view.homes].filter(([account, home]) => account !== home);

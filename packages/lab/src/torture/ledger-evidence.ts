@@ -4,7 +4,7 @@ import { auditDump } from '../check/audit-dump.js';
 import { readDump } from '../check/read-dump.js';
 import { LedgerView } from '../cluster/ledger-view.js';
 import type { LocalCluster } from '../local/local-cluster.js';
-import { dumpLedger, type DumpedServer, type ToldTransfer } from '../check/ledger-dump.js';
+import { dumpLedger, type DumpedServer, type SubmittedTransfer } from '../check/ledger-dump.js';
 import { coveredHeads } from './covered-heads.js';
 import type { TransferWorkload } from './transfer-workload.js';
 
@@ -51,7 +51,7 @@ export async function examineLedger(
   };
 }
 
-function* answered({ byOutcome }: TransferWorkload): Iterable<ToldTransfer> {
+function* answered({ byOutcome }: TransferWorkload): Iterable<SubmittedTransfer> {
   for (const transfer of byOutcome.executed) yield { transfer, fate: 'local' };
   for (const transfer of byOutcome.refused) yield { transfer, fate: 'rejected' };
   for (const transfer of [...byOutcome.pending, ...byOutcome.unknown]) yield { transfer, fate: 'pending' };

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { invariant, isOneByte, texts, writeVarint } from '@synod/kernel';
+import { invariant, isOneByte, stringInterner, writeVarint } from '@synod/kernel';
 import { reject } from './wire-checks.js';
 
 /** Node is asked to write, read and copy what is longer: here it would take longer. */
@@ -147,7 +147,7 @@ export class PackedReader {
     const end = this.end();
     const start = this.#at;
     this.#at = end;
-    return texts.read(this.#bytes, start, end);
+    return stringInterner.read(this.#bytes, start, end);
   }
 
   /** A text that will hardly come again, and so shall not take the place of one that does. */
