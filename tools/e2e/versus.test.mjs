@@ -81,20 +81,20 @@ describe('what is said of pairs of runs', () => {
 test('a run that was cut short goes on behind the rows that it has, and only by the same command', () => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-versus-test-'));
   const json = join(directory, 'run.json');
-  const flags = ['--rows', 'floor-put-1,check', '--pairs', '1', '--seconds', '1', '--warm-up', '0'];
+  const flags = ['--rows', 'put-1,check', '--pairs', '1', '--seconds', '1', '--warm-up', '0'];
   const resume = (...more) =>
     spawnSync(process.execPath, [join(root, 'tools/versus/main.mjs'), ...flags, ...more, '--json', json, '--resume'], {
       encoding: 'utf8',
     });
   try {
     expect(resume().stderr).toContain('--resume: needs the --json file');
-    const kept = { ...readReport(), command: `npm run versus -- ${flags.join(' ')}`, curves: [] };
+    const kept = { ...readReport(), command: `npm run versus -- ${flags.join(' ')}` };
     const pairs = [{ ours: run(7, 1), theirs: run(1, 1) }];
     writeFileSync(json, JSON.stringify({ ...kept, results: [{ pairs }] }));
-    expect(resume('--curves').stderr).toContain('is of another command');
+    expect(resume('--clusters', '2').stderr).toContain('is of another command');
     expect(resume().status).toBe(0);
     const { results } = JSON.parse(readFileSync(json, 'utf8'));
-    expect(results).toMatchObject([{ row: { name: 'floor-put-1' }, pairs }, { row: { name: 'check' } }]);
+    expect(results).toMatchObject([{ row: { name: 'put-1' }, pairs }, { row: { name: 'check' } }]);
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -115,9 +115,9 @@ test('missing programs are named with the packages to install, and installed one
       'etcd, setpriv, taskset, h2load: not installed (apt-get install etcd-server util-linux nghttp2-client)',
     );
     install('setpriv');
-    expect(whyMissing({ system: 'redis' })).toBe('redis-server: not installed (apt-get install redis-server)');
-    install('redis-server');
-    expect(whyMissing({ system: 'redis' })).toBeUndefined();
+    expect(whyMissing({ system: 'kv-etcd' })).toBe('etcd: not installed (apt-get install etcd-server)');
+    install('etcd');
+    expect(whyMissing({ system: 'kv-etcd' })).toBeUndefined();
   } finally {
     process.env.PATH = path;
     rmSync(directory, { recursive: true });
@@ -176,12 +176,6 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['the store by h2load', { system: 'kv-server', work: 'put', via: 'h2load', servers: 1, inFlight: 1 }],
     ['locks on etcd by etcd3', { system: 'kv-etcd', work: 'lock', via: 'etcd3', servers: 1, inFlight: 1 }],
     ['hashicorp/raft', { system: 'raft', servers: 1, inFlight: 8 }],
-    ['Redis', { system: 'redis', servers: 2, inFlight: 32 }],
-    ['the floor, puts', { system: 'floor', work: 'put', servers: 3, inFlight: 16 }],
-    ['the floor, reads', { system: 'floor', work: 'read', servers: 3, inFlight: 16 }],
-    ['the floor, unary calls', { system: 'unary-floor', servers: 3, inFlight: 16 }],
-    ['the floor, committed transfers', { system: 'ledger-floor', servers: 3, inFlight: 16 }],
-    ['PostgreSQL', { system: 'postgres', connections: 4 }],
   ];
   for (const [name, contender] of contenders) {
     const missing = whyMissing(contender);

@@ -17,7 +17,7 @@ line { stroke: #39414d; } line.even { stroke: #8b95a5; }
 /** `results` with a summary; those of times are turned around, so that more is better everywhere. */
 export function ratioChart(title, results) {
   const bars = results
-    .filter(({ row, summary }) => summary && !row.inDetail)
+    .filter(({ summary }) => summary)
     .map(({ row, summary }) => {
       const turned = (ratio) => (row.measure === 'perSecond' ? ratio : 1 / ratio);
       return {

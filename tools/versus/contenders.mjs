@@ -4,13 +4,8 @@ import { join } from 'node:path';
 import { withChecker } from './checker.mjs';
 import { hasGoLibrary, withRaft, withReplica } from './embedded.mjs';
 import { withEtcd } from './etcd.mjs';
-import { withLedgerFloor } from './floor/ledger.mjs';
-import { withFloor } from './floor/registers.mjs';
-import { withUnaryFloor } from './floor/unary.mjs';
 import { withKvOnEtcd, withKvServers } from './kv.mjs';
-import { withPostgres } from './postgres.mjs';
-import { findProgram, postgresFolders } from './processes.mjs';
-import { withRedis } from './redis.mjs';
+import { findProgram } from './processes.mjs';
 import { withSynod, withSynodUnary } from './synod.mjs';
 
 const contenders = {
@@ -21,11 +16,6 @@ const contenders = {
   etcd: { start: withEtcd, needs: ['etcd', 'setpriv', 'taskset'] },
   'kv-server': { start: withKvServers, needs: ['setpriv'] },
   'kv-etcd': { start: withKvOnEtcd, needs: ['etcd', 'setpriv'] },
-  redis: { start: withRedis, needs: ['redis-server', 'setpriv'] },
-  postgres: { start: withPostgres, needs: ['initdb', 'pg_basebackup', 'postgres', 'setpriv'] },
-  floor: { start: withFloor, needs: ['taskset'] },
-  'ledger-floor': { start: withLedgerFloor, needs: ['taskset'] },
-  'unary-floor': { start: withUnaryFloor, needs: ['h2load', 'taskset'] },
   checker: { start: withChecker, needs: [] },
   constant: { start: ({ perSecond }, _, use) => use(async () => ({ perSecond, p50: NaN, p99: NaN })), needs: [] },
 };
@@ -37,10 +27,6 @@ const packages = {
   'github.com/hashicorp/raft': 'golang-github-hashicorp-raft-dev',
   'github.com/hashicorp/raft-boltdb': 'golang-github-hashicorp-raft-boltdb-dev',
   h2load: 'nghttp2-client',
-  'redis-server': 'redis-server',
-  initdb: 'postgresql',
-  pg_basebackup: 'postgresql',
-  postgres: 'postgresql',
   setpriv: 'util-linux',
   taskset: 'util-linux',
 };
@@ -48,9 +34,7 @@ const packages = {
 /** Why it can not take part, and what to do about it; undefined: it can. */
 export function whyMissing({ system, via }) {
   const needs = [...contenders[system].needs, ...(via === 'h2load' ? ['h2load'] : [])];
-  const missing = needs.filter(
-    (name) => !(name.includes('/') ? hasGoLibrary(name) : findProgram(name, postgresFolders())),
-  );
+  const missing = needs.filter((name) => !(name.includes('/') ? hasGoLibrary(name) : findProgram(name)));
   if (missing.length === 0) return undefined;
   const wanted = [...new Set(missing.map((name) => packages[name]))].join(' ');
   return `${missing.join(', ')}: not installed (apt-get install ${wanted})`;

@@ -7,7 +7,6 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { whyMissing } from './contenders.mjs';
 import { ratioChart } from './chart.mjs';
-import { curveTable, drawCurves } from './curves.mjs';
 import { publish } from './publish.mjs';
 import { kvRows, replicaRows, rows, tlsRows, warmUpsOf } from './rows.mjs';
 import { markdownTable, summarise } from './summary.mjs';
@@ -18,7 +17,7 @@ import { inTurns, onClusters } from './turns.mjs';
 const tables = { kv: kvRows, replica: replicaRows, tls: tlsRows };
 const namesOf = (rows) => rows.map(({ name }) => name).join(' ');
 const help = `node tools/versus/main.mjs [--kv | --replica | --tls] [--rows NAME,…] [--pairs 5] [--seconds 5] [--warm-up 15] [--clusters 1] [--servers N]
-                           [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--curves] [--publish]
+                           [--against CHECKOUT] [--data DIR] [--json OUT [--resume]] [--svg OUT] [--publish]
 rows: ${namesOf(rows)}
 rows of --kv: ${namesOf(kvRows)}
 rows of --replica: ${namesOf(replicaRows)}
@@ -52,25 +51,12 @@ for (const [i, row] of chosen.entries()) {
   report.results[i] = await compare(row, report.results[i]?.pairs);
   keep(report);
 }
-if (values.curves && report.curves.length === 0) report.curves = await drawCurves(options, tell);
-keep(report);
-if (report.results.length > 0) console.log(markdownTable(report.results).join('\n'));
-if (report.curves.length > 0) console.log(curveTable(report.curves).join('\n'));
+console.log(markdownTable(report.results).join('\n'));
 if (values.publish) await publish(report, table ? `versus-${table}` : 'versus');
 
 function newReport() {
   const date = new Date().toISOString();
-  return {
-    date,
-    commit: commit(),
-    command: command(),
-    machine: machine(),
-    pairs,
-    seconds,
-    warmUp,
-    results: [],
-    curves: [],
-  };
+  return { date, commit: commit(), command: command(), machine: machine(), pairs, seconds, warmUp, results: [] };
 }
 
 /** Of a run that was cut short. Every pair that it has stands. */
@@ -87,8 +73,7 @@ function command() {
   const flags = [...named, 'pairs', 'seconds', 'warm-up', ...(clusters > 1 ? ['clusters'] : [])].map(
     (name) => `--${name} ${values[name]}`,
   );
-  const given = (name) => (values[name] ? [`--${name}`] : []);
-  return ['npm run versus --', ...given(table), ...flags, ...given('curves')].join(' ');
+  return ['npm run versus --', ...(table ? [`--${table}`] : []), ...flags].join(' ');
 }
 
 /** After each row: it takes long, and what was measured is not to be lost. */
@@ -118,7 +103,7 @@ function readFlags() {
   const text = (value) => ({ type: 'string', ...(value === undefined ? {} : { default: value }) });
   const counts = { pairs: text('5'), seconds: text('5'), 'warm-up': text('15'), clusters: text('1') };
   const switches = Object.fromEntries(
-    [...Object.keys(tables), 'curves', 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
+    [...Object.keys(tables), 'publish', 'resume', 'help'].map((name) => [name, { type: 'boolean' }]),
   );
   const outputs = { data: text(), json: text(), svg: text(), ...switches };
   try {
@@ -130,7 +115,7 @@ function readFlags() {
 
 /** `servers`: so many for all that is replicated, instead of what each row says. */
 function rowsNamed(names, servers) {
-  const wanted = names?.split(',').flatMap(rowNamed) ?? tables[table] ?? rows;
+  const wanted = names?.split(',').map(rowNamed) ?? tables[table] ?? rows;
   if (servers === undefined) return wanted;
   const n = Number(servers);
   if (!Number.isInteger(n) || n < 1) refuse('--servers: a whole number is needed');
@@ -149,7 +134,6 @@ function beside(checkout, wanted) {
 }
 
 function rowNamed(name) {
-  if (name === '') return [];
   return (
     [rows, ...Object.values(tables)].flat().find((row) => row.name === name) ?? refuse(`--rows: there is no ${name}`)
   );
@@ -177,8 +161,6 @@ function machine() {
     h2load: () => versionOf('h2load', ['--version']),
     'hashicorp/raft': () => versionOf('dpkg-query', ['-W', 'golang-github-hashicorp-raft-dev']),
     OpenSSL: () => process.versions.openssl,
-    PostgreSQL: () => versionOf('psql', ['--version']),
-    Redis: () => versionOf('redis-server', ['--version']),
   };
   const used = { kv: ['etcd', 'etcd3', 'h2load'], replica: ['etcd', 'hashicorp/raft', 'Go'], tls: ['OpenSSL'] };
   return {
@@ -187,7 +169,7 @@ function machine() {
     memoryBytes: totalmem(),
     kernel: release(),
     node: process.version,
-    versions: (used[table] ?? ['etcd', 'Redis', 'PostgreSQL', 'h2load'])
+    versions: (used[table] ?? ['etcd', 'h2load'])
       .map((name) => ({ name, version: versions[name]() }))
       .filter(({ version }) => version !== undefined),
   };

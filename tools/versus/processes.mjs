@@ -1,12 +1,12 @@
 // Processes that a comparison starts: on loopback, each ended by its own id, none outlives this program.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { accessSync, constants, readdirSync } from 'node:fs';
+import { accessSync, constants } from 'node:fs';
 import { createServer } from 'node:net';
 import { availableParallelism } from 'node:os';
 import { delimiter, join } from 'node:path';
 
-/** Runs until `stop`. `options.uid` and `options.gid`: as whom. */
+/** Runs until `stop`. */
 export class Service {
   #command;
   #child;
@@ -15,7 +15,7 @@ export class Service {
 
   constructor(command, args, options = {}) {
     this.#command = [command, ...args].join(' ');
-    this.#child = spawn('setpriv', [...asWhom(options), '--pdeathsig', 'KILL', '--', command, ...args], {
+    this.#child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', command, ...args], {
       cwd: options.cwd,
       env: { ...process.env, ...options.env },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -63,12 +63,9 @@ export async function keepToCores(processes) {
 }
 
 /** Runs a command to its end. Rejects with what it said if it fails; resolves with what it printed. */
-export function run(command, args, options = {}) {
-  const { uid } = options;
-  const [first, ...rest] =
-    uid === undefined ? [command, ...args] : ['setpriv', ...asWhom(options), '--', command, ...args];
+export function run(command, args) {
   return new Promise((resolve, reject) => {
-    const child = spawn(first, rest, { cwd: options.cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     let stdout = '';
     let stderr = '';
     child.stdout.on('data', (text) => (stdout += text));
@@ -79,11 +76,6 @@ export function run(command, args, options = {}) {
       else reject(new Error(`${[command, ...args].join(' ')} ended with ${code}: ${(stderr || stdout).slice(-2000)}`));
     });
   });
-}
-
-/** Flags of setpriv. Who becomes another user forgets a signal that was asked for before: all in one call. */
-function asWhom({ uid, gid }) {
-  return uid === undefined ? [] : [`--reuid=${uid}`, `--regid=${gid}`, '--clear-groups'];
 }
 
 /** Below those that the system gives to outgoing connections, one of which could take a port before a server does. */
@@ -109,8 +101,8 @@ function isFree(port) {
 }
 
 /** Where a program is; undefined: not installed. */
-export function findProgram(name, folders = []) {
-  const files = [...folders, ...(process.env.PATH ?? '').split(delimiter)].map((folder) => join(folder, name));
+export function findProgram(name) {
+  const files = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name));
   return files.find((file) => {
     try {
       accessSync(file, constants.X_OK);
@@ -119,14 +111,4 @@ export function findProgram(name, folders = []) {
       return false;
     }
   });
-}
-
-/** Debian keeps those of PostgreSQL apart, by version; the highest first. */
-export function postgresFolders() {
-  try {
-    const versions = readdirSync('/usr/lib/postgresql').sort((a, b) => Number(b) - Number(a));
-    return versions.map((version) => join('/usr/lib/postgresql', version, 'bin'));
-  } catch {
-    return [];
-  }
 }

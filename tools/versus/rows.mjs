@@ -1,5 +1,5 @@
 // What is compared with what. Each entry is one row of the table. `measure` names the figure that is compared; for
-// latencies less is better. Rows marked `inDetail` are left out of the picture.
+// latencies less is better.
 const etcd = (work, inFlight, more = {}) => ({ system: 'etcd', work, servers: 3, inFlight, ...more });
 /** Puts go to registers with one writer, the first server of all of them: as etcd's leader takes all puts. */
 const flagsOf = {
@@ -8,7 +8,7 @@ const flagsOf = {
   read: ['--read-share', '1', '--read-from', 'replicas'],
   'read by a server': ['--read-share', '1'],
 };
-export const registers = (work, inFlight, more = {}) => ({
+const registers = (work, inFlight, more = {}) => ({
   system: 'synod',
   bench: ['register', '--pin', ...flagsOf[work]],
   servers: 3,
@@ -46,24 +46,6 @@ const atLoads = (work) =>
 const row = (name, work, against, [ours, theirs], measure = 'perSecond') => {
   return { name, work, against, ours, theirs, measure };
 };
-
-const besideUnaryFloor = (work) => ({
-  ...row(`floor-unary-${work}`, `unary ${work}, h2load on both`, 'the floor: unary calls of grpc-js that do nothing', [
-    unary(work, 256),
-    { system: 'unary-floor', servers: 3, inFlight: 256 },
-  ]),
-  inDetail: true,
-});
-
-const besideFloor = (work, inFlight, ours = work, through = '') => ({
-  ...row(
-    `floor-${work}-${inFlight}`,
-    `${work}${through}, ${inFlight} in flight`,
-    'the floor: frames and synced writes alone',
-    [registers(ours, inFlight), { system: 'floor', work, servers: 3, inFlight }],
-  ),
-  inDetail: true,
-});
 
 /**
  * So many times the warm-up. V8 compiles what runs often, and that comes late where there is one operation at a time, where
@@ -103,10 +85,6 @@ export const rows = [
   ]),
   row('unary-put', 'unary put, h2load on both', 'etcd', [unary('put', 256), etcd('put', 256, viaH2load)]),
   row('unary-read', 'unary read, h2load on both', 'etcd', [unary('read', 256), etcd('read', 256, viaH2load)]),
-  row('put-redis', 'put, one writer, 256 in flight', 'Redis, synced, WAIT 1 (a weaker promise)', [
-    registers('put', 256),
-    { system: 'redis', servers: 3, inFlight: 256 },
-  ]),
   row(
     'put-p99',
     'p99 of puts, one writer, 256 in flight',
@@ -131,12 +109,6 @@ export const rows = [
     "transfers covered locally (durable on the home's disk), 5 servers, 256 in flight",
     'etcd put, h2load',
     [ledger('covered', 256), etcd('put', 256, { ...five, ...viaH2load })],
-  ),
-  row(
-    'ledger-postgres',
-    "transfers covered locally (durable on the home's disk), 5 servers, 256 in flight",
-    'PostgreSQL, 1 synchronous standby, 64 connections',
-    [ledger('covered', 256), { system: 'postgres', connections: 64 }],
   ),
   row(
     'ledger-round',
@@ -165,16 +137,6 @@ export const rows = [
     { system: 'checker' },
     { system: 'constant', perSecond: 1_000_000 },
   ]),
-  ...[1, 256].map((inFlight) => besideFloor('put', inFlight, 'put', ', one writer')),
-  besideFloor('read', 256, 'read by a server', ' through a server'),
-  besideUnaryFloor('put'),
-  {
-    ...row('floor-ledger-shortage-256', shortageWork(256), 'the floor: frames and synced writes alone', [
-      shortage(256),
-      { system: 'ledger-floor', servers: 5, inFlight: 256 },
-    ]),
-    inDetail: true,
-  },
 ];
 
 const embedded = (system, more) => ({ system, servers: 3, ...more });

@@ -14,12 +14,11 @@ export const benchModule = 'apps/cli/dist/bench.js';
 const never = new Promise(() => {});
 
 /** `checkout`: whose build is measured. Rejects if something is lost that was acknowledged. */
-export async function withSynod({ bench, servers, inFlight, rate, kind, checkout = root }, directory, use) {
+export async function withSynod({ bench, servers, inFlight, kind, checkout = root }, directory, use) {
   const { figuresOf, measure, onStage, planOfArguments } = await import(
     pathToFileURL(join(checkout, benchModule)).href
   );
   const args = [...bench, '--servers', servers, '--in-flight', inFlight, '--keys', keyCount];
-  if (rate !== undefined) args.push('--rate', Math.round(rate));
   const plan = planOfArguments(args.map(String));
   return onStage(plan, directory, never, async (stage) => {
     const result = await use(async ({ warmUp, seconds }) => {
