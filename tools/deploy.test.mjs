@@ -1,17 +1,17 @@
 // The files in deploy/ must fit the servers: their commands, flags, routes and exit codes.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from '@jest/globals';
 import { parse, parseAllDocuments } from 'yaml';
+import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { parseArguments as ledgerFlags } from '../apps/paxos-server/src/arguments.ts';
 import { parseArguments as registerFlags } from '../apps/register-server/src/arguments.ts';
 import { exitCodes } from '../packages/server/src/process/exit-codes.ts';
-import { freePorts, run } from './versus/processes.mjs';
+import { run } from './versus/processes.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const read = (path) => readFileSync(join(root, path), 'utf8');
@@ -87,18 +87,16 @@ test('a pod without peers starts on its volumes, is live but not ready, and stop
     mkdirSync(join(directory, mountOf('config')), { recursive: true });
     writeFileSync(join(directory, mountOf('config'), 'cluster.yaml'), config);
     await run(process.execPath, [join(root, bin.synod), 'certs', '--out', join(directory, mountOf('tls')), ...pods]);
-    server = spawn(process.execPath, [join(root, bin[container.command[0]]), ...args], {
+    server = new Subprocess(process.execPath, [join(root, bin[container.command[0]]), ...args], {
       stdio: ['ignore', 'ignore', 'inherit'],
     });
-    const exited = once(server, 'exit');
     await until(async () => (await probe(container.startupProbe)) === 200, 'the startup probe succeeds', {
       ignoreErrors: true,
     });
     expect([await probe(container.livenessProbe), await probe(container.readinessProbe)]).toEqual([200, 503]);
-    server.kill('SIGTERM');
-    expect(await exited).toEqual([exitCodes.stopped, null]);
+    expect(await server.kill('SIGTERM')).toEqual({ code: exitCodes.stopped, signal: null });
   } finally {
-    server?.kill('SIGKILL');
+    await server?.kill();
     rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   }
 });

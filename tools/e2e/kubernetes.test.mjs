@@ -7,10 +7,11 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { condaPrograms, hasMicromamba } from '../conda.mjs';
 import { repository } from '../shipped.mjs';
-import { freePorts, Service } from '../versus/processes.mjs';
 
 const timeoutMs = 10 * 60_000;
 jest.setTimeout(timeoutMs);
@@ -93,7 +94,7 @@ async function startControlPlane() {
   env = { PATH, HOME: folder, KUBECONFIG: join(folder, 'kubeconfig') };
   const launch = (command, flags) => {
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    services.unshift(new Service(command, args, { cwd: folder, env }));
+    services.unshift(new Subprocess(command, args, { cwd: folder, env: { ...process.env, ...env } }));
     return services[0];
   };
   const [port, ...etcdPorts] = await freePorts(3);
@@ -125,7 +126,7 @@ async function startControlPlane() {
     'service-account-key-file': 'key.pem',
     'service-account-signing-key-file': 'key.pem',
   });
-  await api.until(eventually(() => run('kubectl', 'get', '--raw=/readyz').catch(() => false)));
+  await api.whileRunning(eventually(() => run('kubectl', 'get', '--raw=/readyz').catch(() => false)));
   launch('kube-controller-manager', {
     kubeconfig: env.KUBECONFIG,
     controllers: 'statefulset,disruption,serviceaccount,pvc-protection',
@@ -137,7 +138,7 @@ async function startControlPlane() {
 (hasMicromamba ? describe : describe.skip)('on a Kubernetes control plane (needs micromamba)', () => {
   beforeAll(startControlPlane);
   afterAll(async () => {
-    for (const service of services) await service.stop('SIGKILL');
+    for (const service of services) await service.kill();
     rmSync(folder, { recursive: true, force: true });
   });
   beforeEach(async () => {

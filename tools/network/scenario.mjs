@@ -2,7 +2,7 @@
 // and a replica, with mutual TLS and names for addresses. Under light load they are partitioned, and then restarted one by
 // one at new IP addresses. It prints each step, leaves logs and histories in DIRECTORY, and throws if a step fails.
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { until } from '@synod/kernel/testing';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { Hosts, nameOf } from './hosts.mjs';
 import { ids, ledger, registers, replica } from './systems.mjs';
 
@@ -28,7 +29,7 @@ execFileSync(process.execPath, [synod, 'certs', '--out', join(directory, 'certs'
 class Server {
   /** @type {{ began: number, error?: unknown }[]} */
   #operations = [];
-  /** @type {import('node:child_process').ChildProcess | undefined} */
+  /** @type {Subprocess | undefined} */
   #process;
   #starts = 0;
 
@@ -55,16 +56,14 @@ class Server {
     this.#starts++;
     const log = openSync(this.#logFile, 'a');
     const command = ['netns', 'exec', this.id, process.execPath, ...this.system.args(this.id)];
-    this.#process = spawn('ip', command, { stdio: ['ignore', log, log] });
-    this.#process.on('exit', (code, signal) => {
-      assert(this.#process?.killed && code === 0, `${this.description} exited with ${signal ?? code}`);
-    });
+    this.#process = new Subprocess('ip', command, { stdio: ['ignore', log, log] });
+    void this.#process.ended.then((reason) => assert.fail(`${this.description} ended with ${reason}`));
     closeSync(log);
   }
 
   async stop() {
-    assert(this.#process?.kill('SIGTERM'));
-    await once(/** @type {NodeJS.EventEmitter} */ (this.#process), 'exit');
+    const exit = await this.#process?.kill('SIGTERM');
+    assert.deepEqual(exit, { code: 0, signal: null }, `${this.description} ended with ${JSON.stringify(exit)}`);
   }
 
   /** Ends after a success, so that no transfer is left undecided. @param {AbortSignal} signal */

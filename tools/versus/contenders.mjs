@@ -1,11 +1,11 @@
 // Who takes part, what each needs, and how it is measured.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { findProgram } from '@synod/server/internal/subprocess';
 import { withChecker } from './checker.mjs';
 import { hasGoLibrary, withRaft, withReplica } from './embedded.mjs';
 import { withEtcd } from './etcd.mjs';
 import { withKvOnEtcd, withKvServers } from './kv.mjs';
-import { findProgram } from './processes.mjs';
 import { withSynod, withSynodUnary } from './synod.mjs';
 
 const contenders = {

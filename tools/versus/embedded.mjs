@@ -6,14 +6,17 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { json, text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { withFailover } from './failover.mjs';
-import { freePorts, run, Service } from './processes.mjs';
+import { run } from './processes.mjs';
 
 /**
+ * @typedef {[string, ...string[]]} Command
  * @typedef {{ warmUp: number, seconds: number }} Times
  * @typedef {(measure: (times: Times) => Promise<object>) => Promise<unknown>} Use
- * @typedef {{ service: Service, ask: (path: string, body?: unknown) => Promise<any> }} Member
+ * @typedef {{ service: Subprocess, ask: (path: string, body?: unknown) => Promise<any> }} Member
  * @typedef {object} Contender
  * @property {number} servers
  * @property {number} [inFlight]
@@ -39,6 +42,7 @@ export async function withReplica(contender, directory, use) {
   const certs = contender.tls ? join(directory, 'certs') : '';
   const ids = Array.from({ length: servers }, (_, i) => `S${i + 1}`);
   if (certs) await run(process.execPath, [join(checkout, 'apps/cli/bin/synod.js'), 'certs', '--out', certs, ...ids]);
+  /** @type {Command} */
   const program = [process.execPath, join(here, 'replica-member.mjs'), checkout, certs, work ?? ''];
   if (work !== 'failover') return withLoad(program, contender, directory, use);
   return withFailover(directory, use, async (data) => {
@@ -56,7 +60,7 @@ export async function withRaft(contender, directory, use) {
   return withLoad([program], contender, directory, use);
 }
 
-/** @type {(program: string[], contender: Contender, directory: string, use: Use) => Promise<unknown>} */
+/** @type {(program: Command, contender: Contender, directory: string, use: Use) => Promise<unknown>} */
 async function withLoad(program, { servers, inFlight, busy }, directory, use) {
   const { roles, stop } = await startMembers(program, servers, directory);
   try {
@@ -85,16 +89,16 @@ async function withLoad(program, { servers, inFlight, busy }, directory, use) {
 /**
  * Starts a cluster and resolves when it has committed a write.
  *
- * @param {string[]} program The command of a member, with its first arguments.
+ * @param {Command} program The command of a member, with its first arguments.
  * @param {number} count
  * @param {string} directory
  */
 async function startMembers([command, ...args], count, directory) {
-  const all = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
+  const all = await freeAddresses(2 * count);
   const addresses = all.slice(count);
   /** @type {Member[]} */
   const members = all.slice(0, count).map((control, i) => ({
-    service: new Service(command, [...args, control, join(directory, `m${i + 1}`), addresses[i], ...addresses]),
+    service: new Subprocess(command, [...args, control, join(directory, `m${i + 1}`), `${addresses[i]}`, ...addresses]),
     ask: async (path, body = null) => {
       const call = request(`http://${control}${path}`, { method: 'POST', agent: false }).end(JSON.stringify(body));
       const [response] = await once(call, 'response');
@@ -102,7 +106,7 @@ async function startMembers([command, ...args], count, directory) {
       return json(response);
     },
   }));
-  const stop = () => Promise.all(members.map(({ service }) => service.stop('SIGKILL')));
+  const stop = () => Promise.all(members.map(({ service }) => service.kill()));
   const roles = async () => {
     /** @type {Member[]} */
     let leaders = [];
@@ -119,7 +123,7 @@ async function startMembers([command, ...args], count, directory) {
   };
   try {
     const ready = roles().then(({ leader }) => leader.ask('/write'));
-    await Promise.all(members.map(({ service }) => service.until(ready)));
+    await Promise.all(members.map(({ service }) => service.whileRunning(ready)));
     return { roles, stop };
   } catch (error) {
     await stop();

@@ -5,11 +5,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
+import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { closedLoop, keyCount, randomKey, randomValue } from './closed-loop.mjs';
 import { withFailover } from './failover.mjs';
 import { grpcBody, h2load } from './h2load.mjs';
-import { freePorts, keepToCores, Service } from './processes.mjs';
+import { keepToCores } from './processes.mjs';
 
 const includeDirs = [fileURLToPath(new URL('../../proto', import.meta.url))];
 const { etcdserverpb } = grpc.loadPackageDefinition(
@@ -53,7 +55,7 @@ export async function launchEtcd(count, directory) {
   const services = members.map(({ name, client, peer }) => {
     const data = join(directory, name);
     mkdirSync(data, { recursive: true });
-    return new Service('etcd', [
+    return new Subprocess('etcd', [
       ...['--name', name, '--data-dir', data, '--logger', 'zap', '--log-level', 'error'],
       ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
       ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
@@ -69,7 +71,7 @@ async function startEtcd(count, directory, callsTo = 'leader') {
   const stop = async () => {
     kv?.close();
     // Asked to end it would hand over its leadership first, for seconds; its data are thrown away.
-    await Promise.all(services.map((service) => service.stop('SIGKILL')));
+    await Promise.all(services.map((service) => service.kill()));
   };
   let kv;
   try {
@@ -95,7 +97,7 @@ export async function untilLeader({ services, addresses }) {
   const found = until(async () => (leader = await leaderOf(addresses)) !== undefined, 'the servers have a leader', {
     ignoreErrors: true,
   });
-  await Promise.all(services.map((service) => service.until(found)));
+  await Promise.all(services.map((service) => service.whileRunning(found)));
   return leader;
 }
 

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * @typedef {object} Cluster
- * @property {import('./processes.mjs').Service} leader
+ * @property {import('@synod/server/internal/subprocess').Subprocess} leader
  * @property {() => Promise<number>} write Writes once, through a follower.
  * @property {() => Promise<unknown>} stop
  */
@@ -27,7 +27,7 @@ export function withFailover(directory, use, start) {
     try {
       for (let i = 0; i < writesBefore; i++) await firstSuccess(write);
       const killed = performance.now();
-      await leader.stop('SIGKILL');
+      await leader.kill();
       return { resumeMs: (await firstSuccess(write)) - killed };
     } finally {
       await stop();

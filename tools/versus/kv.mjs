@@ -2,10 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { freeAddresses } from '@synod/cluster';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { Etcd3 } from 'etcd3';
 import { driveByH2load, launchEtcd, untilLeader } from './etcd.mjs';
 import { kvLoad, verified } from './kv-load.mjs';
-import { freePorts, Service } from './processes.mjs';
 
 /**
  * @typedef {import('./embedded.mjs').Use} Use
@@ -27,7 +28,7 @@ export async function withKvOnEtcd(contender, directory, use) {
 /** @type {(contender: Contender, directory: string, use: Use) => Promise<unknown>} */
 export async function withKvServers(contender, directory, use) {
   const { servers: count, checkout = root } = contender;
-  const all = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
+  const all = await freeAddresses(2 * count);
   const addresses = all.slice(count);
   const servers = all.slice(0, count).map((address, i) => ({ id: `S${i + 1}`, address }));
   const config = join(directory, 'cluster.yaml');
@@ -35,7 +36,15 @@ export async function withKvServers(contender, directory, use) {
   const program = [join(checkout, 'apps/kv-server/bin/synod-kv-server.js'), '--config', config, '--quiet'];
   const services = servers.map(
     ({ id }, i) =>
-      new Service(process.execPath, [...program, '--id', id, '--data', join(directory, id), '--client', addresses[i]]),
+      new Subprocess(process.execPath, [
+        ...program,
+        '--id',
+        id,
+        '--data',
+        join(directory, id),
+        '--client',
+        `${addresses[i]}`,
+      ]),
   );
   return withLoad({ services, addresses }, contender, use);
 }
@@ -43,7 +52,7 @@ export async function withKvServers(contender, directory, use) {
 /**
  * Each run goes to the server that leads when it begins. Stops the servers at the end.
  *
- * @param {{ services: Service[], addresses: string[] }} cluster
+ * @param {{ services: Subprocess[], addresses: string[] }} cluster
  * @param {Contender} contender
  * @param {Use} use
  */
@@ -62,7 +71,7 @@ async function withLoad(cluster, { via, work, inFlight, checkout = root }, use) 
     });
   } finally {
     for (const client of clients.values()) await client.close();
-    await Promise.all(cluster.services.map((service) => service.stop('SIGKILL')));
+    await Promise.all(cluster.services.map((service) => service.kill()));
   }
 }
 

@@ -1,58 +1,13 @@
-// Processes that a comparison starts: on loopback, each ended by its own id, none outlives this program.
-import { spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
-import { accessSync, constants } from 'node:fs';
-import { createServer } from 'node:net';
+// Helpers for the processes of a comparison.
+import { execFile } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { delimiter, join } from 'node:path';
-
-/** Runs until `stop`. */
-export class Service {
-  #command;
-  #child;
-  #exited;
-  #output = '';
-
-  constructor(command, args, options = {}) {
-    this.#command = [command, ...args].join(' ');
-    this.#child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', command, ...args], {
-      cwd: options.cwd,
-      env: { ...process.env, ...options.env },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    for (const stream of [this.#child.stdout, this.#child.stderr]) {
-      stream.on('data', (text) => (this.#output = (this.#output + text).slice(-2000)));
-    }
-    this.#exited = new Promise((resolve) => {
-      this.#child.once('error', (error) => resolve(`could not be started: ${error.message}`));
-      this.#child.once('exit', (code, signal) => resolve(`ended with ${signal ?? code}: ${this.#output}`));
-    });
-  }
-
-  get pid() {
-    return this.#child.pid;
-  }
-
-  /** Rejects if it ends before `ready` resolves. */
-  async until(ready) {
-    const ended = this.#exited.then((how) => {
-      throw new Error(`${this.#command} ${how}`);
-    });
-    await Promise.race([ready, ended]);
-  }
-
-  async stop(signal = 'SIGTERM') {
-    if (this.#child.exitCode === null && this.#child.signalCode === null) this.#child.kill(signal);
-    const timer = setTimeout(() => this.#child.kill('SIGKILL'), 10_000);
-    await this.#exited;
-    clearTimeout(timer);
-  }
-}
+import { promisify } from 'node:util';
 
 /**
- * Keeps each of these, with all its threads, to one core, in turn, as `synod bench --pin` does with Synod's. Who waits for
- * others over loopback is woken on their core otherwise, while another one idles. Those that are left over when every core
- * has as many go where there is time.
+ * Pins the processes to the cores in turn, as `synod bench --pin` does. Otherwise Linux wakes a process on the core of the
+ * one that wrote to it, while another core idles. Processes that do not fill a whole round of the cores are not pinned.
+ *
+ * @param {{ pid: number | undefined }[]} processes
  */
 export async function keepToCores(processes) {
   const cores = availableParallelism();
@@ -62,53 +17,15 @@ export async function keepToCores(processes) {
   }
 }
 
-/** Runs a command to its end. Rejects with what it said if it fails; resolves with what it printed. */
-export function run(command, args) {
-  return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-    let stdout = '';
-    let stderr = '';
-    child.stdout.on('data', (text) => (stdout += text));
-    child.stderr.on('data', (text) => (stderr += text));
-    child.once('error', reject);
-    child.once('close', (code) => {
-      if (code === 0) resolve(stdout);
-      else reject(new Error(`${[command, ...args].join(' ')} ended with ${code}: ${(stderr || stdout).slice(-2000)}`));
-    });
+/**
+ * Runs a command to its end, and resolves with what it printed. Rejects with its output if it fails.
+ *
+ * @param {string} command
+ * @param {string[]} args
+ */
+export async function run(command, args) {
+  const { stdout } = await promisify(execFile)(command, args).catch((error) => {
+    throw new Error(`exit code ${error.code}: ${error.message}${error.stdout.slice(-2000)}`);
   });
-}
-
-/** Below those that the system gives to outgoing connections, one of which could take a port before a server does. */
-const lowestPort = 10_000;
-const highestPort = 32_767;
-
-/** Ports of the loopback interface that nobody listens on right now. */
-export async function freePorts(count) {
-  const ports = new Set();
-  while (ports.size < count) {
-    const port = randomInt(lowestPort, highestPort + 1);
-    if (await isFree(port)) ports.add(port);
-  }
-  return [...ports];
-}
-
-function isFree(port) {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
-}
-
-/** Where a program is; undefined: not installed. */
-export function findProgram(name) {
-  const files = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name));
-  return files.find((file) => {
-    try {
-      accessSync(file, constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
+  return stdout;
 }

@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
+import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { keyCount, randomValue } from './closed-loop.mjs';
 import { grpcBody, h2load } from './h2load.mjs';
-import { freePorts, keepToCores, Service } from './processes.mjs';
+import { keepToCores } from './processes.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 export const benchModule = 'apps/cli/dist/bench.js';
@@ -60,7 +62,7 @@ const { RegisterService: grpcService } = grpc.loadPackageDefinition(
 
 async function startRegisters(count, directory, checkout) {
   const server = join(checkout, 'apps/register-server/bin/synod-register-server.js');
-  const addresses = (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
+  const addresses = await freeAddresses(count);
   const ids = addresses.map((_, i) => `S${i + 1}`);
   const config = join(directory, 'cluster.yaml');
   const servers = ids.map((id, i) => ({ id, address: addresses[i] }));
@@ -69,12 +71,12 @@ async function startRegisters(count, directory, checkout) {
   const services = ids.map((id) => {
     const data = join(directory, id);
     mkdirSync(data, { recursive: true });
-    return new Service(process.execPath, [server, '--config', config, '--id', id, '--data', data, '--quiet']);
+    return new Subprocess(process.execPath, [server, '--config', config, '--id', id, '--data', data, '--quiet']);
   });
   const stop = () => Promise.all(services.map((service) => service.stop()));
   try {
     for (const [i, address] of addresses.entries()) {
-      await services[i].until(until(() => write(address), `${ids[i]} takes part`, { ignoreErrors: true }));
+      await services[i].whileRunning(until(() => write(address), `${ids[i]} takes part`, { ignoreErrors: true }));
     }
     await keepToCores(services);
     return { addresses, stop };

@@ -1,17 +1,16 @@
 // Synod's servers and etcd as processes, on free ports and in temporary directories.
-import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { appendFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { until } from '@synod/kernel/testing';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { freeAddresses, newPlace, ServerWorkspace, type Place, type ServerProcess } from '@synod/server/testing';
 import { ForeignClient, type Certificates } from './foreign-client.js';
 
 const bin = fileURLToPath(new URL('../bin/synod-kv-server.js', import.meta.url));
-const setpriv = '/usr/bin/setpriv';
 const electionTimeoutMs = 60_000;
 
 export interface ServersOptions {
@@ -100,10 +99,10 @@ if (!hasEtcd) process.stderr.write('etcd and etcdctl are not installed: the test
 
 /** Starts `etcd` or `etcdctl` without the caller's settings for them. It dies with this process where it can. */
 export function spawnEtcd(program: 'etcd' | 'etcdctl', args: readonly string[]): ChildProcessWithoutNullStreams {
-  const [command, ...rest] = [...(existsSync(setpriv) ? [setpriv, '--pdeathsig', 'KILL', '--'] : []), program, ...args];
   // etcd 3.4 starts on ARM only with this variable.
   const arch = process.arch === 'arm64' ? { ETCD_UNSUPPORTED_ARCH: 'arm64' } : {};
-  return spawn(command!, rest, { env: { PATH: process.env.PATH, ...arch } });
+  const { child } = new Subprocess(program, args, { stdio: 'pipe', env: { PATH: process.env.PATH, ...arch } });
+  return child as ChildProcessWithoutNullStreams;
 }
 
 export interface Etcd {

@@ -1,8 +1,9 @@
 import { mkdirSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { execPath } from 'node:process';
 import { SynodError, type NodeId } from '@synod/kernel';
+import { Subprocess } from '@synod/server/internal/subprocess';
 import { ServerConnection, type AdminConnection } from '@synod/transport/client';
-import { ServerProcess } from './server-process.js';
 
 export interface LocalServersOptions {
   readonly servers: readonly { readonly id: NodeId; readonly address: string }[];
@@ -27,7 +28,7 @@ export interface Ending {
 export class LocalServers {
   readonly #addresses: Map<NodeId, string>;
   readonly #options: LocalServersOptions;
-  readonly #processes = new Map<NodeId, ServerProcess>();
+  readonly #processes = new Map<NodeId, Subprocess>();
   readonly #paused = new Set<NodeId>();
   #stopped = false;
   readonly #connections = new Map<NodeId, ServerConnection>();
@@ -125,7 +126,7 @@ export class LocalServers {
     const directory = this.directoryOf(server);
     mkdirSync(directory, { recursive: true });
     const { module, args } = this.#options;
-    const process = new ServerProcess(module, [...args(server, directory), ...flags]);
+    const process = new Subprocess(execPath, [module, ...args(server, directory), ...flags]);
     this.#processes.set(server, process);
     this.#endings.delete(server);
     this.#renewConnection(server);
@@ -173,7 +174,7 @@ export class LocalServers {
     for (const connection of this.#connections.values()) connection.close();
   }
 
-  #process(server: NodeId): ServerProcess {
+  #process(server: NodeId): Subprocess {
     const process = this.#processes.get(server);
     if (!process) throw notRunning(server);
     return process;

@@ -1,21 +1,13 @@
-import { spawn, type ChildProcess } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
-
-const setpriv = '/usr/bin/setpriv';
+import { Subprocess, type Exit } from '../internal/subprocess.js';
 
 /** A line of the server's log, as far as tests look at it. */
 export interface LogLine {
   readonly kind: string;
   readonly msg: string;
   readonly [field: string]: string;
-}
-
-export interface Exit {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
 }
 
 /** A server's command that runs, or has run. It does not outlive this process where the system can see to that. */
@@ -25,31 +17,30 @@ export class ServerProcess {
   /** What standard output held besides the log. */
   stdout = '';
   stderr = '';
-  readonly #child: ChildProcess;
+  readonly #process: Subprocess;
   readonly #changed = new EventEmitter().setMaxListeners(0);
   #ended: Exit | undefined;
 
   /** `bin`: the command's file. `within`: a command that runs the server, before the server's own. */
   constructor(bin: string, args: readonly string[], within: readonly string[] = []) {
-    const dieWithParent = existsSync(setpriv) ? [setpriv, '--pdeathsig', 'KILL', '--'] : [];
-    const [command, ...rest] = [...dieWithParent, ...within, process.execPath, bin, ...args];
-    this.#child = spawn(command!, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#child.stderr!.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
-    createInterface({ input: this.#child.stdout! }).on('line', (line) => {
+    const [command, ...rest] = [...within, process.execPath, bin, ...args];
+    this.#process = new Subprocess(command!, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
+    this.#process.child.stderr!.on('data', (text: string) => (this.stderr += text));
+    createInterface({ input: this.#process.child.stdout! }).on('line', (line) => {
       if (line.startsWith('{')) this.log.push(JSON.parse(line) as LogLine);
       else this.stdout += `${line}\n`;
       this.#changed.emit('change');
     });
-    this.exit = once(this.#child, 'close').then(([code, signal]) => {
-      this.#ended = { code: code as Exit['code'], signal: signal as Exit['signal'] };
+    this.exit = this.#process.exit.then((exit) => {
+      this.#ended = exit;
       this.#changed.emit('change');
-      return this.#ended;
+      return exit;
     });
   }
 
   /** Memory that it holds now, and the most it ever held, bytes, as Linux tells it. */
   async memory(): Promise<{ readonly now: number; readonly most: number }> {
-    const text = await readFile(`/proc/${this.#child.pid}/status`, 'utf8');
+    const text = await readFile(`/proc/${this.#process.pid}/status`, 'utf8');
     const of = (field: string): number => Number(new RegExp(`^${field}:\\s*(\\d+) kB`, 'm').exec(text)?.[1]) * 1024;
     return { now: of('VmRSS'), most: of('VmHWM') };
   }
@@ -65,7 +56,7 @@ export class ServerProcess {
   }
 
   kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<Exit> {
-    this.#child.kill(signal);
+    void this.#process.kill(signal);
     return this.exit;
   }
 

@@ -1,5 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { mostTelling } from './server-process.js';
+import { mostTelling, Subprocess } from './subprocess.js';
+
+test('a process that fails gives its reason, and ends the wait for it', async () => {
+  const failing = new Subprocess(process.execPath, ['-e', 'console.error(6 * 7); process.exitCode = 3']);
+  await expect(failing.whileRunning(new Promise(() => {}))).rejects.toThrow('ended with exit code 3: 42');
+  expect(await failing.ended).toBe('42');
+});
 
 const address = 'synod-paxos-server: 127.0.0.1:7001: the address is in use';
 const trace = `node:internal/modules/run_main:123
