@@ -1,7 +1,6 @@
 // Three servers of a built checkout on given data directories, and those directories as one compressed file.
 import assert from 'node:assert/strict';
-import { execFile, fork } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
@@ -10,6 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { until } from '@synod/kernel/testing';
+import { startHost } from '../host.mjs';
 
 /** @typedef {{ id: string, address: string, admin: string }} Member */
 /** @typedef {Awaited<ReturnType<typeof startCluster>>} Cluster */
@@ -90,14 +90,18 @@ export async function startCluster(options) {
   const hosts = {};
   /** @type {(build: string, group: typeof servers) => Promise<unknown>} */
   const launch = (build, group) => {
-    const host = startHost({ checkout: build, system, config: join(directory, 'cluster.yaml'), servers: group });
+    const common = { checkout: build, system, config: join(directory, 'cluster.yaml'), console: false };
+    const host = startHost(
+      new URL('servers.mjs', import.meta.url),
+      group.map((server) => ({ ...server, ...common })),
+    );
     for (const { id } of group) hosts[id] = host;
     return host.started;
   };
   const hostOf = (/** @type {string} */ id) => hosts[id] ?? assert.fail(`there is no server ${id}`);
   const untilReady = async () => {
     for (const { id, admin } of members) {
-      const health = () => Promise.race([fetch(`http://${admin}/health`), hostOf(id).failed]);
+      const health = () => hostOf(id).process.whileRunning(fetch(`http://${admin}/health`));
       await until(async () => (await health()).ok, `${id} is ready`);
     }
   };
@@ -114,7 +118,7 @@ export async function startCluster(options) {
      *
      * @type {(id: string, method: string, argument?: unknown) => Promise<unknown>}
      */
-    call: (id, method, argument) => hostOf(id).call({ id, method, argument }),
+    call: (id, method, argument) => hostOf(id).call(id, method, argument),
     /**
      * Stops a server in order, awaits `meanwhile`, and starts the server again from the checkout `build`.
      *
@@ -122,7 +126,7 @@ export async function startCluster(options) {
      */
     async restart(id, build, meanwhile) {
       await cluster.call(id, 'stop');
-      await hostOf(id).kill();
+      await hostOf(id).process.kill();
       await meanwhile();
       const group = servers.filter((server) => server.id === id);
       await launch(build, group);
@@ -130,7 +134,7 @@ export async function startCluster(options) {
     },
     async kill() {
       client.close();
-      await Promise.all(Object.values(hosts).map((host) => host.kill()));
+      await Promise.all(Object.values(hosts).map((host) => host.process.kill()));
     },
     async stop() {
       client.close();
@@ -150,29 +154,6 @@ export async function startCluster(options) {
     await cluster.kill();
     throw error;
   }
-}
-
-/** Starts host.mjs. @param {object} task */
-function startHost(task) {
-  const host = fork(new URL('host.mjs', import.meta.url), [JSON.stringify(task)], { execArgv: [], silent: true });
-  let stderr = '';
-  host.stderr?.on('data', (text) => (stderr += text));
-  const closed = once(host, 'close');
-  const failed = closed.then(() => Promise.reject(new Error(`the servers ended: ${stderr}`)));
-  const answer = async () => (await Promise.race([once(host, 'message'), failed]))[0].result;
-  return {
-    started: answer(),
-    failed,
-    /** @param {object} message */
-    call(message) {
-      host.send(message);
-      return answer();
-    },
-    async kill() {
-      host.kill('SIGKILL');
-      await closed;
-    },
-  };
 }
 
 /** @param {string} address @returns {Promise<boolean>} */

@@ -1,4 +1,4 @@
-// One server of the replica's long runs, in a process of its own. See replica.mjs.
+// One server of the replica's long runs, which replica.mjs runs in ../host.mjs. Each needs a process of its own.
 import assert from 'node:assert/strict';
 import { createCipheriv } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -46,60 +46,56 @@ async function restore(chunks) {
   state = restored;
 }
 
-const began = performance.now();
-const replica = await startReplica({ ...JSON.parse(process.argv[2] ?? ''), apply, snapshot, restore });
-const startMs = Math.round(performance.now() - began);
+/** @param {import('@synod/replica').ReplicaOptions<string | { ballast: number }, void>} options */
+export async function start(options) {
+  const began = performance.now();
+  const replica = await startReplica({ ...options, apply, snapshot, restore });
+  const startMs = Math.round(performance.now() - began);
+  void replica.ended.then((error) => assert.ifError(error));
 
-let submitted = 0;
-const submitNext = () => replica.submit(String(submitted++ % state.counters.length).padStart(16, '0'));
-/** @type {{ isOn: boolean, waits: Promise<number[]> } | undefined} */
-let trickle;
+  let submitted = 0;
+  const submitNext = () => replica.submit(String(submitted++ % state.counters.length).padStart(16, '0'));
+  /** @type {{ isOn: boolean, waits: Promise<number[]> } | undefined} */
+  let trickle;
 
-/** @type {Record<string, (argument: never) => unknown>} */
-const methods = {
-  /** @param {number} ballast */
-  resize: (ballast) => replica.submit({ ballast }),
-  /** @param {number} count */
-  async flood(count) {
-    let left = count;
-    const client = async () => {
-      while (left-- > 0) await submitNext();
-    };
-    await Promise.all(Array.from({ length: 1024 }, client));
-  },
-  /** Submits one command at a time, with pauses of 5 ms, until `endTrickle`. */
-  beginTrickle() {
-    const run = async () => {
-      const waits = [];
-      do {
-        const start = performance.now();
-        await submitNext();
-        waits.push(performance.now() - start);
-        await sleep(5);
-      } while (trickle?.isOn);
-      return waits;
-    };
-    trickle = { isOn: true, waits: run() };
-  },
-  async endTrickle() {
-    assert(trickle);
-    trickle.isOn = false;
-    const waits = (await trickle.waits).sort((a, b) => a - b);
-    const at = (/** @type {number} */ share) => Math.round(waits[Math.floor(share * (waits.length - 1))] ?? 0);
-    return { commits: waits.length, medianMs: at(0.5), p99Ms: at(0.99), longestMs: at(1) };
-  },
-  status: () => replica.status(),
-  async total() {
-    await replica.sync({ timeoutMs: 600_000 });
-    return state.counters.reduce((sum, count) => sum + count, 0);
-  },
-  peakRssMiB: () => Math.round(process.resourceUsage().maxRSS / 1024),
-  stop: () => replica.stop(),
-};
-
-process.on('message', async (/** @type {{ method: string, argument: never }} */ { method, argument }) => {
-  process.send?.({ result: await methods[method]?.(argument) });
-});
-process.on('disconnect', () => process.exit());
-void replica.ended.then((error) => assert.ifError(error));
-process.send?.({ result: startMs });
+  return {
+    startMs: () => startMs,
+    /** @param {number} ballast */
+    resize: (ballast) => replica.submit({ ballast }),
+    /** @param {number} count */
+    async flood(count) {
+      let left = count;
+      const client = async () => {
+        while (left-- > 0) await submitNext();
+      };
+      await Promise.all(Array.from({ length: 1024 }, client));
+    },
+    /** Submits one command at a time, with pauses of 5 ms, until `endTrickle`. */
+    beginTrickle() {
+      const run = async () => {
+        const waits = [];
+        do {
+          const start = performance.now();
+          await submitNext();
+          waits.push(performance.now() - start);
+          await sleep(5);
+        } while (trickle?.isOn);
+        return waits;
+      };
+      trickle = { isOn: true, waits: run() };
+    },
+    async endTrickle() {
+      assert(trickle);
+      trickle.isOn = false;
+      const waits = (await trickle.waits).sort((a, b) => a - b);
+      const at = (/** @type {number} */ share) => Math.round(waits[Math.floor(share * (waits.length - 1))] ?? 0);
+      return { commits: waits.length, medianMs: at(0.5), p99Ms: at(0.99), longestMs: at(1) };
+    },
+    status: () => replica.status(),
+    async total() {
+      await replica.sync({ timeoutMs: 600_000 });
+      return state.counters.reduce((sum, count) => sum + count, 0);
+    },
+    peakRssMiB: () => Math.round(process.resourceUsage().maxRSS / 1024),
+  };
+}

@@ -2,13 +2,12 @@
 // `node tools/long-runs/replica.mjs transfer MIB` sends a state of that size to a new server while commits go on.
 // Both start three servers, each a process, and print their figures as JSON lines.
 import assert from 'node:assert/strict';
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { startHost } from '../host.mjs';
 import { storeMiB } from './figures.mjs';
 
 const [scenario, size] = [process.argv[2], Number(process.argv[3])];
@@ -31,18 +30,14 @@ const secondsSince = (start) => Math.round((performance.now() - start) / 100) / 
 /** @param {string} id @param {object} options */
 async function start(id, options) {
   const dataDirectory = join(directory, id);
-  const all = JSON.stringify({ cluster: 'long-run', id, dataDirectory, ...options });
-  const child = fork(new URL('replica-server.mjs', import.meta.url), [all]);
-  const closed = once(child, 'exit');
-  const failed = closed.then(() => Promise.reject(new Error(`${id} has ended`)));
-  const answer = async () => (await Promise.race([once(child, 'message'), failed]))[0].result;
-  const kill = () => (child.kill('SIGKILL'), closed);
+  const server = { cluster: 'long-run', id, dataDirectory, ...options };
+  const host = startHost(new URL('replica-server.mjs', import.meta.url), [server]);
+  const kill = () => host.process.kill();
   kills.push(kill);
+  await host.started;
   return {
-    /** @type {number} */
-    startMs: await answer(),
-    /** One call at a time. @param {string} method @param {unknown} [argument] */
-    call: (method, argument) => (child.send({ method, argument }), answer()),
+    /** @param {string} method @param {unknown} [argument] */
+    call: (method, argument) => host.call(id, method, argument),
     diskMiB: () => storeMiB(join(dataDirectory, 'store')),
     /** Without the journal, whose files keep the largest size that they had. */
     tablesMiB: () => storeMiB(join(dataDirectory, 'store'), '.ldb'),
@@ -67,7 +62,7 @@ async function history() {
     assert.equal(await S3.call('total'), commands);
     const { height, firstHeight } = await S3.call('status');
     const peakRssMiB = await S1.call('peakRssMiB');
-    print('restarted', { commands, diskMiB, restartMs: S3.startMs, height, firstHeight, peakRssMiB });
+    print('restarted', { commands, diskMiB, restartMs: await S3.call('startMs'), height, firstHeight, peakRssMiB });
   }
 }
 

@@ -1,10 +1,8 @@
 // The three systems on the hosts: how a server is started, and what a client does with exactly that server.
-import { once } from 'node:events';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { request } from 'node:http';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { callHost } from '@synod/lab/internal/replica-calls';
 import { ServerConnection } from '@synod/transport/client';
 import { nameOf } from './hosts.mjs';
 
@@ -109,31 +107,22 @@ export function registers(directory) {
 /** @type {(directory: string) => System} */
 export function replica(directory) {
   const [port, httpPort] = [7002, 9002];
-  /** @type {(id: string, path: string, body?: string) => Promise<unknown>} */
-  const post = async (id, path, body = '') => {
-    const options = { method: 'POST', agent: false, signal: AbortSignal.timeout(2 * limits.timeoutMs) };
-    const call = request(`http://${nameOf(id)}:${httpPort}${path}`, options).on('error', () => {});
-    const [response] = await once(call.end(JSON.stringify(body)), 'response');
-    const result = await json(response);
-    if (response.statusCode !== 200) throw Object.assign(new Error(), result);
-    return result;
-  };
   return {
     name: 'replica',
     args: (id) => {
-      const own = { id, dataDirectory: join(directory, 'replica', id), tls: tlsOf(directory, id), console: true };
-      const file = join(directory, `replica-${id}.json`);
-      writeFileSync(
-        file,
-        JSON.stringify({ cluster: 'replica', servers: serversAt(port), listen: `0.0.0.0:${port}`, ...own }),
-      );
-      return [source('replica-host.mjs'), file, String(httpPort)];
+      const options = {
+        ...{ id, servers: serversAt(port), listen: `0.0.0.0:${port}`, tls: tlsOf(directory, id), console: true },
+        ...{ host: '0.0.0.0', port: httpPort, applyLog: join(directory, 'replica-applied.jsonl') },
+        quorumTimeoutMs: 60_000, // the library's default, so that an isolated server keeps trying
+      };
+      const program = fileURLToPath(import.meta.resolve('@synod/lab/replica-host'));
+      return [program, '--data', join(directory, 'replica', id), '--options', JSON.stringify(options)];
     },
     operate: recorded(
       directory,
       'replica',
-      (id) => post(id, '/read'),
-      (id, value) => post(id, '/write', value),
+      async (id) => (await callHost(httpPort, 'read', limits, nameOf(id))).values['key'] ?? null,
+      (id, value) => callHost(httpPort, 'write', { write: { key: 'key', value }, ...limits }, nameOf(id)),
     ),
   };
 }

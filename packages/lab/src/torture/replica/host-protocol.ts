@@ -5,9 +5,14 @@ import type { ReplicaOptions, ReplicaStatus } from '@synod/replica';
 import type { Receipt, StoreState, Write } from './key-value-store.js';
 
 /** The `--options` of a host process, as JSON. A server keeps them for all its restarts. */
-export interface HostOptions extends Pick<ReplicaOptions<Write, Receipt>, 'id' | 'address' | 'join'> {
+export interface HostOptions extends Pick<
+  ReplicaOptions<Write, Receipt>,
+  'id' | 'address' | 'join' | 'listen' | 'tls' | 'console' | 'quorumTimeoutMs'
+> {
   readonly servers?: ReplicaOptions<Write, Receipt>['servers'] | undefined;
-  /** The loopback port on which it serves `HostCalls`. */
+  /** The interface on which it serves `HostCalls`, loopback by default. */
+  readonly host?: string;
+  /** The port on which it serves them. */
   readonly port: number;
   /** The file to which it appends every write that it applies. */
   readonly applyLog: string;
@@ -42,9 +47,10 @@ export async function callHost<Name extends keyof HostCalls>(
   port: number,
   name: Name,
   argument: Parameters<HostCalls[Name]>[0],
+  host = '127.0.0.1',
 ): Promise<Awaited<ReturnType<HostCalls[Name]>>> {
   const { result, error } = await new Promise<HostAnswer>((resolve, reject) => {
-    const call = request({ host: '127.0.0.1', port, method: 'POST', path: `/${name}`, timeout: timeoutMs });
+    const call = request({ host, port, method: 'POST', path: `/${name}`, timeout: timeoutMs });
     call.on('response', (response) => resolve(json(response) as Promise<HostAnswer>));
     call.on('timeout', () => call.destroy(new Error(`no answer within ${timeoutMs} ms`)));
     call.on('error', reject).end(JSON.stringify(argument));

@@ -1,4 +1,4 @@
-// The process of one server in `synod torture replica`: an application that embeds a replica through its public API.
+// An application that embeds a replica through its public API: one server of `synod torture replica` or tools/network.
 import { openSync, writeSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
@@ -23,14 +23,14 @@ const { values: flags } = parseArgs({
     failpoint: { type: 'string', multiple: true },
   },
 });
-const { port, applyLog, ...options } = JSON.parse(flags.options!) as HostOptions;
+const { host = '127.0.0.1', port, applyLog, ...options } = JSON.parse(flags.options!) as HostOptions;
 const faults = { allowFaults: true, failpoints: flags.failpoint, links: flags.links as 'none' | undefined };
 const log = openSync(applyLog, 'a');
 const store = new KeyValueStore();
 let restores = 0;
 
 const replica = await startReplica<Write, Receipt>({
-  ...{ ...options, ...faults, cluster: 'torture', dataDirectory: flags.data!, snapshotEvery, quorumTimeoutMs },
+  ...{ quorumTimeoutMs, ...options, ...faults, cluster: 'torture', dataDirectory: flags.data!, snapshotEvery },
   replacement: flags.replacement,
   apply(write, position) {
     const receipt = store.apply(write, position);
@@ -71,7 +71,7 @@ createServer((request, response) => {
     async (argument) => response.end(JSON.stringify(await answer(request.url!.slice(1) as keyof HostCalls, argument))),
     () => response.destroy(),
   );
-}).listen(port, '127.0.0.1');
+}).listen(port, host);
 process.on('SIGTERM', () => void replica.stop());
 
 const failure = await replica.ended;

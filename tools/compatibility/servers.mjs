@@ -1,25 +1,25 @@
-// A process that runs servers of one system from a built checkout, so that they can be killed. See cluster.mjs.
+// The servers of each system, from a built checkout. cluster.mjs runs them in ../host.mjs.
 import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { until } from '@synod/kernel/testing';
 import { load } from './cluster.mjs';
 
-const { checkout, system, config, servers } = JSON.parse(process.argv[2] ?? '');
-const { loadCluster } = await load(checkout, 'cluster');
+/** @typedef {{ checkout: string, config: string }} Build */
 
-/** @type {Record<string, (options: { members: object[] }) => Promise<object>>} */
+/** @type {Record<string, (options: { members: object[] }, build: Build) => Promise<object>>} */
 const starters = {
-  async ledger(options) {
+  async ledger(options, { checkout, config }) {
+    const { loadCluster } = await load(checkout, 'cluster');
     const { startPaxosServer } = await load(checkout, 'paxos-server');
     // No round starts by itself, so local logs and queues stay as they are.
     return startPaxosServer({ ...options, cluster: await loadCluster(config), queueRounds: 'on-request' });
   },
-  async registers(options) {
+  async registers(options, { checkout, config }) {
     const { startRegisterServer } = await load(checkout, 'register-server');
     const { loadRegisterConfig } = await load(checkout, 'tokens');
     return startRegisterServer({ ...options, config: await loadRegisterConfig(config) });
   },
-  async replica(options) {
+  async replica(options, { checkout }) {
     const { startReplica } = await load(checkout, 'replica');
     /** @type {object[]} */
     const applied = [];
@@ -37,7 +37,7 @@ const starters = {
       applied: () => replica.sync().then(() => applied),
     };
   },
-  async snapshots(options) {
+  async snapshots(options, { checkout }) {
     const { startReplica, structuredCodec } = await load(checkout, 'replica');
     /** @type {object[]} */
     let applied = [];
@@ -68,7 +68,7 @@ const starters = {
       removeServer: (id) => replica.removeServer(id),
     };
   },
-  async kv(options) {
+  async kv(options, { checkout }) {
     const { openKv } = await load(checkout, 'kv');
     const own = { cluster: 'fixture', servers: options.members, client: '127.0.0.1:0', snapshotEvery: 40 };
     /** @type {import('@synod/kv').Kv} */
@@ -108,10 +108,7 @@ const starters = {
   },
 };
 
-const running = new Map();
-for (const options of servers) running.set(options.id, await starters[system]?.({ ...options, console: false }));
-process.on('message', async ({ id, method, argument }) => {
-  process.send?.({ result: await running.get(id)[method](argument) });
-});
-process.on('disconnect', () => process.exit());
-process.send?.({});
+/** @param {Build & { system: string, members: object[] }} server */
+export function start({ checkout, config, system, ...options }) {
+  return starters[system]?.(options, { checkout, config });
+}

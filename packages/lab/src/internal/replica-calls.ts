@@ -1,0 +1,1 @@
+export { callHost } from '../torture/replica/host-protocol.js';
