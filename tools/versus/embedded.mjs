@@ -107,20 +107,13 @@ async function startMembers([command, ...args], count, directory) {
     },
   }));
   const stop = () => Promise.all(members.map(({ service }) => service.kill()));
-  const roles = async () => {
-    /** @type {Member[]} */
-    let leaders = [];
-    await until(
-      async () => {
-        const leads = await Promise.all(members.map(({ ask }) => ask('/leads')));
-        leaders = members.filter((_, i) => leads[i]);
-        return leaders.length === 1;
-      },
-      'the members have one leader',
-      { ignoreErrors: true },
-    );
-    return { leader: first(leaders), followers: members.filter((member) => !leaders.includes(member)) };
+  const findRoles = async () => {
+    const leads = await Promise.all(members.map(({ ask }) => ask('/leads')));
+    const leaders = members.filter((_, i) => leads[i]);
+    if (leaders.length !== 1) return undefined;
+    return { leader: first(leaders), followers: members.filter((_, i) => !leads[i]) };
   };
+  const roles = () => until(findRoles, 'the members have one leader', { ignoreErrors: true });
   try {
     const ready = roles().then(({ leader }) => leader.ask('/write'));
     await Promise.all(members.map(({ service }) => service.whileRunning(ready)));

@@ -93,11 +93,8 @@ async function startEtcd(count, directory, callsTo = 'leader') {
  * @returns {Promise<string>}
  */
 export async function untilLeader({ services, addresses }) {
-  let leader;
-  const found = until(async () => (leader = await leaderOf(addresses)) !== undefined, 'the servers have a leader', {
-    ignoreErrors: true,
-  });
-  await Promise.all(services.map((service) => service.whileRunning(found)));
+  const leader = until(() => leaderOf(addresses), 'the servers have a leader', { ignoreErrors: true });
+  await Promise.all(services.map((service) => service.whileRunning(leader)));
   return leader;
 }
 
