@@ -1,7 +1,7 @@
 import { readTransactionFile, type TransactionFile } from '@synod/ledger/file';
 
 /** A small seeded generator (mulberry32), enough to vary files. */
-export function seededRandom(seed: number): () => number {
+function seededRandom(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

@@ -22,7 +22,7 @@ test('a journal cut inside acknowledged data is noticed by peers; removed, the n
   const cut = workspace.spawn('S3');
   expect(await cut.exit).toEqual({ code: 4, signal: null });
   expect(cut.stderr.replace(workspace.directory, '…')).toMatch(
-    /^synod-register-server: the store in …\/data\/S3\/store was cut short: S[12] remembers write \d+ of S3, whose disk has lost those after \d+\. Remove the data directory and start .*\n$/,
+    /^synod-register-server: the store in …\/data\/S3\/store was cut short: S[12] remembers write \d+ of S3, whose disk has lost those after \d+\. Move the data directory aside and start .*\n$/,
   );
   const tag = await registers.write('config/colour', Buffer.from('black'));
 

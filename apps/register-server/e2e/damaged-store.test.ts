@@ -22,7 +22,7 @@ test('a damaged store is refused with what to do; that done, the node copies all
   expect(await damaged.exit).toEqual({ code: 3, signal: null });
   expect(damaged.log).toEqual([]);
   expect(damaged.stderr.replace(workspace.directory, '…')).toMatch(
-    /^synod-register-server: the store in …\/data\/S3\/store is damaged: journal-\d: .*\. Remove the data directory and start .*\n$/,
+    /^synod-register-server: the store in …\/data\/S3\/store is damaged: journal-\d: .*\. Move the data directory aside and start .*\n$/,
   );
   const tag = await registers.write('config/colour', Buffer.from('black'));
 

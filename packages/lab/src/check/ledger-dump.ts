@@ -7,7 +7,7 @@ import { missingBlocks } from '../cluster/missing-blocks.js';
 /** What became of a transfer: executed (`local`, `consensus`), queued, rejected, or never sent. */
 export type TransferDisposition = 'local' | 'consensus' | 'pending' | 'rejected' | 'skipped';
 
-export function isExecuted(fate: TransferDisposition): boolean {
+function isExecuted(fate: TransferDisposition): boolean {
   return fate === 'local' || fate === 'consensus';
 }
 

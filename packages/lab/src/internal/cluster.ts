@@ -1,4 +1,4 @@
-export { isExecuted, type TransferDisposition } from '../check/ledger-dump.js';
+export type { TransferDisposition } from '../check/ledger-dump.js';
 export { waitLimitMs } from '../cluster/ledger-cluster.js';
 export { missingBlocks } from '../cluster/missing-blocks.js';
 export { areOfOtherHistories } from '../cluster/other-history.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { mostTelling, Subprocess } from './subprocess.js';
+import { reasonIn, Subprocess } from './subprocess.js';
 
 test('a process that fails gives its reason, and ends the wait for it', async () => {
   const failing = new Subprocess(process.execPath, ['-e', 'console.error(6 * 7); process.exitCode = 3']);
@@ -26,5 +26,5 @@ test.each([
   ['nothing', '', undefined],
   ['blank lines', ' \n\n', undefined],
 ])('%s', (_, stderr, telling) => {
-  expect(mostTelling(stderr)).toBe(telling);
+  expect(reasonIn(stderr)).toBe(telling);
 });

@@ -44,7 +44,7 @@ export class Subprocess {
     this.ended = new Promise((resolve) => {
       void this.exit.then((exit) => {
         // A killed process had no time to write a reason, so its stderr is about something else.
-        const reason = exit.signal === 'SIGKILL' ? undefined : mostTelling(this.#stderr);
+        const reason = exit.signal === 'SIGKILL' ? undefined : reasonIn(this.#stderr);
         if (!this.#isEnding) resolve(reason ?? describeExit(exit));
       });
     });
@@ -122,7 +122,7 @@ export function findProgram(name: string, path: string = process.env['PATH'] ?? 
 }
 
 /** The line of stderr that says why: an error's first line where there is a stack trace, else the last line. */
-export function mostTelling(stderr: string): string | undefined {
+export function reasonIn(stderr: string): string | undefined {
   const lines = stderr.split('\n').filter((line) => line.trim() !== '');
   return lines.find((line) => /^\w*Error\b/.test(line)) ?? lines.at(-1);
 }

@@ -3,7 +3,7 @@ import type { TransferDisposition } from '@synod/lab/internal/cluster';
 import { showTransfer } from '@synod/ledger';
 import type { FileTransfer } from '@synod/ledger/file';
 
-export { isExecuted, type TransferDisposition } from '@synod/lab/internal/cluster';
+export type { TransferDisposition } from '@synod/lab/internal/cluster';
 
 /** A transfer and its disposition so far. */
 export interface PlayedTransfer {
