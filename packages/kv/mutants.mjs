@@ -12,6 +12,9 @@ const lease = (test) => ({ file: 'src/client/lease.test.ts', test });
 const exclusion = (test) => ({ file: 'src/client/exclusion.test.ts', test });
 const rights = (test) => ({ file: 'src/server/rights.test.ts', test });
 const access = (test) => ({ file: 'src/server/access.test.ts', test });
+const badDay = (test) => ({ file: 'src/client/bad-day.test.ts', test });
+const coordination = (test) => ({ file: 'src/client/coordination.test.ts', test });
+const upkeep = (test) => ({ file: 'src/node/upkeep.test.ts', test });
 
 export const mutants = [
   {
@@ -1175,5 +1178,69 @@ export const mutants = [
     find: 'leases.push(request.value.lease);',
     replace: 'continue;',
     killedBy: access('that names a lease'),
+  },
+  {
+    name: 'a key that was written without its lease and no longer blocks',
+    rule: 'a lock has no more holders than permits',
+    file: 'src/client/queue.ts',
+    find: 'if (!isQueued(name, kv) && !(await isTakenOffLease(backend, name, kv, options))) continue;',
+    replace: 'if (!isQueued(name, kv)) continue;',
+    killedBy: badDay('of a holder that has crashed keeps others out'),
+  },
+  {
+    name: 'a guard that ignores the lease',
+    rule: 'a guard holds only for a holder',
+    file: 'src/client/requests.ts',
+    find: '  leaseConditions.set(guard, { key, lease });\n',
+    replace: '',
+    killedBy: badDay('ends the guard at once'),
+  },
+  {
+    name: 'a shared holder that passes an exclusive one',
+    rule: 'a lock has no more holders than permits',
+    file: 'src/client/queue.ts',
+    find: 'if (permitsOf(kv) === 1) return { blockers: [kv], revision };',
+    replace: 'if (permitsOf(kv) === 1 && permits > 1) continue;',
+    killedBy: coordination('shared holders run together'),
+  },
+  {
+    name: 'a contender that counts only its own permits',
+    rule: 'a lock has no more holders than permits',
+    file: 'src/client/queue.ts',
+    find: '      least = Math.min(least, permitsOf(kv));\n',
+    replace: '',
+    killedBy: coordination('where contenders differ'),
+  },
+  {
+    name: 'a semaphore that admits one too many',
+    rule: 'a lock has no more holders than permits',
+    file: 'src/client/queue.ts',
+    find: 'older.push(kv) >= least',
+    replace: 'older.push(kv) > least',
+    killedBy: coordination('a semaphore admits so many'),
+  },
+  {
+    name: 'a clean-up that is given up',
+    rule: 'a released lock is free',
+    file: 'src/client/cleanups.ts',
+    find: 'if (!mayPass(error) || this.stopped.aborted) return job.end();',
+    replace: 'if (error) return job.end();',
+    killedBy: badDay('a release waits for a second'),
+  },
+  {
+    name: 'a level that one member is enough for',
+    rule: 'a new command is logged only when all members know it',
+    file: 'src/node/level-poll.ts',
+    find: 'Math.min(...members.map(',
+    replace: 'Math.max(...members.map(',
+    killedBy: upkeep('is enabled only when every member'),
+  },
+  {
+    name: 'answers to an earlier question that still count',
+    rule: 'a new command is logged only when all members know it',
+    file: 'src/node/level-poll.ts',
+    find: '      this.#levels.clear();\n',
+    replace: '',
+    killedBy: upkeep('is enabled only when every member'),
   },
 ];
