@@ -1,12 +1,6 @@
 import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/register';
-import {
-  systemRandom,
-  type Application,
-  type Instruments,
-  type Recovered,
-  type StoreConfiguration,
-} from '@synod/server';
+import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import {
   LoopRegisters,
   registerFingerprint,
