@@ -102,8 +102,13 @@ class Run implements RunningSystem<Operation> {
   async settle(): Promise<void> {
     const [workload, janitor] = [this.#workload, this.#connect(0)];
     for (const { process } of this.#remote) process.heal();
-    await this.#until('every change has ended', () => this.#cluster.isIdle && this.#cluster.intact !== undefined);
-    const intact = this.#cluster.intact!;
+    let intact: NodeId[] = [];
+    // It is read in the same step, because the simulation goes on during the await.
+    await this.#until('every change has ended', () => {
+      const found = this.#cluster.isIdle ? this.#cluster.intact : undefined;
+      intact = found ?? [];
+      return found !== undefined;
+    });
     for (const [id, { client }] of this.#servers) {
       if (intact.includes(id)) continue;
       client?.process.crash();
