@@ -1,7 +1,8 @@
 import { isText, SynodError, type NodeId } from '@synod/kernel';
-import type { Configuration } from './membership/configuration.js';
+import type { Configuration, Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
 import type { KeyCommand, ReplaceCommand } from './protocol.js';
+import type { MemberState } from './replica/records.js';
 import type { ReplicaSet } from './replica-set.js';
 
 /** In UTF-16 code units: keys name records on disk, three bytes a character at worst. */
@@ -40,12 +41,12 @@ export function validateOperation(
   }
 }
 
-function validateReader(self: NodeId, key: string, set: ReplicaSet): SynodError | undefined {
+export function validateReader(self: NodeId, key: string, set: ReplicaSet): SynodError | undefined {
   if (set.isHere) return undefined;
   return unauthorised(`${self} holds no replica of ${JSON.stringify(key)}`, set.replicas);
 }
 
-function validateWriter(self: NodeId, key: string, set: ReplicaSet): SynodError | undefined {
+export function validateWriter(self: NodeId, key: string, set: ReplicaSet): SynodError | undefined {
   if (set.writer === 'any' ? set.isHere : set.writer === self) return undefined;
   return unauthorised(
     `${self} may not write ${JSON.stringify(key)}`,
@@ -99,4 +100,30 @@ export function validateReplacement(
     }
   }
   return undefined;
+}
+
+/** The error for an operation on a set that this node may not serve now. */
+export function notReady(
+  {
+    self,
+    identity,
+    replacement,
+  }: { readonly self: NodeId; readonly identity: Incarnation; readonly replacement?: boolean },
+  set: ReplicaSet,
+  state: MemberState,
+): SynodError {
+  let why = `it must first register with ${set.others.join(', ')} and finish recovery`;
+  if (set.isSealed) why = 'the key is moving to a new layout, which `synod cluster apply` must finish';
+  if (state === 'waiting') {
+    const role = replacement ? `the replacement of ${self}` : 'a new node';
+    why = `its disk ${identity} is waiting for the operator to accept it as ${role}`;
+  }
+  return new SynodError('not_ready', `${self} is not ready yet: ${why}; nothing was done`);
+}
+
+export function replaced({ node, disk, address }: Replacement, former: Incarnation): SynodError {
+  return new SynodError(
+    'replaced',
+    `${node} was replaced by disk ${disk} at ${address}: disk ${former} is no longer a member`,
+  );
 }

@@ -12,6 +12,9 @@ import {
 } from '@synod/kernel';
 import type { Cell } from './replica/cell.js';
 import { validateKey, validateOperation, validatePage, unknownKey } from './checks.js';
+import { LayoutKeeper } from './layout/layout-keeper.js';
+import { Vote } from './layout/vote.js';
+import { Configuration } from './membership/configuration.js';
 import { newIncarnation, type Incarnation } from './membership/incarnation.js';
 import { Membership } from './membership/membership.js';
 import type { RegisterMessage, RequestId } from './messages.js';
@@ -28,14 +31,12 @@ import { Questions } from './coordinator/questions.js';
 import { Reach } from './coordinator/reach.js';
 import { Reader } from './coordinator/reader.js';
 import { liveKeys, nameInKey, registerRecordCodec } from './replica/records.js';
-import type { MemberState, NodeRecord, RegisterRecord } from './replica/records.js';
 import { Registers } from './replica/registers.js';
 import { Replica } from './replica/replica.js';
 import type { ReplicaSet } from './replica-set.js';
+import { recordOfNode, recoverParts, stateAtStart, type StoredRecord } from './stored-state.js';
 import { isNewer, type Timestamp } from './timestamp.js';
 import { Writer } from './coordinator/writer.js';
-
-type StoredRecord = readonly [key: string, record: RegisterRecord];
 
 /**
  * Atomic registers as a machine: what a loop needs to run one node of them. Throws `SynodError` `config` for options
@@ -64,12 +65,12 @@ export function registerMachine(options: RegisterOptions): MachineDefinition<Reg
 
 class RegisterMachine implements Machine<RegisterProtocol> {
   readonly #self: NodeId;
-  readonly #members: ReadonlySet<NodeId>;
   readonly #timing: Timing;
   readonly #limits: Limits;
   readonly #incarnation: Incarnation;
   readonly #registers: Registers;
   readonly #membership: Membership;
+  readonly #keeper: LayoutKeeper;
   readonly #reach = new Reach();
   readonly #questions: Questions;
   readonly #replica: Replica;
@@ -82,9 +83,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   #wakeAt: Time | undefined;
 
   constructor(options: RegisterOptions, registers: Registers, records: readonly StoredRecord[]) {
-    const { self, members, random, onConfirmed } = options;
+    const { self, random, onConfirmed, layouts } = options;
     this.#self = self;
-    this.#members = new Set(members);
     this.#timing = { ...defaultTiming, ...options.timing };
     this.#limits = { ...defaultLimits, ...options.limits };
     this.#incarnation = newIncarnation(random);
@@ -93,17 +93,24 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     this.#registers = registers;
     this.#questions = new Questions(self, this.#incarnation, this.#limits);
     const nextNumber = (): number => ++this.#requests;
+    const shared = {
+      registers,
+      configuration: new Configuration(),
+      vote: new Vote(),
+      nextRequest: (): RequestId => ({ incarnation: this.#incarnation, number: nextNumber() }),
+    };
     this.#membership = new Membership({
       ...options,
+      ...shared,
       incarnation: this.#incarnation,
       identity: node?.identity ?? this.#incarnation,
-      standing: stateAtStart(records, registers.size > 0, options.replacement),
+      standing: stateAtStart(records, registers.size > 0, options.replacement || layouts?.isNewNode),
       limits: this.#limits,
       timing: this.#timing,
-      registers: this.#registers,
-      nextRequest: (): RequestId => ({ incarnation: this.#incarnation, number: nextNumber() }),
     });
-    this.#recover(records);
+    const { resendMs } = this.#timing;
+    this.#keeper = new LayoutKeeper({ ...shared, self, layouts, resendMs, membership: this.#membership });
+    recoverParts(records, { ...shared, membership: this.#membership, keeper: this.#keeper });
     const parts = {
       self,
       timing: this.#timing,
@@ -148,6 +155,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     if (!this.#begun) {
       this.#begun = true;
       this.#membership.begin(effects);
+      this.#keeper.begin(effects);
     }
     switch (input.kind) {
       case 'invoke':
@@ -157,10 +165,14 @@ class RegisterMachine implements Machine<RegisterProtocol> {
         if (isOfQuorum(input.message) && !this.#membership.counts(input.from, input.disk)) break;
         // Only an answer shows that it hears, too.
         if (input.message.type === 'value' || input.message.type === 'ack') this.#reach.heard(input.from);
-        if (this.#members.has(input.from)) this.#deliver(input.from, input.message, effects, now);
+        if (input.message.type === 'configuration' && this.#keeper.heard(input.from, input.message, effects))
+          this.#relocate(effects, now);
+        if (this.#membership.isPeer(input.from) || isOfCopying(input.message))
+          this.#deliver(input.from, input.message, effects, now);
         break;
       case 'link':
         this.#reach.link(input.peer, input.up);
+        this.#keeper.link(input.peer, input.up, effects);
         this.#membership.link(input.peer, input.up, effects);
         if (input.up) {
           this.#reader.askAgain(input.peer);
@@ -187,27 +199,13 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   #tick(effects: Effects<RegisterProtocol>, now: Time): void {
     this.#wakeAt = undefined;
     this.#membership.tick(effects, now);
+    this.#keeper.tick(effects, now);
     this.#reader.tick(effects, now);
     this.#writer.tick(effects, now);
   }
 
   get #isIdle(): boolean {
-    return this.#membership.isIdle && this.#reader.isIdle && this.#writer.isIdle;
-  }
-
-  #recover(records: readonly StoredRecord[]): void {
-    for (const [key, record] of records) {
-      if (record.kind === 'set') this.#registers.recoverSet(Number(nameInKey(key)), record);
-      else if (record.kind === 'peer') this.#membership.registration.recoverPeer(key, record.identity);
-      else if (record.kind === 'known') this.#membership.registration.recoverKnown(nameInKey(key));
-      else if (record.kind === 'healed') this.#membership.recoverHealed();
-      else if (record.kind === 'replacement') {
-        const { version, disk, address, done } = record;
-        this.#membership.recoverReplacement({ node: nameInKey(key), version, disk, address, done });
-      }
-    }
-    this.#registers.recovered();
-    this.#membership.recovered();
+    return this.#membership.isIdle && this.#keeper.isIdle && this.#reader.isIdle && this.#writer.isIdle;
   }
 
   #deliver(from: NodeId, message: RegisterMessage, effects: Effects<RegisterProtocol>, now: Time): void {
@@ -231,13 +229,21 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       case 'copy':
         return this.#membership.copy(from, message, effects);
       case 'page':
+        this.#keeper.paged(from, message, effects, now);
         return this.#membership.paged(from, message, effects, now);
       case 'configuration':
         if (this.#membership.configured(from, message, effects)) this.#restart(effects, now);
     }
   }
 
+  #relocate(effects: Effects<RegisterProtocol>, now: Time): void {
+    this.#reader.relocate(effects);
+    this.#writer.relocate(effects);
+    this.#restart(effects, now);
+  }
+
   #restart(effects: Effects<RegisterProtocol>, now: Time): void {
+    this.#keeper.restart();
     this.#reader.restart(effects, now);
     this.#writer.restart(effects, now);
   }
@@ -249,11 +255,20 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       case 'replace':
         if (this.#membership.replace(id, command, effects, now)) this.#restart(effects, now);
         return;
+      case 'layout': {
+        const { mark } = this.#membership;
+        effects.answer(id, this.#keeper.invoke(command, effects));
+        if (this.#membership.mark !== mark) this.#relocate(effects, now);
+        return;
+      }
       case 'cells': {
         const rejection = validatePage(command.from, command.limit);
         if (rejection) return effects.answer(id, { type: 'error', error: rejection });
         const limits = { ...this.#limits, pageCells: Math.min(command.limit, this.#limits.pageCells) };
-        return effects.answer(id, { type: 'cells', ...this.#registers.page(command.from, limits) });
+        return effects.answer(id, {
+          type: 'cells',
+          ...this.#registers.page(command.from, limits, ({ isHere }) => isHere),
+        });
       }
       case 'consult':
         return effects.answer(id, { type: 'consulted', replies: this.#replica.consult(command) });
@@ -305,15 +320,7 @@ function isOfQuorum({ type }: RegisterMessage): boolean {
   return type === 'read' || type === 'value' || type === 'write' || type === 'ack';
 }
 
-function recordOfNode(records: readonly StoredRecord[]): NodeRecord | undefined {
-  for (const [, record] of records) if (record.kind === 'node') return record;
-  return undefined;
-}
-
-/** The options decide the state of a disk that was never admitted. */
-function stateAtStart(records: readonly StoredRecord[], hasCells: boolean, isReplacement = false): MemberState {
-  const stored = recordOfNode(records)?.standing;
-  if (stored && records.some(([, { kind }]) => kind === 'known' || kind === 'replacement')) return stored;
-  if (stored === undefined || stored === 'waiting') return isReplacement ? 'waiting' : 'member';
-  return isReplacement && !hasCells ? 'waiting' : stored;
+/** In a change of layout, keys also move between nodes that share no replica set. */
+function isOfCopying(message: RegisterMessage): boolean {
+  return message.type === 'page' || (message.type === 'copy' && message.onlySealed === true);
 }

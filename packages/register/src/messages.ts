@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import type { Layout } from './layout/layout.js';
 import type { Cell, KeyedCell } from './replica/cell.js';
 import type { ConfigId, Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
@@ -93,6 +94,8 @@ export interface Copy {
   readonly from: number;
   /** All nodes that share a register with the sender. */
   readonly members: readonly NodeId[];
+  /** Asks only for the keys that move in a sealed layout. */
+  readonly onlySealed?: boolean | undefined;
 }
 
 /** A node and the identity of its disk. */
@@ -115,12 +118,16 @@ export interface Page {
   readonly cells: readonly KeyedCell[];
   /** Where the next page begins; undefined after the last. */
   readonly next: number | undefined;
+  /** The sender knows that the vote on the next layout may have begun. */
+  readonly isVoting?: boolean | undefined;
 }
 
 /** All replacements that the sender knows. Sent when nodes connect, when the list grows, and when two lists differ. */
 export interface ConfigurationMessage {
   readonly type: 'configuration';
   readonly replacements: readonly Replacement[];
+  /** Absent before the first change of layout, and while the sender's disk has no history. */
+  readonly layout?: Layout | undefined;
 }
 
 /** The phase of a register operation that a message belongs to; undefined for those about disks. For fault emulation. */

@@ -1,4 +1,5 @@
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
+import type { Layout } from './layout/layout.js';
 import type { Cell } from './replica/cell.js';
 import type { Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
@@ -52,6 +53,17 @@ export interface RegisterOptions {
   readonly replicaSets?: readonly Replication[];
   /** Makes an empty disk wait until the operator admits it as this node's replacement. Default false. */
   readonly replacement?: boolean;
+  /** Lets the layout change. A stored layout then takes the place of `members`, `replicaSetOf` and `replicaSets`. */
+  readonly layouts?: {
+    /** The same as those options, as layout 0. */
+    readonly first: Layout;
+    /** A layout that a peer of this disk's history has reported before the start. */
+    readonly fetched?: Layout | undefined;
+    /** Makes an empty disk wait for a layout that lists this node. */
+    readonly isNewNode?: boolean | undefined;
+    /** Receives the layout at the start if it has ever changed, and after each change, before it is durable. */
+    readonly onLayout?: (layout: Layout) => void;
+  };
   readonly random: Random;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;

@@ -3,7 +3,9 @@ import type { QuorumId } from './membership/quorum-id.js';
 import type { Cell, KeyedCell } from './replica/cell.js';
 import type { Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
-import type { RegisterMessage } from './messages.js';
+import type { Layout } from './layout/layout.js';
+import type { VoteState } from './layout/vote.js';
+import type { Peer, RegisterMessage } from './messages.js';
 import type { RegisterRecord, MemberState } from './replica/records.js';
 import type { Tag, Timestamp } from './timestamp.js';
 
@@ -22,6 +24,7 @@ export type RegisterCommand =
   /** The cells that this node itself holds, tombstones included, from a position on: 0, or the `next` of a page. */
   | { readonly type: 'cells'; readonly from: number; readonly limit: number }
   | ReplaceCommand
+  | LayoutCommand
   | { readonly type: 'status' };
 
 /** What concerns one register. */
@@ -55,6 +58,29 @@ export interface ReplaceCommand {
   readonly address: string;
 }
 
+/** A step of a change of layout. Without any field it only asks for the report. */
+export interface LayoutCommand {
+  readonly type: 'layout';
+  /** A layout that was chosen. The node takes it if it is later than its own. */
+  readonly learn?: Layout | undefined;
+  /** Asks for a promise in the instance after `learn`, or with `proposal` for a vote. */
+  readonly ballot?: string | undefined;
+  readonly proposal?: Layout | undefined;
+}
+
+export interface LayoutReport extends VoteState {
+  readonly node: NodeId;
+  readonly disk: Incarnation;
+  /** The disks of the nodes with which it shares registers. */
+  readonly peers: readonly Peer[];
+  readonly layout: Layout;
+  /** It has never been part of a cluster. */
+  readonly isEmpty: boolean;
+  readonly isReady: boolean;
+  /** The layout is sealed, and this node holds all keys that move to it. */
+  readonly hasCopied: boolean;
+}
+
 export interface WriteCommand {
   readonly type: 'write';
   readonly key: string;
@@ -79,6 +105,7 @@ export type RegisterResult =
   | { readonly type: 'cells'; readonly cells: readonly KeyedCell[]; readonly next: number | undefined }
   | { readonly type: 'replaced'; readonly replacement: Replacement }
   | { readonly type: 'status'; readonly status: RegisterStatus }
+  | { readonly type: 'layout'; readonly report: LayoutReport }
   | { readonly type: 'error'; readonly error: SynodError };
 
 export interface ReadResult {

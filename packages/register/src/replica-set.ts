@@ -13,6 +13,10 @@ export interface ReplicaSet {
   readonly others: readonly NodeId[];
   /** This node is one of the replicas. */
   readonly isHere: boolean;
+  /** Its keys are moving to it, and nobody serves them. */
+  readonly isSealed?: boolean;
+  /** See `LayoutPattern.isHandedOver`. */
+  readonly isHandedOver?: boolean;
 }
 
 /** Knows each replica set once, whatever the number of its registers, by a number that records can hold. */
@@ -46,13 +50,18 @@ export class ReplicaSets {
   of(key: string, replication: Replication): ReplicaSet {
     let set = this.#byReplication.get(replication);
     if (set) return set;
-    set = this.#byContent.get(contentOf(replication)) ?? this.#add(this.#lastNumber + 1, replication);
+    set = this.like(replication);
     const stranger = set.isHere ? set.others.find((node) => !this.#members.has(node)) : undefined;
     if (stranger !== undefined) {
       throw new SynodError('config', `members: ${stranger}, a replica of ${JSON.stringify(key)}, is not among them`);
     }
     this.#byReplication.set(replication, set);
     return set;
+  }
+
+  /** The set with this writer and these replicas. */
+  like(replication: Replication): ReplicaSet {
+    return this.#byContent.get(contentOf(replication)) ?? this.#add(this.#lastNumber + 1, replication);
   }
 
   #add(number: number, replication: Replication): ReplicaSet {

@@ -17,10 +17,12 @@ export class LoneNode {
   readonly #options: Omit<RegisterOptions, 'random'>;
   #machine: Machine<RegisterProtocol> | undefined;
   #operations = 0;
-  #incarnationOf = 0;
+  #incarnationOf: number;
   now: Time = 0;
 
-  constructor(options: Omit<RegisterOptions, 'random'>) {
+  /** Its incarnations count up from `firstLife`. */
+  constructor(options: Omit<RegisterOptions, 'random'>, firstLife = 1) {
+    this.#incarnationOf = firstLife - 1;
     this.self = options.self;
     this.#options = options;
   }

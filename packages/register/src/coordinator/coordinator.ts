@@ -128,6 +128,28 @@ export abstract class Coordinator<O extends Operation> {
     }
   }
 
+  /**
+   * Moves the operations to the sets of a new layout, and fails those that this node may no longer lead. A write that has
+   * its timestamp goes on at any replica, because a new writer asks a quorum before every write.
+   */
+  relocate(effects: Effects<RegisterProtocol>): void {
+    for (const lane of [...this.#lanes.values()]) {
+      const { key, running } = lane;
+      lane.set = this.parts.registers.setOf(key) ?? { ...lane.set, isHere: false, writer: 'any' };
+      if (running) running.set = lane.set;
+      const error = this.validate(key, lane.set);
+      if (!error) continue;
+      for (const { id } of lane.takeWaiting()) effects.answer(id, { type: 'error', error });
+      if (!running || (running.phase?.imposed && lane.set.isHere)) continue;
+      const failure = this.noQuorum(running, key);
+      for (const { id } of running.operations)
+        effects.answer(id, { type: 'error', error: failure.definite ? error : failure });
+      this.end(running);
+    }
+  }
+
+  /** Returns an error if this node may not lead these operations. */
+  protected abstract validate(key: string, set: ReplicaSet): SynodError | undefined;
   /** Whether the read phase needs only timestamps, and no values. */
   protected abstract readonly needsTimestampOnly: boolean;
   /** A round begins: consults, or imposes. */

@@ -8,7 +8,7 @@ import type { Operation, Round } from './round.js';
  */
 export class Lane<O extends Operation> {
   readonly key: string;
-  readonly set: ReplicaSet;
+  set: ReplicaSet;
   #waiting: O[] = [];
   running: Round<O> | undefined;
 
@@ -40,6 +40,10 @@ export class Lane<O extends Operation> {
   takeBatch(runsAlone: (operation: O) => boolean): O[] {
     const first = this.#waiting.findIndex(runsAlone);
     if (first >= 0) return this.#waiting.splice(0, Math.max(first, 1));
+    return this.takeWaiting();
+  }
+
+  takeWaiting(): O[] {
     const all = this.#waiting;
     this.#waiting = [];
     return all;

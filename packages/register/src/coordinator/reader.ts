@@ -1,5 +1,7 @@
 import { SynodError, type Effects, type Time } from '@synod/kernel';
 import type { Cell } from '../replica/cell.js';
+import { validateReader } from '../checks.js';
+import type { ReplicaSet } from '../replica-set.js';
 import { Coordinator } from './coordinator.js';
 import type { ReadResult, RegisterProtocol } from '../protocol.js';
 import type { Operation, Round } from './round.js';
@@ -25,6 +27,10 @@ export class Reader extends Coordinator<Operation> {
 
   protected imposed(round: Round<Operation>, effects: Effects<RegisterProtocol>): void {
     this.#answer(round, round.highest, effects);
+  }
+
+  protected validate(key: string, set: ReplicaSet): SynodError | undefined {
+    return validateReader(this.parts.self, key, set);
   }
 
   protected noQuorum(round: Round<Operation> | undefined, key: string): SynodError {

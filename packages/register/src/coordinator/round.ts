@@ -36,7 +36,7 @@ export interface Phase {
  */
 export class Round<O extends Operation> {
   readonly key: string;
-  readonly set: ReplicaSet;
+  set: ReplicaSet;
   /** In order of arrival. */
   readonly operations: O[];
   phase: Phase | undefined;

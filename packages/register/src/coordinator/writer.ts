@@ -1,4 +1,6 @@
 import { SynodError, type Effects, type Time } from '@synod/kernel';
+import { validateWriter } from '../checks.js';
+import type { ReplicaSet } from '../replica-set.js';
 import { Coordinator, type CoordinatorParts } from './coordinator.js';
 import type { Incarnation } from '../membership/incarnation.js';
 import type { RegisterProtocol } from '../protocol.js';
@@ -38,6 +40,10 @@ export class Writer extends Coordinator<WriteOperation> {
     this.end(round);
   }
 
+  protected validate(key: string, set: ReplicaSet): SynodError | undefined {
+    return validateWriter(this.parts.self, key, set);
+  }
+
   protected noQuorum(round: Round<WriteOperation> | undefined, key: string): SynodError {
     const message = `no majority of the replicas of ${JSON.stringify(key)} answered in time`;
     if (!round?.phase?.imposed) return new SynodError('no_quorum', `${message}; nothing was written`);
@@ -51,11 +57,11 @@ export class Writer extends Coordinator<WriteOperation> {
 
   /**
    * A single writer can skip the read phase if its own cell is from this incarnation, because no replica holds a newer
-   * one. That fails if it had another disk, whose writes may still be on a minority or in flight, and can surface at
+   * one. That fails if there was another disk or writer, whose writes may still be on a minority or in flight, and can surface at
    * any time.
    */
   #mustConsult({ set }: Round<WriteOperation>, own: Timestamp | undefined): boolean {
-    if (set.writer === 'any' || this.parts.membership.hadAnother) return true;
+    if (set.writer === 'any' || set.isHandedOver || this.parts.membership.hadAnother) return true;
     return own?.writer !== this.parts.self || own.incarnation !== this.#incarnation;
   }
 

@@ -1,4 +1,6 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
+import { numberOf, stageOf, type Layout } from '../layout/layout.js';
+import type { ConfigurationMessage } from '../messages.js';
 import type { Incarnation } from './incarnation.js';
 
 /** By the operator's decision a node has another disk, elsewhere. The former one is nobody's. */
@@ -14,7 +16,7 @@ export interface Replacement {
   readonly done: boolean;
 }
 
-/** Names which disks make up the quorums: two configurations of the same disks have the same mark, no others have. */
+/** Names what quorums consist of: two configurations have the same mark only with the same disks and stage of layout. */
 export type ConfigId = string;
 
 /** The mark of a cluster in which nobody was replaced. */
@@ -27,6 +29,24 @@ export const initialConfigId: ConfigId = '0'.repeat(16);
 export class Configuration {
   readonly #latest = new Map<NodeId, Replacement>();
   #mark: ConfigId = initialConfigId;
+  /** Undefined before the first change of layout. */
+  layout: Layout | undefined;
+  /** See `LayoutRecord.isInHistory`. */
+  isInHistory = false;
+
+  setLayout(layout: Layout, isInHistory: boolean): void {
+    [this.layout, this.isInHistory] = [layout, isInHistory];
+    this.#mark = configIdOf(this.#latest.values(), stageOf(layout));
+  }
+
+  get layoutNumber(): number {
+    return this.layout ? numberOf(this.layout) : 0;
+  }
+
+  get message(): ConfigurationMessage {
+    const { replacements, layout, isInHistory } = this;
+    return { type: 'configuration', replacements, ...(isInHistory && { layout }) };
+  }
 
   get mark(): ConfigId {
     return this.#mark;
@@ -51,7 +71,7 @@ export class Configuration {
       this.#latest.set(node, merged);
       return [merged];
     });
-    if (changed.length > 0) this.#mark = configIdOf(this.#latest.values());
+    if (changed.length > 0) this.#mark = configIdOf(this.#latest.values(), stageOf(this.layout));
     return changed;
   }
 
@@ -79,8 +99,8 @@ function compare(a: string, b: string): number {
  * Disk identities are random, so their sum identifies a set of disks as reliably as each identifies a disk. The version
  * makes a difference if a node gets an earlier disk again.
  */
-function configIdOf(replacements: Iterable<Replacement>): ConfigId {
-  let sum = 0n;
+function configIdOf(replacements: Iterable<Replacement>, stage: number): ConfigId {
+  let sum = BigInt(stage);
   for (const { disk, version } of replacements) sum += BigInt(`0x${disk}`) * BigInt(version);
   return BigInt.asUintN(64, sum).toString(16).padStart(16, '0');
 }

@@ -1,4 +1,5 @@
 import { compareNatural, quorumSize, type Effects, type NodeId } from '@synod/kernel';
+import type { LayoutNode } from '../layout/layout.js';
 import type { Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 import type { Acquainted, Introduce, Peer } from '../messages.js';
@@ -11,7 +12,7 @@ import { nameInKey, registerKeys } from '../replica/records.js';
  * had a former disk, whose acknowledgements may still be counted.
  */
 export class DiskRegistration {
-  readonly #others: ReadonlySet<NodeId>;
+  #others: ReadonlySet<NodeId>;
   readonly #identity: Incarnation;
   /** Identities of the peers' disks. */
   readonly #peers = new Map<NodeId, Incarnation>();
@@ -36,6 +37,24 @@ export class DiskRegistration {
   constructor(others: readonly NodeId[], identity: Incarnation) {
     this.#others = new Set(others);
     this.#identity = identity;
+  }
+
+  setOthers(others: readonly NodeId[]): void {
+    this.#others = new Set(others);
+  }
+
+  /** Forgets the nodes that are no peers any more, and learns the disks that a layout names for new ones. */
+  meet(nodes: readonly LayoutNode[], linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>): void {
+    for (const node of new Set([...this.#peers.keys(), ...this.#knownTo, ...this.#met])) {
+      if (this.#others.has(node)) continue;
+      if (this.#peers.delete(node)) effects.put(registerKeys.peer(node), undefined);
+      if (this.#knownTo.delete(node)) effects.put(registerKeys.known(node), undefined);
+      for (const set of [this.#former, this.#renewed, this.#linked, this.#met]) set.delete(node);
+    }
+    for (const { id, disk } of nodes)
+      if (disk && this.#others.has(id) && !this.#peers.has(id)) this.learn(id, disk, effects);
+    for (const peer of linked) this.link(peer, true);
+    this.#allKnow = undefined;
   }
 
   /** `key` is the key of the stored record. */

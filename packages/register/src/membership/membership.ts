@@ -1,21 +1,24 @@
-import { quorumSize, SynodError } from '@synod/kernel';
+import { compareNatural, quorumSize, SynodError } from '@synod/kernel';
 import type { Admission, ClusterView, Effects, NodeId, OperationId, Time } from '@synod/kernel';
+import { notReady, replaced } from '../checks.js';
 import { DiskRegistration } from './disk-registration.js';
 import { copiesNeeded } from './copies-needed.js';
-import { Configuration, initialConfigId, type ConfigId, type Replacement } from './configuration.js';
+import { initialConfigId, type ConfigId, type Configuration, type Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
+import { nodesIn, setsIn, type Layout } from '../layout/layout.js';
+import type { Vote } from '../layout/vote.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page, RequestId } from '../messages.js';
 import type { Limits, RegisterOptions, Timing } from '../options.js';
 import type { RegisterProtocol, RegisterStatus, ReplaceCommand } from '../protocol.js';
 import { registerKeys, type MemberState } from '../replica/records.js';
-import { Recovery } from './recovery.js';
+import { pageFor, Recovery } from './recovery.js';
 import type { Registers } from '../replica/registers.js';
 import { Replacements } from './replacements.js';
 import { replicasOf, type ReplicaSet } from '../replica-set.js';
 
 interface MembershipOptions extends Pick<
   RegisterOptions,
-  'self' | 'members' | 'replicaSets' | 'onReplacements' | 'onDisk'
+  'self' | 'members' | 'replicaSets' | 'onReplacements' | 'onDisk' | 'replacement' | 'layouts'
 > {
   readonly incarnation: Incarnation;
   readonly identity: Incarnation;
@@ -24,6 +27,8 @@ interface MembershipOptions extends Pick<
   readonly timing: Timing;
   readonly registers: Registers;
   readonly nextRequest: () => RequestId;
+  readonly configuration: Configuration;
+  readonly vote: Vote;
 }
 
 /**
@@ -31,39 +36,69 @@ interface MembershipOptions extends Pick<
  * what the disk that it replaces held.
  */
 export class Membership {
-  readonly #self: NodeId;
-  readonly #others: readonly NodeId[];
-  readonly #incarnation: Incarnation;
-  readonly #identity: Incarnation;
-  readonly #limits: Limits;
-  readonly #resendMs: number;
-  readonly #registers: Registers;
-  readonly #replicaSets: MembershipOptions['replicaSets'];
-  readonly #onDisk: MembershipOptions['onDisk'];
   readonly registration: DiskRegistration;
-  readonly #configuration = new Configuration();
+  readonly #options: MembershipOptions;
+  readonly #self: NodeId;
+  readonly #identity: Incarnation;
+  readonly #registers: Registers;
+  readonly #configuration: Configuration;
   readonly #replacements: Replacements;
-  readonly #recovery: Recovery;
+  #others: readonly NodeId[];
+  /** The replicas of each set that this node belongs to; undefined if it is not known which sets there are. */
+  #ownSets: readonly (readonly NodeId[])[] | undefined;
+  #recovery: Recovery;
   #state: MemberState;
   #isHealed = false;
+  /** The layout names this disk. */
+  #isNamed = false;
   #introducedAt: Time = Number.NEGATIVE_INFINITY;
 
   constructor(options: MembershipOptions) {
     const { self, members, timing, identity } = options;
+    this.#options = options;
     this.#self = self;
     this.#others = members.filter((member) => member !== self);
-    this.#incarnation = options.incarnation;
+    this.#ownSets = options.replicaSets?.map(replicasOf).filter((replicas) => replicas.includes(self));
     this.#identity = identity;
     this.#state = options.standing;
-    this.#limits = options.limits;
-    this.#resendMs = timing.resendMs;
     this.#registers = options.registers;
-    this.#replicaSets = options.replicaSets;
-    this.#onDisk = options.onDisk;
+    this.#configuration = options.configuration;
     this.registration = new DiskRegistration(this.#others, identity);
-    const configuration = this.#configuration;
-    this.#replacements = new Replacements({ ...options, others: this.#others, configuration });
-    this.#recovery = new Recovery({ ...options, configuration, resendMs: timing.resendMs });
+    this.#replacements = new Replacements({ ...options, others: this.#others });
+    this.#recovery = new Recovery({ ...options, resendMs: timing.resendMs });
+  }
+
+  /** While a layout is sealed, the node belongs to its former sets as well. */
+  setLayout(layout: Layout): void {
+    const self = this.#self;
+    const sets = setsIn(layout, layout.previous).map(replicasOf);
+    this.#ownSets = [...new Map(sets.filter((set) => set.includes(self)).map((set) => [set.join('\n'), set])).values()];
+    const members = [...new Set([self, ...this.#ownSets.flat()])].sort(compareNatural);
+    this.#others = this.#replacements.others = members.filter((member) => member !== self);
+    this.#isNamed = layout.nodes.some(({ id, disk }) => id === self && disk === this.#identity);
+    this.registration.setOthers(this.#others);
+    this.#recovery = new Recovery({ ...this.#options, members, resendMs: this.#options.timing.resendMs });
+  }
+
+  /** Stores what follows from the layout that was set. A node that has waited for it becomes a member. */
+  meetLayout(layout: Layout, linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>): void {
+    this.registration.meet(nodesIn(layout, layout.previous), linked, effects);
+    this.registration.renew(this.#configuration.replacements, this.#otherReplicas, effects);
+    if (this.#state === 'waiting' && (this.#isNamed || !this.#options.replacement)) this.#enter('member', effects);
+    this.#endIfComplete(effects);
+  }
+
+  readonly isPeer = (node: NodeId): boolean => node === this.#self || this.#others.includes(node);
+
+  /** A founder follows only peers that have recorded it, so that an old disk cannot draw it into another history. */
+  isStranger(peer: NodeId): boolean {
+    const isFounder = this.#state === 'member' && !this.hasHistory && !this.#configuration.layout;
+    return isFounder && !this.registration.isKnownTo([peer]);
+  }
+
+  /** Whether it may serve all its sets. */
+  get isReady(): boolean {
+    return this.#isAdmitted && this.#otherReplicas.every((others) => this.#isKnownTo(others));
   }
 
   recoverReplacement(replacement: Replacement): void {
@@ -102,7 +137,7 @@ export class Membership {
 
   /** Whether this node may answer questions about registers of this set, and ask its own. */
   mayServe(set: ReplicaSet): boolean {
-    return this.#state === 'member' && this.#isKnownTo(set.others);
+    return this.#isAdmitted && !set.isSealed && this.#isKnownTo(set.others);
   }
 
   /** What this disk claims in its hello. A replacement claims nothing, because the mark says which disk counts. */
@@ -113,6 +148,7 @@ export class Membership {
 
   /** See `Machine.hasHistory`. Replica sets need not overlap, so a founder must be known to a majority of all nodes. */
   get hasHistory(): boolean {
+    if (this.#configuration.layout) return this.#configuration.isInHistory;
     if (this.#configuration.replacements.length > 0) return true;
     if (this.#state !== 'member') return this.#state === 'lost' && this.#registers.size > 0;
     const needed = this.#registers.size > 0 ? quorumSize(this.#others.length + 1) - 1 : this.#others.length;
@@ -122,7 +158,7 @@ export class Membership {
   /** See `Machine.clusterView`. */
   view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
     const members = [this.#self, ...this.#others];
-    const empty = this.#state === 'waiting' ? 'empty joiner' : 'empty founder';
+    const empty = this.#state === 'waiting' || this.#configuration.layout ? 'empty joiner' : 'empty founder';
     const role = !this.hasHistory && this.#registers.size === 0 ? empty : this.#state === 'member' ? 'voter' : 'other';
     const vacant = this.#others.filter((node) => this.diskOf(node) === undefined);
     return { role, members, voters: members, vacant, admittedBy: this.registration.knownTo };
@@ -149,12 +185,7 @@ export class Membership {
 
   /** The error for operations while this node may not serve the set. */
   validate(set: ReplicaSet): SynodError | undefined {
-    if (this.mayServe(set)) return undefined;
-    const why =
-      this.#state === 'waiting'
-        ? `its disk ${this.#identity} is waiting for the operator to accept it as the replacement of ${this.#self}`
-        : `it must first register with ${set.others.join(', ')} and finish recovery`;
-    return new SynodError('not_ready', `${this.#self} is not ready yet: ${why}; nothing was done`);
+    return this.mayServe(set) ? undefined : notReady(this.#options, set, this.#state);
   }
 
   /**
@@ -182,7 +213,7 @@ export class Membership {
 
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
     const { linked } = this.registration;
-    if (now - this.#introducedAt >= this.#resendMs) {
+    if (now - this.#introducedAt >= this.#options.timing.resendMs) {
       this.#introducedAt = now;
       if (this.#state === 'waiting') for (const peer of linked) this.#replacements.sendTo(peer, effects);
       else this.registration.introduce(effects);
@@ -213,12 +244,11 @@ export class Membership {
   }
 
   /** Answers unless something of this node's own may be lost, known already or still to be found out. */
-  copy(from: NodeId, { request, mark, from: position, members }: Copy, effects: Effects<RegisterProtocol>): void {
+  copy(from: NodeId, copy: Copy, effects: Effects<RegisterProtocol>): void {
+    const { mark, members } = copy;
     const common = this.#others.filter((node) => node !== from && members.includes(node));
-    if (!this.agrees(from, mark, effects) || this.#state !== 'member' || !this.#isKnownTo(common)) return;
-    const page = this.#registers.page(position, this.#limits, from);
-    const [incarnation, identity, { peers }] = [this.#incarnation, this.#identity, this.registration];
-    effects.to(from, { type: 'page', request, incarnation, identity, peers, ...page });
+    if (!this.agrees(from, mark, effects) || !this.#isAdmitted || !this.#isKnownTo(common)) return;
+    effects.to(from, pageFor(from, copy, this.#options, this.registration.peers));
   }
 
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
@@ -227,18 +257,13 @@ export class Membership {
     this.#recovery.paged(from, page, effects, now);
     this.registration.learn(from, page.identity, effects);
     this.registration.learnFrom(page.peers, effects);
-    for (const { key, cell } of page.cells) {
-      const set = this.#registers.setOf(key);
-      if (set?.isHere) this.#registers.adopt(key, set, cell, effects);
-    }
+    this.#registers.adoptAll(page.cells, effects);
     this.#endIfComplete(effects);
   }
 
   /** Returns whether quorums are of other disks now. */
   configured(from: NodeId, { replacements }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
-    // A founder follows only peers that have recorded it, so that an old disk cannot draw it into another history.
-    const isStranger = this.#state === 'member' && !this.hasHistory && !this.registration.isKnownTo([from]);
-    if (isStranger && !replacements.some(({ node }) => node === this.#self)) return false;
+    if (this.isStranger(from) && !replacements.some(({ node }) => node === this.#self)) return false;
     const isNews = this.#take(replacements, effects);
     if (this.#configuration.exceeds(replacements)) this.#replacements.sendTo(from, effects);
     return isNews;
@@ -258,18 +283,18 @@ export class Membership {
   get status(): Omit<RegisterStatus, 'cells' | 'active'> {
     return {
       node: this.#self,
-      incarnation: this.#incarnation,
+      incarnation: this.#options.incarnation,
       identity: this.#identity,
       standing: this.#state,
-      ready: this.#state === 'member' && this.#otherReplicas.every((others) => this.#isKnownTo(others)),
+      ready: this.isReady,
       replacements: this.#configuration.replacements,
       peers: this.registration.status,
     };
   }
 
-  /** The replicas of each set that this node belongs to; undefined if it is not known which sets there are. */
-  get #ownSets(): (readonly NodeId[])[] | undefined {
-    return this.#replicaSets?.map(replicasOf).filter((replicas) => replicas.includes(this.#self));
+  get #isAdmitted(): boolean {
+    const { layout, isInHistory } = this.#configuration;
+    return this.#state === 'member' && (!layout || isInHistory);
   }
 
   /** With whom this node serves registers: the others of each replica set. */
@@ -283,7 +308,7 @@ export class Membership {
 
   /** A disk that a configuration names is known to all who have that one, and nobody else counts what it says. */
   #isKnownTo(nodes: readonly NodeId[]): boolean {
-    return this.isReplacement || this.registration.isKnownTo(nodes);
+    return this.isReplacement || this.#isNamed || this.registration.isKnownTo(nodes);
   }
 
   /** Throws `SynodError` `replaced` if it says that this disk is nobody's. */
@@ -323,11 +348,11 @@ export class Membership {
   #reportDisk(): void {
     const own = this.#configuration.of(this.#self);
     const since = own?.disk === this.#identity ? own.version : 0;
-    this.#onDisk?.({ identity: this.#identity, since, waits: this.#state === 'waiting' });
+    this.#options.onDisk?.({ identity: this.#identity, since, waits: this.#state === 'waiting' });
   }
 
   #save(effects: Effects<RegisterProtocol>): void {
-    const [identity, incarnation, standing] = [this.#identity, this.#incarnation, this.#state];
+    const [identity, incarnation, standing] = [this.#identity, this.#options.incarnation, this.#state];
     effects.put(registerKeys.node, { kind: 'node', identity, incarnation, standing });
   }
 
@@ -338,12 +363,21 @@ export class Membership {
       if (this.#hasCopied(this.#others, this.#others.length) && this.registration.isKnownTo(this.#others)) {
         this.#isHealed = true;
         effects.put(registerKeys.healed, { kind: 'healed' });
-        this.#enter('member', effects);
+        this.#endCopying(effects);
       }
     } else if (this.#state === 'copying' && this.#hasCopiedEnough) {
-      this.#enter('member', effects);
+      this.#endCopying(effects);
       this.#take([{ ...this.#configuration.of(this.#self)!, done: true }], effects);
     }
+  }
+
+  /** The former disk has helped to choose no layout if a majority of the nodes has not even promised. */
+  #endCopying(effects: Effects<RegisterProtocol>): void {
+    const { layouts, vote } = this.#options;
+    const nodes = (this.#configuration.layout ?? layouts?.first)?.nodes.map(({ id }) => id);
+    const isSure = !nodes || (this.#hasCopied(nodes, copiesNeeded(nodes.length)) && !this.#recovery.isVoting);
+    if (!isSure) vote.forget(this.#configuration.layoutNumber, effects);
+    this.#enter('member', effects);
   }
 
   get #hasCopiedEnough(): boolean {
@@ -355,11 +389,4 @@ export class Membership {
   #hasCopied(nodes: readonly NodeId[], atLeast: number): boolean {
     return nodes.filter((node) => this.#recovery.copied.has(node)).length >= atLeast;
   }
-}
-
-function replaced({ node, disk, address }: Replacement, former: Incarnation): SynodError {
-  return new SynodError(
-    'replaced',
-    `${node} was replaced by disk ${disk} at ${address}: disk ${former} is no longer a member`,
-  );
 }

@@ -1,14 +1,19 @@
 import type { Effects, NodeId, Time } from '@synod/kernel';
 import type { Configuration } from './configuration.js';
-import type { Page, RequestId } from '../messages.js';
+import type { Vote } from '../layout/vote.js';
+import type { Copy, Page, Peer, RequestId } from '../messages.js';
+import type { Limits } from '../options.js';
 import type { RegisterProtocol } from '../protocol.js';
+import type { Registers } from '../replica/registers.js';
 
-interface RecoveryOptions {
+export interface RecoveryOptions {
   readonly self: NodeId;
   readonly members: readonly NodeId[];
   readonly nextRequest: () => RequestId;
   readonly configuration: Configuration;
   readonly resendMs: number;
+  /** See `Copy.onlySealed`. */
+  readonly onlySealed?: boolean;
 }
 
 /** How far the copying from one peer is. */
@@ -36,12 +41,14 @@ export class Recovery {
   readonly #nextRequest: () => RequestId;
   readonly #configuration: Configuration;
   readonly #resendMs: number;
+  readonly #scope: Pick<Copy, 'onlySealed'>;
   readonly #sources = new Map<NodeId, Source>();
   readonly #copied = new Set<NodeId>();
   /** What each peer said in its last page about its own disk and those of the others. */
-  readonly #disks = new Map<NodeId, Pick<Page, 'identity' | 'peers'>>();
+  readonly #disks = new Map<NodeId, Pick<Page, 'identity' | 'peers' | 'isVoting'>>();
 
-  constructor({ self, members, nextRequest, configuration, resendMs }: RecoveryOptions) {
+  constructor({ self, members, nextRequest, configuration, resendMs, onlySealed }: RecoveryOptions) {
+    this.#scope = onlySealed ? { onlySealed } : {};
     this.#members = members;
     this.#others = members.filter((member) => member !== self);
     this.#nextRequest = nextRequest;
@@ -65,12 +72,17 @@ export class Recovery {
     return named.some(({ node, identity }) => (this.#disks.get(node)?.identity ?? identity) !== identity);
   }
 
+  /** Whether a peer has said that the vote on the next layout may have begun. */
+  get isVoting(): boolean {
+    return [...this.#disks.values()].some(({ isVoting }) => isVoting);
+  }
+
   /** Returns whether the page answers the question that runs. */
-  answered(from: NodeId, { request, identity, peers }: Page): boolean {
+  answered(from: NodeId, { request, identity, peers, isVoting }: Page): boolean {
     const source = this.#sources.get(from);
     if (!source || source.request.number !== request.number) return false;
     if (source.request.incarnation !== request.incarnation) return false;
-    this.#disks.set(from, { identity, peers });
+    this.#disks.set(from, { identity, peers, isVoting });
     return true;
   }
 
@@ -133,6 +145,31 @@ export class Recovery {
   #send(peer: NodeId, source: Source, effects: Effects<RegisterProtocol>, now: Time): void {
     source.askedAt = now;
     const { request, from } = source;
-    effects.to(peer, { type: 'copy', request, mark: this.#configuration.mark, from, members: this.#members });
+    effects.to(peer, {
+      type: 'copy',
+      request,
+      mark: this.#configuration.mark,
+      from,
+      members: this.#members,
+      ...this.#scope,
+    });
   }
+}
+
+interface Supplier extends Pick<Page, 'incarnation' | 'identity'> {
+  readonly registers: Registers;
+  readonly limits: Limits;
+  readonly configuration: Configuration;
+  readonly vote: Vote;
+}
+
+/** The answer to a peer that copies. */
+export function pageFor(peer: NodeId, { request, from, onlySealed }: Copy, supplier: Supplier, peers: Peer[]): Page {
+  const { registers, limits, configuration, vote, incarnation, identity } = supplier;
+  // A new disk also needs the sealed keys that leave it, because it may have to hand them over.
+  const page = registers.page(from, limits, ({ replicas, isSealed = false }) =>
+    onlySealed ? isSealed && replicas.includes(peer) : isSealed || replicas.includes(peer),
+  );
+  const voting = vote.hasBegun(configuration.layoutNumber) && { isVoting: true };
+  return { type: 'page', request, incarnation, identity, peers, ...page, ...voting };
 }

@@ -22,7 +22,7 @@ interface Waiting {
 /** Keeps and spreads what is known of replacements, and begins those that the operator asks for. */
 export class Replacements {
   readonly #self: NodeId;
-  readonly #others: readonly NodeId[];
+  others: readonly NodeId[];
   readonly #timing: Timing;
   readonly #configuration: Configuration;
   readonly #onReplacements: RegisterOptions['onReplacements'];
@@ -31,7 +31,7 @@ export class Replacements {
 
   constructor({ self, others, timing, configuration, onReplacements }: ReplacementsOptions) {
     this.#self = self;
-    this.#others = others;
+    this.others = others;
     this.#timing = timing;
     this.#configuration = configuration;
     this.#onReplacements = onReplacements;
@@ -59,14 +59,14 @@ export class Replacements {
     for (const { node, ...replacement } of changed) {
       effects.put(registerKeys.replacement(node), { kind: 'replacement', ...replacement });
     }
-    effects.toAll(this.#others, { type: 'configuration', replacements: this.#configuration.replacements });
+    effects.toAll(this.others, this.#configuration.message);
     this.#answerDone(effects);
     this.announce();
     return changed;
   }
 
   sendTo(peer: NodeId, effects: Effects<RegisterProtocol>): void {
-    effects.to(peer, { type: 'configuration', replacements: this.#configuration.replacements });
+    effects.to(peer, this.#configuration.message);
   }
 
   /** The replacement that a command is for; undefined: it is refused, and answered. */
@@ -82,7 +82,7 @@ export class Replacements {
     const isKnown = known?.disk === disk && known.address === address;
     const rejection = isKnown
       ? undefined
-      : validateReplacement(this.#self, this.#others, command, this.#configuration, diskOf);
+      : validateReplacement(this.#self, this.others, command, this.#configuration, diskOf);
     if (rejection) {
       effects.answer(id, { type: 'error', error: rejection });
       return undefined;

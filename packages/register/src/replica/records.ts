@@ -1,5 +1,7 @@
 import { ByteReader, ByteWriter, keyPart, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import type { Cell } from './cell.js';
+import type { Layout } from '../layout/layout.js';
+import type { VoteState } from '../layout/vote.js';
 import type { Replacement } from '../membership/configuration.js';
 import type { Incarnation } from '../membership/incarnation.js';
 import type { Timestamp } from '../timestamp.js';
@@ -16,6 +18,9 @@ export type RegisterRecord =
   /** The writer and replicas of the registers whose cells name this set. */
   | { readonly kind: 'set'; readonly writer: NodeId; readonly replicas: readonly NodeId[] }
   | CellRecord
+  | LayoutRecord
+  /** The vote on the successor of the layout with this number. */
+  | { readonly kind: 'vote'; readonly number: number; readonly state: VoteState }
   /** The latest replacement of the node that the key names. */
   | ({ readonly kind: 'replacement' } & Omit<Replacement, 'node'>);
 
@@ -37,6 +42,14 @@ export interface NodeRecord {
   readonly standing: MemberState;
 }
 
+/** The latest layout. Absent before the first change. */
+export interface LayoutRecord {
+  readonly kind: 'layout';
+  readonly layout: Layout;
+  /** False for a new disk until a peer has sent it the layout, and so the name of the cluster's history. */
+  readonly isInHistory: boolean;
+}
+
 /** A register's cell. */
 export interface CellRecord extends Cell {
   readonly kind: 'cell';
@@ -48,6 +61,8 @@ export interface CellRecord extends Cell {
 export const registerKeys = {
   node: 'state/register/node',
   healed: 'state/register/healed',
+  layout: 'state/register/layout',
+  vote: 'state/register/vote',
   peer: (peer: NodeId) => `state/register/peer/${keyPart(peer)}`,
   superseded: (identity: Incarnation) => `state/register/superseded/${keyPart(identity)}`,
   known: (peer: NodeId) => `state/register/known/${keyPart(peer)}`,
@@ -78,7 +93,7 @@ export function nameInKey(key: string): string {
 /** The range of keys a node reads at start. */
 export const liveKeys = { from: 'state/register/', to: 'state/register0' } as const;
 
-const kinds = ['node', 'peer', 'known', 'set', 'cell', 'replacement', 'healed'] as const;
+const kinds = ['node', 'peer', 'known', 'set', 'cell', 'replacement', 'healed', 'layout', 'vote'] as const;
 
 /** A record is a kind number and its fields. */
 export const registerRecordCodec: RecordCodec<RegisterRecord> = {
@@ -105,6 +120,12 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
         break;
       case 'replacement':
         writer.number(record.version).text(record.disk).text(record.address).boolean(record.done);
+        break;
+      case 'layout':
+        writer.text(JSON.stringify(record.layout)).boolean(record.isInHistory);
+        break;
+      case 'vote':
+        writer.number(record.number).text(JSON.stringify(record.state));
         break;
     }
   },
@@ -154,6 +175,10 @@ function readRecord(reader: ByteReader): RegisterRecord {
         address: reader.text(),
         done: reader.boolean(),
       };
+    case 'layout':
+      return { kind, layout: readJson(reader) as Layout, isInHistory: reader.boolean() };
+    case 'vote':
+      return { kind, number: reader.number(), state: readJson(reader) as VoteState };
     default:
       throw new SynodError('corrupt', 'stored record is damaged: unknown kind');
   }
@@ -169,4 +194,12 @@ function readTexts(reader: ByteReader): string[] {
   const texts: string[] = [];
   for (let count = reader.number(); count > 0; count--) texts.push(reader.text());
   return texts;
+}
+
+function readJson(reader: ByteReader): unknown {
+  try {
+    return JSON.parse(reader.text());
+  } catch (cause) {
+    throw new SynodError('corrupt', 'stored record is damaged: invalid JSON', { cause });
+  }
 }

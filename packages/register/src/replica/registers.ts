@@ -1,6 +1,7 @@
 import { SynodError, type Effects, type NodeId } from '@synod/kernel';
 import type { Cell, KeyedCell } from './cell.js';
 import { Cells } from './cells.js';
+import { isSameSet, patternsIn, type Layout, type LayoutPattern } from '../layout/layout.js';
 import type { Limits, Replication } from '../options.js';
 import type { RegisterProtocol } from '../protocol.js';
 import { registerKeys, rememberedCellKey, type CellRecord } from './records.js';
@@ -22,6 +23,8 @@ export class Registers {
   readonly #storedSets = new Set<number>();
   readonly #replicaSetOf: (key: string) => Replication | undefined;
   readonly #cells = new Cells();
+  /** Set once the layout has changed. From then on, a cell's own set only says where it was last written. */
+  #setInLayout: ((key: string) => ReplicaSet | undefined) | undefined;
 
   constructor(self: NodeId, members: readonly NodeId[], replicaSetOf: (key: string) => Replication | undefined) {
     this.#sets = new ReplicaSets(self, members);
@@ -54,12 +57,29 @@ export class Registers {
     }
   }
 
+  setLayout(layout: Layout): void {
+    const [patternOf, formerOf] = [patternsIn(layout), layout.previous && patternsIn(layout.previous)];
+    const sets = new Map<LayoutPattern, Map<LayoutPattern | undefined, ReplicaSet>>();
+    this.#setInLayout = (key) => {
+      const pattern = patternOf(key);
+      if (!pattern) return undefined;
+      const former = formerOf ? formerOf(key) : pattern;
+      const byFormer = sets.get(pattern) ?? sets.set(pattern, new Map()).get(pattern)!;
+      if (!byFormer.has(former)) {
+        const flags = { isSealed: !isSameSet(former, pattern), isHandedOver: pattern.isHandedOver ?? false };
+        byFormer.set(former, { ...this.#sets.like(pattern), ...flags });
+      }
+      return byFormer.get(former);
+    };
+  }
+
   get size(): number {
     return this.#cells.size;
   }
 
   /** Undefined: no such register is configured. */
   setOf(key: string): ReplicaSet | undefined {
+    if (this.#setInLayout) return this.#setInLayout(key);
     const number = this.#cells.setOf(key);
     if (number !== undefined) return this.#sets.numbered(number);
     const replication = this.#replicaSetOf(key);
@@ -87,15 +107,24 @@ export class Registers {
     effects.put(rememberedCellKey(key, place), record);
   }
 
-  /** Cells from a position on, of registers that `wanted` has a replica of. */
-  page(from: number, limits: Limits, wanted?: NodeId): CellPage {
+  /** Adopts those of a peer's cells that this node has a replica of, or may have to hand over. */
+  adoptAll(cells: readonly KeyedCell[], effects: Effects<RegisterProtocol>): void {
+    for (const { key, cell } of cells) {
+      const set = this.setOf(key);
+      if (set && (set.isHere || set.isSealed)) this.adopt(key, set, cell, effects);
+    }
+  }
+
+  /** Cells from a position on, of the registers whose set is wanted. */
+  page(from: number, limits: Limits, isWanted: (set: ReplicaSet) => boolean): CellPage {
     const cells: KeyedCell[] = [];
     const last = Math.min(this.size, from + limits.pageCells);
     let bytes = 0;
     let at = from;
     for (; at < last; at++) {
       const key = this.#cells.keys[at]!;
-      if (wanted !== undefined && !this.#sets.numbered(this.#cells.setOf(key)!).replicas.includes(wanted)) continue;
+      const set = this.setOf(key);
+      if (!set || !isWanted(set)) continue;
       const cell = this.#cells.cell(key)!;
       bytes += cell.value?.length ?? 0;
       if (cells.length > 0 && bytes > limits.pageBytes) break;

@@ -1,12 +1,13 @@
-import { invariant, quorumSize, SynodError, type NodeId, type Observer } from '@synod/kernel';
-import { Simulation, type DiskImage, type SimulationOptions } from '@synod/simulator';
+import { invariant, quorumSize, SynodError, type NodeId, type Observer, type Random } from '@synod/kernel';
+import { seededRandom, Simulation, type SimulationOptions } from '@synod/simulator';
 import { registerMachine } from '../machine.js';
 import { copiesNeeded } from '../membership/copies-needed.js';
 import type { RegisterOptions, Replication } from '../options.js';
 import type { ReadResult, RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
-import { registerKeys, registerRecordCodec, type RegisterRecord } from '../replica/records.js';
 import { tagOf } from '../timestamp.js';
 import { readFromReplicas } from './consulting-client.js';
+import { DiskKeeper } from './disk-keeper.js';
+import { LayoutOperator } from './layout-operator.js';
 import { Moves } from './moves.js';
 import { Neighbourhood, nodeAt, sparePlace, type Place } from './place.js';
 import { RegisterHistory, type Recorded } from './register-history.js';
@@ -20,6 +21,8 @@ export interface RegisterClusterOptions extends Pick<
   readonly nodes: readonly NodeId[];
   /** Nodes whose former disk may come back after they were replaced. */
   readonly spares?: readonly NodeId[];
+  /** The layout will change. Of four or more nodes, the last is then no founder. */
+  readonly changesLayout?: boolean;
   readonly limits?: RegisterOptions['limits'];
   readonly onConfirmed?: (node: NodeId) => RegisterOptions['onConfirmed'];
 }
@@ -34,10 +37,16 @@ export function replicationOf(nodes: readonly NodeId[]): ReadonlyMap<string, Rep
 }
 
 /** How requests can end. `agreed`: read from the replicas. `failed`: it did not happen. `unknown`: it may have happened. */
-export const registerAnswers = ['read', 'agreed', 'written', 'failed', 'unknown', 'replaced'] as const;
-
-/** How long a node that its peers refuse is down until it has another disk. */
-const replacedAfterMs = 50;
+export const registerAnswers = [
+  'read',
+  'agreed',
+  'written',
+  'failed',
+  'unknown',
+  'replaced',
+  'applied',
+  'outvoted',
+] as const;
 
 /** A simulated cluster: `one` has the single writer S1, `any` all writers, `part` is not on the last of three or more nodes. */
 export class RegisterCluster {
@@ -48,13 +57,23 @@ export class RegisterCluster {
   readonly #replication: ReadonlyMap<string, Replication>;
   readonly #checker = new InvariantChecker();
   readonly #moves: Moves;
-  /** Disks in whose place a peer has admitted another one, and that have not recovered since. */
-  readonly #superseded = new Set<string>();
+  readonly #layouts: LayoutOperator | undefined;
+  readonly #disks: DiskKeeper;
+  readonly #random: Random;
   #writes = 0;
 
-  constructor({ seed, nodes, spares = [], limits, onConfirmed, ...conditions }: RegisterClusterOptions) {
+  constructor({ seed, nodes, spares = [], changesLayout, limits, onConfirmed, ...conditions }: RegisterClusterOptions) {
     this.nodes = nodes;
     this.#replication = replicationOf(nodes);
+    const founders = changesLayout && nodes.length > 3 ? nodes.slice(0, -1) : nodes;
+    this.#random = seededRandom(seed, 'operators');
+    this.#layouts = changesLayout
+      ? new LayoutOperator(nodes, replicationOf(founders), {
+          simulation: () => this.simulation,
+          placeFor: (node) => this.#moves.placeFor(node),
+          count: (answer) => (this.answers[answer] = (this.answers[answer] ?? 0) + 1),
+        })
+      : undefined;
     this.simulation = new Simulation({
       ...conditions,
       seed,
@@ -68,6 +87,7 @@ export class RegisterCluster {
             members: nodes,
             replicaSetOf: (key) => this.#replication.get(key),
             replicaSets: [...this.#replication.values()],
+            ...this.#layouts?.optionsOf(self, this.#random),
             replacement: this.#moves.isNew(place),
             random,
             limits,
@@ -84,12 +104,13 @@ export class RegisterCluster {
         const isByBackup = this.nodes.some(
           (node) => error.message.startsWith(`${node} remembers that`) && this.simulation.disk(node).cut,
         );
-        if (isByBackup) this.#superseded.add(this.#identityAt(place) ?? '');
+        if (isByBackup) this.#disks.supersede(place);
         if (error.code !== 'disk_cut') return false;
-        return this.#giveUp(place);
+        return this.#disks.giveUp(place);
       },
     });
     this.#moves = new Moves(this.simulation);
+    this.#disks = new DiskKeeper(this, founders);
     this.simulation.start(nodes);
     this.simulation.run({ for: 300 }); // lets the nodes introduce themselves
   }
@@ -111,7 +132,7 @@ export class RegisterCluster {
     const place = this.#moves.placeFor(node);
     if (!this.simulation.isUp(place)) return false;
     const operation = this.history.begin('read', key);
-    const { replicas } = this.#replication.get(key)!;
+    const { replicas } = this.#layouts?.believed(key, this.#random) ?? this.#replication.get(key)!;
     const own = replicas.indexOf(node);
     const ring = [...replicas.slice(own), ...replicas.slice(0, own)];
     const reading = { key, replicas: ring, pauseMs, placeFor: (one: NodeId) => this.#moves.placeFor(one) };
@@ -133,6 +154,24 @@ export class RegisterCluster {
     return this.#change(node, { type: 'write', key, value: new TextEncoder().encode(value) }, value, done);
   }
 
+  /** Where a client that is at this node sends a write. */
+  writerOf(key: string, node: NodeId): NodeId {
+    const { writer } = this.#layouts?.believed(key, this.#random) ?? { writer: node };
+    return writer === 'any' ? node : writer;
+  }
+
+  /** Starts a change to a random layout. It keeps one given node, and those whose disks need attention. */
+  apply(listed: NodeId, variant: number, forMs: number): boolean {
+    const kept = this.nodes.filter((node) => node === listed || this.isRecovering(node));
+    this.#layouts!.apply(this.#layouts!.draw(seededRandom(variant), kept), forMs, this.#random);
+    return true;
+  }
+
+  /** Whether the node stays in the cluster, whichever change of layout is finished. */
+  isSettled(node: NodeId): boolean {
+    return (this.#layouts?.belongs(node) ?? 'all') === 'all';
+  }
+
   /** Deletes a key. Use it once per node and key, so that a reader's tag identifies the deletion that it saw. */
   delete(node: NodeId, key: string): boolean {
     return this.#change(node, { type: 'delete', key }, `deleted by ${node}`, () => {});
@@ -152,57 +191,14 @@ export class RegisterCluster {
       ...this.#checker.observer(place, { isRefused: () => this.isToBeGivenUp(place), cannotRefuse }),
       stepped: (_input, { persist }) => {
         for (const { key, value } of persist) {
-          if (value?.kind === 'peer' && key === registerKeys.superseded(value.identity))
-            this.#superseded.add(value.identity);
-          else if (value?.kind === 'healed') this.#superseded.delete(this.#identityAt(place) ?? '');
+          this.#disks.stored(place, key, value);
+          if (value?.kind !== 'layout') continue;
+          this.#layouts!.stored(value.layout);
+          // A node that leaves a set, loses its disk and comes back holds less than it once acknowledged.
+          this.#checker.forget(place);
         }
       },
     };
-  }
-
-  /** What an operator does with a disk that peers refuse. */
-  #giveUp(node: NodeId): boolean {
-    const { simulation } = this;
-    if (!this.isToBeGivenUp(node)) return false;
-    if (simulation.disk(node).swapped) return true; // its own comes back
-    simulation.after(replacedAfterMs, () => {
-      if (simulation.disk(node).swapped || !this.isToBeGivenUp(node)) return;
-      if (simulation.isUp(node)) simulation.crash(node);
-      simulation.loseDisk(node, this.#successorIfNeeded(node));
-      simulation.restart(node);
-    });
-    return true;
-  }
-
-  /** Two nodes cannot recover from each other, so then the disk that has superseded this one is mounted again. */
-  #successorIfNeeded(place: Place): DiskImage | undefined {
-    if (!this.nodes.some((node) => node !== place && this.isRecovering(node))) return undefined;
-    const known = this.nodes.map((peer) => this.#record(this.placeOf(peer), registerKeys.peer(place)));
-    return this.simulation.disk(place).former.findLast(({ records }) => {
-      const own = recordIn(records, registerKeys.node);
-      return known.some((peer) => peer?.kind === 'peer' && own?.kind === 'node' && peer.identity === own.identity);
-    });
-  }
-
-  /** Whether its disk has lost writes, or was a member before a peer accepted another disk in its place. */
-  isToBeGivenUp(place: Place): boolean {
-    const { cut, former } = this.simulation.disk(place);
-    if (cut || former.length === 0) return cut;
-    return this.#isMember(place) && !this.wasReplaced(nodeAt(place)) && this.#superseded.has(this.#identityAt(place)!);
-  }
-
-  #identityAt(place: Place): string | undefined {
-    const own = this.#record(place, registerKeys.node);
-    return own?.kind === 'node' ? own.identity : undefined;
-  }
-
-  #isMember(place: Place): boolean {
-    const record = this.#record(place, registerKeys.node);
-    return record?.kind === 'node' && record.standing === 'member';
-  }
-
-  #record(place: Place, key: string): RegisterRecord | undefined {
-    return recordIn(this.simulation.durable(place), key);
   }
 
   get isReplacing(): boolean {
@@ -215,7 +211,8 @@ export class RegisterCluster {
    * until it is done. Returns whether it could start.
    */
   replace(node: NodeId, former: 'gone' | 'back', by = this.nodes): boolean {
-    if (this.#moves.inProgress || this.nodes.some((other) => this.isRecovering(other))) return false;
+    if (this.#moves.inProgress || !this.isSettled(node) || this.nodes.some((other) => this.isRecovering(other)))
+      return false;
     if (!this.#moves.begin(node, former, by, () => this.#count({ type: 'replaced' }))) return false;
     if (former === 'gone') this.#checker.forget(this.#moves.placeOf(node));
     return true;
@@ -239,15 +236,13 @@ export class RegisterCluster {
     return this.nodes.length === 2 && this.nodes.some((other) => other !== node && this.wasReplaced(other));
   }
 
-  /** Its disk has forgotten something, or is empty, or not everything is copied to it yet, or not everybody knows it. */
+  /** See `DiskKeeper`. */
   isRecovering(node: NodeId): boolean {
-    const place = this.#moves.placeOf(node);
-    const { damaged, swapped } = this.simulation.disk(place);
-    if (damaged || swapped || !this.#isMember(place) || this.isToBeGivenUp(place)) return true;
-    const disk = this.simulation.durable(place);
-    return (
-      !this.wasReplaced(node) && !this.nodes.every((other) => other === node || disk.has(registerKeys.known(other)))
-    );
+    return this.#disks.isRecovering(node);
+  }
+
+  isToBeGivenUp(place: Place): boolean {
+    return this.#disks.isToBeGivenUp(place);
   }
 
   #read(place: Place, operation: Recorded, done: (result: RegisterResult) => void = () => {}): void {
@@ -312,13 +307,29 @@ export class RegisterCluster {
     }
   }
 
+  /** Takes the cluster to the layout that has all nodes. Returns false if too many disks are lost for that. */
+  #applyLast(layouts: LayoutOperator): boolean {
+    if (this.nodes.some((node) => this.isRecovering(node))) return false;
+    let isApplied = false;
+    for (let run = 0; !isApplied; run++) {
+      invariant(run < 3, 'a change of layout succeeds after healing');
+      this.simulation.runUntil(() => layouts.isIdle, { within: 30_000, goal: 'that the commands have ended' });
+      layouts.apply(this.#replication, 20_000, this.#random, () => (isApplied = true));
+      this.simulation.runUntil(() => layouts.isIdle, { within: 30_000, goal: 'that the last command has ended' });
+    }
+    this.simulation.run({ for: 500 });
+    this.#heal();
+    return true;
+  }
+
   /**
    * Checks that after healing every node is ready, and all reads and writes succeed where a majority of disks is left.
    */
   settle(): void {
     // A disk that was superseded while it was linked is not refused: its peers only ignore it.
-    for (const ms of [0, 2000]) this.simulation.after(ms, () => this.nodes.forEach((node) => this.#giveUp(node)));
+    for (const ms of [0, 2000]) this.simulation.after(ms, () => this.nodes.forEach((node) => this.#disks.giveUp(node)));
     this.#heal();
+    if (this.#layouts && !this.#applyLast(this.#layouts)) return this.history.check();
     this.#moves.endFormer();
     for (const key of this.keys) {
       const { writer, replicas: all } = this.#replication.get(key)!;
@@ -334,11 +345,6 @@ export class RegisterCluster {
     }
     this.history.check();
   }
-}
-
-function recordIn(records: DiskImage['records'], key: string): RegisterRecord | undefined {
-  const stored = records.get(key);
-  return stored && registerRecordCodec.decode(key, stored);
 }
 
 /** Unique for each state of a register, deleted ones included. */

@@ -13,6 +13,7 @@ import {
   type System,
   type Timed,
 } from '@synod/simulator';
+import { numberOf } from '../layout/layout.js';
 import { liveKeys, nameInKey, registerKeys, registerRecordCodec } from '../replica/records.js';
 import type { RegisterMessage } from '../messages.js';
 import { subjectOf } from '../subject.js';
@@ -20,8 +21,13 @@ import { nodeAt, sparePlace } from './place.js';
 import { RegisterCluster, registerAnswers, replicationOf } from './register-cluster.js';
 
 /** What one client asks of one node, or the operator of all. */
-export type RegisterOperation =
-  { readonly type: 'read' | 'write' | 'delete'; readonly key: string; readonly node: NodeId } | Consult | Replace;
+export type RegisterOperation = Access | Consult | Replace | Apply;
+
+interface Access {
+  readonly type: 'read' | 'write' | 'delete';
+  readonly key: string;
+  readonly node: NodeId;
+}
 
 /** A read by a client that asks the replicas itself, from this one on. */
 interface Consult {
@@ -38,6 +44,15 @@ interface Replace {
   readonly node: NodeId;
   readonly by: NodeId;
   readonly former: 'gone' | 'back';
+}
+
+/** An operator changes the layout to the one that `variant` selects. The command is killed after `forMs`. */
+interface Apply {
+  readonly type: 'apply';
+  /** A node that the layout must list. */
+  readonly node: NodeId;
+  readonly variant: number;
+  readonly forMs: number;
 }
 
 /** In 30 s. */
@@ -61,7 +76,7 @@ const judgeMs = 5000;
  */
 export const registerSystem: System<RegisterOperation> = {
   name: 'register',
-  operations: ['read', 'write', 'delete', 'consult', 'replace'] satisfies RegisterOperation['type'][],
+  operations: ['read', 'write', 'delete', 'consult', 'replace', 'apply'] satisfies RegisterOperation['type'][],
   survives: faultKinds.filter((kind) => kind !== 'lost-write'), // which nobody can notice
   messages: [
     'read',
@@ -84,13 +99,18 @@ export const registerSystem: System<RegisterOperation> = {
       seed % 5 === 0 ? { pageCells: 1 } : {},
       drawOperations,
     );
-    return { ...schedule, operations: withQuorumReads(schedule), faults: withSpares(schedule, options) };
+    return {
+      ...schedule,
+      operations: withLayouts(schedule, withQuorumReads(schedule)),
+      faults: withSpares(schedule, options),
+    };
   },
   start({ seed, nodes, network, disk, limits, forMs, operations }, probe): RunningSystem<RegisterOperation> {
     const cluster = new RegisterCluster({
       seed,
       nodes,
       spares: nodes.filter((node) => hasSpare(operations, node)),
+      changesLayout: operations.some(({ type }) => type === 'apply'),
       network,
       disk,
       limits,
@@ -103,11 +123,13 @@ export const registerSystem: System<RegisterOperation> = {
       answers,
       allows: (fault) => isPromised(fault, cluster),
       operate: (operation) => {
+        if (operation.type === 'apply') return cluster.apply(operation.node, operation.variant, operation.forMs);
         const { node } = operation;
         if (operation.type === 'replace') {
           if (cluster.mustLast(node)) return false;
           return cluster.replace(node, operation.former, [operation.by, ...nodes]);
         }
+        if (operation.type === 'write') return cluster.write(cluster.writerOf(operation.key, node), operation.key);
         if (operation.type === 'consult') return cluster.consult(node, operation.key, operation.pauseMs);
         return cluster[operation.type](node, operation.key);
       },
@@ -124,7 +146,7 @@ export const registerSystem: System<RegisterOperation> = {
  */
 function isPromised(fault: Fault, cluster: RegisterCluster): boolean {
   if (!forgetfulFaults.includes(fault.kind) || !('node' in fault)) return true;
-  if (cluster.mustLast(nodeAt(fault.node))) return false;
+  if (cluster.mustLast(nodeAt(fault.node)) || !cluster.isSettled(nodeAt(fault.node))) return false;
   if (cluster.wasReplaced(nodeAt(fault.node))) return false;
   const by = cluster.nodes.map((node) => cluster.placeOf(node));
   if (fault.kind === 'swapped-disk') {
@@ -147,8 +169,8 @@ function isPromised(fault: Fault, cluster: RegisterCluster): boolean {
 function drawOperations({ random, nodes, scaled, moment }: OperationDraw): Timed<RegisterOperation>[] {
   const registers = [...replicationOf(nodes)];
   const deleted = new Set<string>();
-  let before: Timed<RegisterOperation> | undefined;
-  const asked = Array.from({ length: scaled(operations) }, (): Timed<RegisterOperation> => {
+  let before: Timed<Access> | undefined;
+  const asked = Array.from({ length: scaled(operations) }, (): Timed<Access> => {
     const [key, { writer, replicas }] = registers[drawIndex(random, registers.length)]!;
     // What is asked of one node at one moment shares its messages.
     const joined = before && random() < togetherShare && replicas.includes(before.node) ? before : undefined;
@@ -177,6 +199,28 @@ function withQuorumReads({ seed, operations }: Schedule<RegisterOperation>): Tim
     if (operation.type !== 'read' || random() >= consultingShare) return operation;
     return { ...operation, type: 'consult', pauseMs: random() < 0.5 ? 0 : random() * longestPauseMs };
   });
+}
+
+/** Every second run with three or more nodes changes its layout. Some commands race, and some are killed early. */
+function withLayouts(
+  { seed, nodes, forMs }: Schedule<RegisterOperation>,
+  operations: Timed<RegisterOperation>[],
+): Timed<RegisterOperation>[] {
+  const random = seededRandom(seed, 'layouts');
+  if (seed % 2 === 1 || nodes.length < 3) return operations;
+  let at = 0;
+  const changes = Array.from({ length: 2 + drawIndex(random, 7) }, (_, i): Timed<Apply> => {
+    at = i > 0 && random() < 0.3 ? at + random() * 30 : random() * (forMs - 300);
+    const lastsMs = random() < 0.4 ? random() * 1500 : 8000;
+    return {
+      at,
+      type: 'apply',
+      node: nodes[drawIndex(random, nodes.length)]!,
+      variant: drawIndex(random, 2 ** 30),
+      forMs: lastsMs,
+    };
+  });
+  return [...operations, ...changes].sort((a, b) => a.at - b.at);
 }
 
 function hasSpare(operations: readonly RegisterOperation[], node: NodeId): boolean {
@@ -233,6 +277,8 @@ function describe(disk: ReadonlyMap<string, Uint8Array>): string[] {
       );
     } else if (key === registerKeys.node && record.kind === 'node' && record.standing !== 'member')
       lines.push(record.standing === 'waiting' ? 'waits to be accepted' : 'copies what it must hold');
+    else if (record.kind === 'layout')
+      lines.push(`layout ${numberOf(record.layout)}${record.layout.previous ? ', sealed' : ''}`);
   }
   return lines;
 }

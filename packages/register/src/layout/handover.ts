@@ -1,0 +1,61 @@
+import type { Effects, NodeId, Time } from '@synod/kernel';
+import type { Membership } from '../membership/membership.js';
+import { Recovery, type RecoveryOptions } from '../membership/recovery.js';
+import type { Page } from '../messages.js';
+import type { RegisterProtocol } from '../protocol.js';
+import type { Registers } from '../replica/registers.js';
+import { replicasOf } from '../replica-set.js';
+import { hasMajority, isSameSet, movesBetween, type LayoutPattern, type Placement } from './layout.js';
+
+export interface HandoverParts extends Omit<RecoveryOptions, 'members'> {
+  readonly registers: Registers;
+  readonly membership: Membership;
+}
+
+/**
+ * Copies the keys that move to this node from a majority of each former replica set. The pages carry the mark of the
+ * sealed layout, so no former quorum can complete anything that they lack.
+ */
+export class Handover {
+  readonly #parts: HandoverParts;
+  readonly #sources: readonly LayoutPattern[];
+  readonly #recovery: Recovery;
+  #isComplete = false;
+
+  constructor(parts: HandoverParts, from: Placement, to: Placement) {
+    const isOwn = (set: LayoutPattern | undefined): boolean =>
+      set !== undefined && replicasOf(set).includes(parts.self);
+    this.#parts = parts;
+    this.#sources = movesBetween(from, to).flatMap(({ from, to }) =>
+      from && isOwn(to) && !isSameSet(from, to) ? from : [],
+    );
+    const members = [...new Set(this.#sources.flatMap(replicasOf))];
+    this.#recovery = new Recovery({ ...parts, members, onlySealed: true });
+  }
+
+  get isComplete(): boolean {
+    const { self, membership } = this.#parts;
+    // Its own cells count only once it is sure that they are all that it has acknowledged.
+    const isCopied = (node: NodeId): boolean => (node === self ? membership.isReady : this.#recovery.copied.has(node));
+    this.#isComplete ||= membership.isReady && this.#sources.every((set) => hasMajority(set, isCopied));
+    return this.#isComplete;
+  }
+
+  /** All pages must come from one configuration. */
+  restart(): void {
+    this.#recovery.begin();
+  }
+
+  tick(linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>, now: Time): void {
+    if (!this.isComplete && this.#parts.membership.isReady) this.#recovery.ask(linked, effects, now);
+  }
+
+  paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
+    const { registers, membership } = this.#parts;
+    if (this.#isComplete || page.identity !== (membership.diskOf(from) ?? page.identity)) return;
+    if (!this.#recovery.answered(from, page)) return;
+    this.#recovery.paged(from, page, effects, now);
+    registers.adoptAll(page.cells, effects);
+    if (this.#recovery.isDisputed) this.restart();
+  }
+}

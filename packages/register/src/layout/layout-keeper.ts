@@ -1,0 +1,147 @@
+import { SynodError, type Effects, type NodeId, type Time } from '@synod/kernel';
+import type { ConfigurationMessage, Page } from '../messages.js';
+import type { RegisterOptions } from '../options.js';
+import type { LayoutCommand, LayoutReport, RegisterProtocol, RegisterResult } from '../protocol.js';
+import { registerKeys, type LayoutRecord } from '../replica/records.js';
+import { Handover, type HandoverParts } from './handover.js';
+import { numberOf, stageOf, validateLayout, type Layout } from './layout.js';
+import type { Vote } from './vote.js';
+
+interface KeeperParts extends HandoverParts {
+  readonly vote: Vote;
+  readonly layouts: RegisterOptions['layouts'];
+}
+
+/** A node's part in changes of layout: it learns and spreads layouts, votes on the next one, and copies what moves to it. */
+export class LayoutKeeper {
+  readonly #parts: KeeperParts;
+  readonly #linked = new Set<NodeId>();
+  #handover: Handover | undefined;
+  #askedAt: Time = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: KeeperParts) {
+    this.#parts = parts;
+  }
+
+  get isIdle(): boolean {
+    const { layout, isInHistory } = this.#parts.configuration;
+    return !layout || (isInHistory && !layout.previous);
+  }
+
+  /** Takes the stored layout, or the later one that the node has fetched before its start. Returns whether there is one. */
+  recover(stored: LayoutRecord | undefined, isNewDisk: boolean): boolean {
+    const { layouts, membership } = this.#parts;
+    const layout = stageOf(layouts?.fetched) > stageOf(stored?.layout) ? layouts!.fetched : stored?.layout;
+    if (layout) this.#use(layout, stored?.isInHistory ?? (!isNewDisk && membership.hasHistory));
+    return layout !== undefined;
+  }
+
+  /** The first effects of an incarnation. */
+  begin(effects: Effects<RegisterProtocol>): void {
+    if (this.#parts.configuration.layout) this.#store(effects);
+  }
+
+  link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
+    const { configuration, membership } = this.#parts;
+    if (up) this.#linked.add(peer);
+    else this.#linked.delete(peer);
+    // The membership sends it to the nodes that share a set with this one.
+    if (up && configuration.layout && !membership.isPeer(peer)) effects.to(peer, configuration.message);
+  }
+
+  tick(effects: Effects<RegisterProtocol>, now: Time): void {
+    this.#handover?.tick(this.#linked, effects, now);
+    if (this.isIdle || now - this.#askedAt < this.#parts.resendMs) return;
+    // A peer that knows more answers with it.
+    this.#askedAt = now;
+    effects.toAll(this.#linked, this.#parts.configuration.message);
+  }
+
+  paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
+    this.#handover?.paged(from, page, effects, now);
+  }
+
+  restart(): void {
+    this.#handover?.restart();
+  }
+
+  /** Handles a peer's layout. Returns whether this node's has changed. */
+  heard(from: NodeId, { layout }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
+    const { configuration, membership, layouts } = this.#parts;
+    const [own, theirs] = [stageOf(configuration.layout), stageOf(layout)];
+    if (theirs < own && configuration.isInHistory) effects.to(from, configuration.message);
+    if (!layout || !layouts || (own === 0 && membership.isStranger(from))) return false;
+    if (theirs <= own && configuration.isInHistory) return false;
+    this.#take(theirs > own ? layout : configuration.layout!, true, effects);
+    return true;
+  }
+
+  /** Learns the command's layout, and then votes on its successor if there is a ballot. */
+  invoke({ learn, ballot, proposal }: LayoutCommand, effects: Effects<RegisterProtocol>): RegisterResult {
+    const { layouts, configuration, membership, vote } = this.#parts;
+    const error = layouts
+      ? ((learn && validateLayout(learn)) ?? (proposal && validateLayout(proposal)))
+      : new SynodError('invalid_argument', 'this node was started without the option `layouts`');
+    if (error) return { type: 'error', error };
+    if (learn && stageOf(learn) > stageOf(configuration.layout) && this.#belongsTo(learn)) {
+      this.#take(learn, membership.hasHistory, effects);
+    }
+    const own = this.#layout;
+    const isCurrent = learn?.fingerprints.join() === own.fingerprints.join() && !own.previous;
+    if (ballot && isCurrent && membership.isReady) vote.cast(numberOf(own), ballot, proposal, effects);
+    return { type: 'layout', report: this.#report };
+  }
+
+  get #layout(): Layout {
+    return this.#parts.configuration.layout ?? this.#parts.layouts!.first;
+  }
+
+  get #isEmpty(): boolean {
+    const { membership, registers } = this.#parts;
+    return !membership.hasHistory && registers.size === 0;
+  }
+
+  /** A node without a stored layout may have been started with the configuration of any layout. */
+  #belongsTo({ nodes, fingerprints }: Layout): boolean {
+    const { self, configuration } = this.#parts;
+    if (this.#isEmpty) return nodes.some(({ id }) => id === self) || configuration.layout !== undefined;
+    const own = this.#layout.fingerprints;
+    return configuration.layout ? own.every((one, i) => one === fingerprints[i]) : fingerprints.includes(own[0]!);
+  }
+
+  get #report(): LayoutReport {
+    const { self, membership, vote } = this.#parts;
+    const layout = this.#layout;
+    return {
+      node: self,
+      disk: membership.diskOf(self)!,
+      peers: membership.registration.peers,
+      layout,
+      isEmpty: this.#isEmpty,
+      isReady: membership.isReady,
+      hasCopied: this.#handover?.isComplete ?? false,
+      ...vote.after(numberOf(layout)),
+    };
+  }
+
+  #take(layout: Layout, isInHistory: boolean, effects: Effects<RegisterProtocol>): void {
+    this.#use(layout, isInHistory);
+    this.#store(effects);
+    if (isInHistory) effects.toAll(this.#linked, this.#parts.configuration.message);
+  }
+
+  #use(layout: Layout, isInHistory: boolean): void {
+    const { configuration, membership, registers, layouts } = this.#parts;
+    configuration.setLayout(layout, isInHistory);
+    registers.setLayout(layout);
+    membership.setLayout(layout);
+    this.#handover = layout.previous && new Handover(this.#parts, layout.previous, layout);
+    layouts?.onLayout?.(layout);
+  }
+
+  #store(effects: Effects<RegisterProtocol>): void {
+    const { configuration, membership } = this.#parts;
+    effects.put(registerKeys.layout, { kind: 'layout', layout: this.#layout, isInHistory: configuration.isInHistory });
+    membership.meetLayout(this.#layout, this.#linked, effects);
+  }
+}

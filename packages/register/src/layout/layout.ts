@@ -1,0 +1,136 @@
+import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
+import { replicationByPattern, type KeyPattern } from '../key-patterns.js';
+import type { Incarnation } from '../membership/incarnation.js';
+import type { Replication } from '../options.js';
+import { replicasOf } from '../replica-set.js';
+
+/** Only tokens have keys with this prefix. */
+export const tokenPrefix = 'token/';
+/** A layout travels in one message between peers, with the one before it. */
+const maxLayoutBytes = 1 << 20;
+
+export interface LayoutNode {
+  readonly id: NodeId;
+  /** `host:port`. The protocol only carries it. */
+  readonly address: string;
+  /** Its disk when the layout was proposed, if that was known. Every node that has the layout knows this disk. */
+  readonly disk?: Incarnation | undefined;
+}
+
+export interface LayoutPattern extends KeyPattern {
+  /** Some of its keys once had another writer, whose unfinished writes may surface at any time. */
+  readonly isHandedOver?: boolean | undefined;
+  /** A token's initial value. The protocol only carries it. */
+  readonly initial?: string | undefined;
+}
+
+/** Which nodes hold and write which keys. */
+export interface Placement {
+  readonly nodes: readonly LayoutNode[];
+  readonly registers: readonly LayoutPattern[];
+  /** Their keys are whole keys, even if they end with `*`. */
+  readonly tokens: readonly LayoutPattern[];
+}
+
+/** One of a cluster's numbered placements. Number 0 is the configuration with which it was founded. */
+export interface Layout extends Placement {
+  /** The fingerprints of the configurations of all layouts up to this one. The last index is its number. */
+  readonly fingerprints: readonly string[];
+  /** The placement before it, while the keys that move are sealed. */
+  readonly previous?: Placement | undefined;
+}
+
+/** Keys that share a pattern in each of two placements. */
+export interface Move {
+  /** A key, or a prefix followed by `*`. */
+  readonly key: string;
+  readonly from: LayoutPattern | undefined;
+  readonly to: LayoutPattern | undefined;
+}
+
+export function numberOf({ fingerprints }: Layout): number {
+  return fingerprints.length - 1;
+}
+
+/** Orders the states of a cluster. Each layout after the first is sealed, and then open. */
+export function stageOf(layout: Layout | undefined): number {
+  return layout ? 2 * numberOf(layout) - (layout.previous ? 1 : 0) : 0;
+}
+
+/** Returns a lookup from a key to its pattern. */
+export function patternsIn({ registers, tokens }: Placement): (key: string) => LayoutPattern | undefined {
+  const byPattern = replicationByPattern(registers);
+  const byToken = new Map(tokens.map((token) => [token.key, token]));
+  return (key) => (key.startsWith(tokenPrefix) ? byToken.get(key) : byPattern(key));
+}
+
+export function setsIn(...placements: readonly (Placement | undefined)[]): LayoutPattern[] {
+  return placements.flatMap((placement) => (placement ? [...placement.registers, ...placement.tokens] : []));
+}
+
+/** The nodes of all placements. For an id that several have, the first one counts. */
+export function nodesIn(...placements: readonly (Placement | undefined)[]): LayoutNode[] {
+  const all = placements.flatMap((placement) => placement?.nodes ?? []);
+  return all.filter(({ id }, i) => all.findIndex((node) => node.id === id) === i);
+}
+
+export function isSameSet(a: Replication | undefined, b: Replication | undefined): boolean {
+  if (!a || !b) return a === b;
+  return a.writer === b.writer && replicasOf(a).join('\n') === replicasOf(b).join('\n');
+}
+
+export function hasMajority(set: Replication, counts: (node: NodeId) => boolean): boolean {
+  const replicas = replicasOf(set);
+  return replicas.filter(counts).length >= quorumSize(replicas.length);
+}
+
+/** Divides all keys into groups that move together. It includes those that stay as they are. */
+export function movesBetween(from: Placement, to: Placement): Move[] {
+  const [before, after] = [patternsIn(from), patternsIn(to)];
+  const probes = new Map<string, string>();
+  // A lone surrogate is in no pattern, so the probe of a prefix matches no longer one.
+  for (const { key } of [...from.registers, ...to.registers]) probes.set(key, key.replace(/\*$/, '\ud800'));
+  for (const { key } of [...from.tokens, ...to.tokens]) probes.set(key, key);
+  return [...probes].map(([key, probe]) => ({ key, from: before(probe), to: after(probe) }));
+}
+
+/**
+ * The sealed layout that follows an open one. Throws `SynodError` `invalid_argument` if keys would lose their replica
+ * set, because nothing would hold their values, or if it is too large.
+ */
+export function successorOf(current: Layout, target: Placement, fingerprint: string): Layout {
+  const moves = movesBetween(current, target);
+  const dropped = moves.filter(({ from, to }) => from && !to).map(({ key }) => JSON.stringify(key));
+  if (dropped.length > 0) {
+    const problem = `${dropped.slice(0, 5).join(', ')} would have no replica set`;
+    throw new SynodError('invalid_argument', `${problem}: keys and tokens cannot be removed, so keep them in the file`);
+  }
+  const handedOver = new Set(
+    moves.filter(({ from, to }) => from && (from.isHandedOver || from.writer !== to!.writer)).map(({ to }) => to),
+  );
+  const marked = (pattern: LayoutPattern): LayoutPattern => ({ ...pattern, isHandedOver: handedOver.has(pattern) });
+  const { nodes, registers, tokens } = current;
+  const layout = {
+    ...{ nodes: target.nodes, registers: target.registers.map(marked), tokens: target.tokens.map(marked) },
+    fingerprints: [...current.fingerprints, fingerprint],
+    previous: { nodes, registers, tokens },
+  };
+  const error = validateLayout(layout);
+  if (error) throw error;
+  return layout;
+}
+
+/** Returns an error if no node could run with this layout. */
+export function validateLayout(layout: Layout): SynodError | undefined {
+  const wrong = (what: string): SynodError => new SynodError('invalid_argument', `layout: ${what}`);
+  if (stageOf(layout) < 0) return wrong('it needs one fingerprint for each layout so far');
+  if (Buffer.byteLength(JSON.stringify(layout)) > maxLayoutBytes) return wrong(`it exceeds ${maxLayoutBytes} bytes`);
+  for (const placement of layout.previous ? [layout, layout.previous] : [layout]) {
+    const ids = new Set(placement.nodes.map(({ id }) => id));
+    if (ids.size < placement.nodes.length || ids.has('any') || ids.has('')) return wrong('a node has an invalid name');
+    const isHeld = (set: Replication): boolean => set.replicas.length > 0 && replicasOf(set).every((id) => ids.has(id));
+    const unheld = setsIn(placement).find((set) => !isHeld(set));
+    if (unheld) return wrong(`the replicas of ${JSON.stringify(unheld.key)} must be among its nodes`);
+  }
+  return undefined;
+}

@@ -1,0 +1,99 @@
+import { describe, expect, test } from '@jest/globals';
+import { LayoutNodes, placement } from '../../test/layout-nodes.js';
+import type { Poll } from './change-layout.js';
+import { movesBetween, successorOf } from './layout.js';
+
+const isAccept = ({ request }: Poll) => request.proposal !== undefined;
+const isSeal = ({ request }: Poll) => request.learn?.previous !== undefined;
+const applied = (...fingerprints: string[]) => ({ fingerprints: ['first', ...fingerprints], previous: undefined });
+
+describe('keys that move', () => {
+  test('are copied from a majority of the old set, whichever replicas have the last write', () => {
+    const nodes = new LayoutNodes(placement('BCD'));
+    nodes.write('B', 'x', 'last', 'BC');
+    const command = nodes.command(placement('ADE'), 'next');
+    const seal = nodes.drive(command, nodes.all, isSeal) as Poll;
+    expect(nodes.drive(command, 'ADE', undefined, nodes.poll(seal, 'ADE'))).toMatch(/has copied its keys/);
+    expect(nodes.drive(nodes.command(placement('ADE'), 'next'), nodes.all)).toMatchObject(applied('next'));
+    expect(nodes.read('D', 'x', 'DE')).toBe('last');
+  });
+
+  test('pause while they are sealed, and the others do not', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    nodes.write('A', 'x', 'last', 'ABC');
+    nodes.poll(nodes.drive(nodes.command(placement('DEC'), 'next'), nodes.all, isSeal) as Poll, 'ADE');
+    expect(nodes.read('D', 'x', 'DE')).toBe('not_ready');
+    expect(nodes.write('B', 'still', 'on', 'AB')).toBe('written');
+  });
+
+  test('cannot be read or written at an old node that has missed the change', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    nodes.write('A', 'x', 'old', 'ABC');
+    nodes.drive(nodes.command(placement('BCD'), 'next'), 'BCDE');
+    nodes.write('B', 'x', 'new', 'BD');
+    expect(nodes.read('A', 'x', 'AC')).toBe('unauthorised');
+    expect(nodes.read('C', 'x', 'CD')).toBe('new');
+  });
+
+  test("get a writer that asks before every write, because the old one's unfinished writes may surface", () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    for (const text of ['a', 'b', 'c']) nodes.write('A', 'x', text, text === 'a' ? 'ABC' : 'A');
+    nodes.drive(nodes.command(placement('BAC'), 'next'), 'BCDE');
+    nodes.write('B', 'x', 'first', 'BC');
+    expect(nodes.read('C', 'x', 'AC')).toBe('c');
+    nodes.write('B', 'x', 'second', 'BC');
+    nodes.write('A', 'x', 'refused', 'ABC');
+    expect(nodes.ask('C', { type: 'read', key: 'x' }, 'AC')).toMatchObject({ tag: [4, 'B'] });
+  });
+});
+
+describe('the choice of a layout', () => {
+  test('goes to one of two commands, and the other says so', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    const slow = nodes.command(placement('ABD'), 'slow');
+    const accept = nodes.drive(slow, 'ABCD', isAccept) as Poll;
+    nodes.drive(nodes.command(placement('ABE'), 'quick'), nodes.all, isSeal);
+    expect(() => nodes.drive(slow, nodes.all, undefined, nodes.poll(accept, nodes.all))).toThrow(
+      'another change became layout 1',
+    );
+  });
+
+  test('is finished by the next command, even if no node has learned it', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    nodes.drive(nodes.command(placement('ABD'), 'killed'), nodes.all, isSeal);
+    expect(() => nodes.drive(nodes.command(placement('ABE'), 'next'), nodes.all)).toThrow('another change');
+    expect(nodes.drive(nodes.command(placement('ABE'), 'next'), nodes.all)).toMatchObject(applied('killed', 'next'));
+  });
+
+  test('needs a majority of all nodes, and not only of the replicas', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    expect(nodes.drive(nodes.command(placement('BAC'), 'next'), 'AB')).toMatch(/no majority of A, B, C, D, E/);
+  });
+
+  test('does not count a disk whose predecessor may have voted, unless all nodes agree', () => {
+    const nodes = new LayoutNodes(placement('ABC', 'ABC'));
+    nodes.drive(nodes.command(placement('BAC', 'ABC'), 'killed'), 'AB', isSeal);
+    nodes.startEmpty('A');
+    nodes.run(nodes.all, 2000);
+    const next = () => nodes.command(placement('CAB', 'ABC'), 'next');
+    expect(nodes.drive(next(), 'AC')).toMatch(/no majority of A, B, C has agreed/);
+    expect(() => nodes.drive(next(), nodes.all)).toThrow('another change');
+  });
+
+  test('counts a refilled disk if no vote had begun', () => {
+    const nodes = new LayoutNodes(placement('ABC', 'ABC'));
+    nodes.startEmpty('A');
+    nodes.run(nodes.all, 2000);
+    expect(nodes.drive(nodes.command(placement('CAB', 'ABC'), 'next'), 'AC')).toMatchObject(applied('next'));
+  });
+});
+
+test('a longer prefix moves only its own keys, and inherits that their writer has changed', () => {
+  const set = (key: string, writer: string) => ({ key, writer, replicas: ['A', 'B'] });
+  const before = { ...placement('AB'), registers: [set('a/*', 'A')], fingerprints: ['first'] };
+  const after = { ...before, registers: [set('a/*', 'A'), set('a/b/*', 'B'), set('c', 'B')] };
+  const moves = movesBetween(before, after).map(({ key, from, to }) => `${key} ${from?.writer} ${to?.writer}`);
+  expect(moves).toEqual(['a/* A A', 'a/b/* A B', 'c undefined B']);
+  const later = successorOf(successorOf(before, after, 'second'), after, 'third');
+  expect(later.registers.map(({ isHandedOver }) => isHandedOver)).toEqual([false, true, false]);
+});

@@ -1,0 +1,172 @@
+import { invariant, SynodError, type NodeId, type Random } from '@synod/kernel';
+import { drawIndex, type Simulation } from '@synod/simulator';
+import { changeLayout, latestLayout, type Polls, type Target } from '../layout/change-layout.js';
+import { nodesIn, numberOf, patternsIn, stageOf, type Layout, type Placement } from '../layout/layout.js';
+import type { RegisterOptions, Replication } from '../options.js';
+import type { LayoutReport, RegisterProtocol } from '../protocol.js';
+import type { Place } from './place.js';
+
+/** How long a poll waits for answers, and the longest pause after a failed attempt, in virtual ms. */
+const [pollMs, pauseMs] = [400, 200];
+
+export interface LayoutSurroundings {
+  readonly simulation: () => Simulation<RegisterProtocol>;
+  readonly placeFor: (node: NodeId) => Place;
+  readonly count: (answer: 'applied' | 'outvoted') => void;
+}
+
+/** Operators who change the layout, at the same time too, and whose commands may be killed. */
+export class LayoutOperator {
+  readonly #nodes: readonly NodeId[];
+  readonly #around: LayoutSurroundings;
+  /** What was chosen, by number. */
+  readonly #chosen: Layout[];
+  /** The latest layout that a command has seen open. */
+  #open: Layout;
+  /** The targets that may still be chosen, and the layout that each follows, once its command has found that. */
+  #proposed: { readonly target: Placement; after: number }[] = [];
+  #commands = 0;
+  #running = 0;
+
+  constructor(nodes: readonly NodeId[], founders: ReadonlyMap<string, Replication>, around: LayoutSurroundings) {
+    this.#nodes = nodes;
+    this.#around = around;
+    this.#open = { ...placementOf(founders), fingerprints: ['first'] };
+    this.#chosen = [this.#open];
+  }
+
+  get isIdle(): boolean {
+    return this.#running === 0;
+  }
+
+  /** A node starts with the first file that lists it. Like a server, it may fetch the layout from a peer first. */
+  optionsOf(
+    self: NodeId,
+    random: Random,
+  ): Pick<RegisterOptions, 'members' | 'replicaSetOf' | 'replicaSets' | 'layouts'> {
+    const isNewNode = !lists(this.#chosen[0]!, self);
+    const everywhere = new Map([['any', { writer: 'any', replicas: this.#nodes }]]);
+    const first = isNewNode ? { ...placementOf(everywhere), fingerprints: ['new'] } : this.#chosen[0]!;
+    const fetched = numberOf(this.#open) > 0 && lists(this.#open, self) && random() < 0.5 ? this.#open : undefined;
+    return {
+      members: first.nodes.map(({ id }) => id),
+      replicaSetOf: patternsIn(first),
+      replicaSets: first.registers,
+      layouts: { first, fetched, isNewNode },
+    };
+  }
+
+  /** Checks a layout that a node stores. */
+  stored(layout: Layout): void {
+    const first = (this.#chosen[numberOf(layout)] ??= layout);
+    const [a, b] = [first, layout].map((one) => JSON.stringify({ ...one, previous: undefined }));
+    invariant(a === b, `only one layout ${numberOf(layout)} is chosen`);
+  }
+
+  /** The replicas and the writer that a client believes in. Some clients are one layout behind. */
+  believed(key: string, random: Random): Replication {
+    return patternsIn(this.#chosen.at(random() < 0.25 ? -2 : -1) ?? this.#open)(key)!;
+  }
+
+  /** In how many of the layouts that are or may come into force the node is listed. */
+  belongs(node: NodeId): 'all' | 'some' | 'none' {
+    const layouts = [this.#open, ...this.#proposed.map(({ target }) => target)];
+    const count = layouts.filter((layout) => lists(layout, node)).length;
+    return count === layouts.length ? 'all' : count > 0 ? 'some' : 'none';
+  }
+
+  /** Draws a layout of at least three nodes, with those in `kept`. The key `any` is on all of them. */
+  draw(random: Random, kept: readonly NodeId[]): ReadonlyMap<string, Replication> {
+    const some = (nodes: readonly NodeId[], least: number, always: readonly NodeId[] = []): NodeId[] => {
+      for (;;) {
+        const drawn = nodes.filter((node) => always.includes(node) || random() < 0.6);
+        if (drawn.length >= least) return drawn;
+      }
+    };
+    const nodes = some(this.#nodes, 3, kept);
+    const [one, part] = [some(nodes, 2), some(nodes, 2)];
+    const any = (among: readonly NodeId[]): NodeId => among[drawIndex(random, among.length)]!;
+    return new Map([
+      ['one', { writer: any(one), replicas: one }],
+      ['any', { writer: 'any', replicas: nodes }],
+      ['part', { writer: random() < 0.5 ? 'any' : any(part), replicas: part }],
+    ]);
+  }
+
+  /** Runs the command until it ends, or is killed after `forMs`. */
+  apply(sets: ReadonlyMap<string, Replication>, forMs: number, random: Random, done = (): void => {}): void {
+    const [simulation, name] = [this.#around.simulation(), `file ${++this.#commands}`];
+    const target: Target = { ...placementOf(sets), fingerprint: name };
+    const proposed = { target, after: Infinity };
+    const polls = (function* (known): Polls<Layout> {
+      const latest = yield* latestLayout(known, target);
+      proposed.after = numberOf(latest);
+      return yield* changeLayout(latest, target, name);
+    })(this.#chosen[0]!);
+    const killAt = simulation.now + forMs;
+    const step = (reports: readonly LayoutReport[]): void => {
+      const next = simulation.now < killAt ? this.#next(polls, reports) : undefined;
+      if (next && !next.done) {
+        const { nodes, request, problem } = next.value;
+        const ask = (): void => this.#poll(nodes, { type: 'layout', ...request }, random, step);
+        return void simulation.after(problem ? random() * pauseMs : 0, ask);
+      }
+      this.#running--;
+      if (!next) return;
+      if (stageOf(next.value) > stageOf(this.#open)) this.#open = next.value;
+      this.#proposed = this.#proposed.filter(({ after }) => after >= numberOf(this.#open));
+      this.#around.count('applied');
+      done();
+    };
+    this.#proposed.push(proposed);
+    this.#running++;
+    step([]);
+  }
+
+  #next(polls: Polls<Layout>, reports: readonly LayoutReport[]): ReturnType<Polls<Layout>['next']> | undefined {
+    try {
+      return polls.next(reports);
+    } catch (error) {
+      if (!(error instanceof SynodError) || !error.message.startsWith('another change')) throw error;
+      this.#around.count('outvoted');
+      return undefined;
+    }
+  }
+
+  /** Requests take their time, and may arrive after the poll has ended. */
+  #poll(
+    nodes: Placement['nodes'],
+    command: RegisterProtocol['command'],
+    random: Random,
+    done: (reports: readonly LayoutReport[]) => void,
+  ): void {
+    const simulation = this.#around.simulation();
+    const reports: LayoutReport[] = [];
+    let isOver = false;
+    const end = (): void => {
+      if (!isOver) done([...reports]);
+      isOver = true;
+    };
+    for (const { id } of nodes) {
+      simulation.after(random() < 0.15 ? random() * 2 * pollMs : random() * 20, () => {
+        const place = this.#around.placeFor(id);
+        if (!simulation.isUp(place)) return;
+        simulation.invoke(place, command, (result) => {
+          invariant(result.type === 'layout', 'a node answers a step of a change of layout');
+          if (reports.push(result.report) === nodes.length) end();
+        });
+      });
+    }
+    simulation.after(pollMs, end);
+  }
+}
+
+function placementOf(sets: ReadonlyMap<string, Replication>): Placement {
+  const ids = [...sets.get('any')!.replicas];
+  const registers = [...sets].map(([key, set]) => ({ key, ...set }));
+  return { nodes: ids.map((id) => ({ id, address: id })), registers, tokens: [] };
+}
+
+function lists(placement: Placement, node: NodeId): boolean {
+  return nodesIn(placement).some(({ id }) => id === node);
+}

@@ -1,0 +1,111 @@
+import type { NodeId } from '@synod/kernel';
+import { changeLayout, latestLayout, type Poll, type Polls } from '../src/layout/change-layout.js';
+import { patternsIn, type Layout, type Placement } from '../src/layout/layout.js';
+import type { LayoutReport, RegisterCommand, RegisterResult } from '../src/protocol.js';
+import { LoneNode } from './lone-node.js';
+
+/** The key `x` on `replicas`, written at the first, and `still` on A, B and C. Each letter is a node. */
+export function placement(replicas: string, nodes = 'ABCDE'): Placement {
+  const registers = [
+    { key: 'x', writer: replicas[0]!, replicas: [...replicas] },
+    { key: 'still', writer: 'any', replicas: [...'ABC'] },
+  ];
+  return { nodes: [...nodes].map((id) => ({ id, address: id })), registers, tokens: [] };
+}
+
+/** Nodes whose messages arrive only within the group that the test names. */
+export class LayoutNodes {
+  readonly #first: Layout;
+  readonly #nodes = new Map<NodeId, LoneNode>();
+  #disks = 0;
+
+  constructor(first: Placement) {
+    this.#first = { ...first, fingerprints: ['first'] };
+    for (const { id } of first.nodes) this.startEmpty(id);
+    this.run(this.all);
+  }
+
+  get all(): string {
+    return [...this.#nodes.keys()].join('');
+  }
+
+  startEmpty(self: NodeId): void {
+    const first = this.#first;
+    const shared = first.registers.filter(({ replicas }) => replicas.includes(self));
+    const members = [...new Set([self, ...shared.flatMap(({ replicas }) => replicas)])];
+    const options = {
+      self,
+      members,
+      replicaSetOf: patternsIn(first),
+      replicaSets: first.registers,
+      layouts: { first },
+    };
+    const node = new LoneNode(options, 100 * ++this.#disks);
+    this.#nodes.set(self, node);
+    for (const { id: peer } of first.nodes) if (peer !== self) node.step({ kind: 'link', peer, up: true });
+  }
+
+  /** Lets time pass. Messages from, to or outside the group are lost. */
+  run(group: string, ms = 600): void {
+    for (let passed = 0; passed < ms; passed += 20) {
+      for (const [from, node] of this.#nodes) {
+        node.wait(20);
+        for (const { to, message } of node.sent.splice(0)) {
+          if (group.includes(from) && group.includes(to)) this.#nodes.get(to)!.deliver(from, message);
+        }
+      }
+    }
+  }
+
+  ask(at: NodeId, command: RegisterCommand, group: string): RegisterResult {
+    const node = this.#nodes.get(at)!;
+    const id = node.invoke(command);
+    while (!node.answers.has(id)) this.run(group, 20);
+    return node.answers.get(id)!;
+  }
+
+  /** Returns `written`, or the code of the error. */
+  write(at: NodeId, key: string, text: string, group: string): string {
+    const result = this.ask(at, { type: 'write', key, value: Buffer.from(text) }, group);
+    return result.type === 'error' ? result.error.code : result.type;
+  }
+
+  /** Returns the value, or the code of the error. */
+  read(at: NodeId, key: string, group: string): string {
+    const result = this.ask(at, { type: 'read', key }, group);
+    return result.type === 'value'
+      ? Buffer.from(result.value ?? []).toString()
+      : (result as { error: { code: string } }).error.code;
+  }
+
+  /** The steps of `synod cluster apply`. `name` stands for the file's fingerprint. */
+  *command(target: Placement, name: string): Polls<Layout> {
+    return yield* changeLayout(yield* latestLayout(this.#first, target), { ...target, fingerprint: name }, name);
+  }
+
+  poll({ nodes, request }: Poll, group: string): LayoutReport[] {
+    return nodes.flatMap(({ id }) => {
+      const result = group.includes(id) ? this.ask(id, { type: 'layout', ...request }, '') : undefined;
+      return result?.type === 'layout' ? result.report : [];
+    });
+  }
+
+  /**
+   * Runs a command within a group. Returns its layout, the first poll for which `stops` holds, which is not sent, or its
+   * problem if it gets no further.
+   */
+  drive(
+    polls: Polls<Layout>,
+    group: string,
+    stops: (poll: Poll) => boolean = () => false,
+    reports: LayoutReport[] = [],
+  ): Layout | Poll | string {
+    for (let attempts = 0; ;) {
+      const { done, value } = polls.next(reports);
+      if (done || stops(value)) return value;
+      if (value.problem && ++attempts > 5) return value.problem;
+      if (value.problem) this.run(group);
+      reports = this.poll(value, group);
+    }
+  }
+}
