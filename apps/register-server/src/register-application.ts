@@ -1,5 +1,6 @@
 import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/register';
+import { nodesIn, numberOf, stageOf, type Layout } from '@synod/register/internal/layouts';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import {
   LoopRegisters,
@@ -10,6 +11,7 @@ import {
   TokenManager,
   type RegisterConfig,
 } from '@synod/tokens';
+import { keysIn, placementOf } from '@synod/tokens/internal/layouts';
 import type { SilenceSubject } from '@synod/transport/server';
 import {
   audiblePart,
@@ -20,6 +22,7 @@ import {
 } from '@synod/transport/server/registers';
 import { failpointTypes } from './failpoint-types.js';
 import { writeInitial } from './initial-writes.js';
+import { LayoutFollower } from './layout-follower.js';
 import { Adoptions } from './observation/adoptions.js';
 import { MembershipEvents } from './observation/membership-events.js';
 import { RegisterObserver } from './observation/register-observer.js';
@@ -30,31 +33,77 @@ import { TokenHandler } from './token-handler.js';
 
 /** Plugs registers and tokens into the generic server. */
 export function registerApplication(
-  { config, maxRange, replacement }: RegisterServerOptions,
+  { config: file, maxRange, replacement, links }: RegisterServerOptions,
   instruments: Instruments,
 ): Application<RegisterProtocol> {
   const { server: self, metrics, events, members, silence, backlog } = instruments;
-  const replicaSetOf = replicationIn(config);
+  /** The file, with the keys of the latest layout. */
+  let config = file;
+  let layout: Layout | undefined;
   const adoptions = new Adoptions();
   const sizes = new CellSizes();
-  const tokenKeys = new Map(config.tokens.map(({ id }) => [tokenKey(id), id]));
-  const gate = new RegisterHandler(instruments, { config, tokens: tokenKeys, adoptions, sizes });
   const pool = new SearchPool({ maxRange });
+  const fingerprint = registerFingerprint(file, pool.maxRange);
+  const follower = new LayoutFollower(instruments, file.id, fingerprint);
+  const gate = new RegisterHandler(instruments, { config, adoptions, sizes, maxRange: pool.maxRange, follower });
   checkInitial(config, pool);
   const registers = new LoopRegisters(gate.invokeForTokens);
   const tokens = new TokenManager({ self, scheme: config, registers, pool });
   const ready = async (): Promise<boolean> => (await gate.report()).ready;
   const ending = new AbortController();
+  const tokenHandler = new TokenHandler(tokens, gate, instruments);
+  let isStarted = false;
+  const onLayout = (next: Layout): void => {
+    const isNews = stageOf(next) !== stageOf(layout);
+    [layout, config] = [next, { ...file, ...keysIn(next, file) }];
+    members.setFingerprint(next.fingerprints[0]!);
+    members.setPeers(nodesIn(next, next.previous));
+    gate.setKeys(config);
+    tokens.setTokens(
+      config.tokens,
+      new Set(config.tokens.filter((_, i) => next.tokens[i]!.isHandedOver).map(({ id }) => id)),
+    );
+    tokenHandler.refresh();
+    if (!isNews) return;
+    reportLayout(next, instruments);
+    if (isStarted && !next.previous) setImmediate(() => void writeInitial(tokens, events, ending.signal));
+  };
+  let fetching: Promise<unknown> | undefined;
   return {
-    fingerprint: registerFingerprint(config, pool.maxRange),
+    fingerprint,
+    // The peers may have been down when this node started with the file of a layout that it has missed.
+    explainFingerprint(_theirs, peer) {
+      if (isStarted && !layout) {
+        fetching ??= follower
+          .fetch()
+          .then(() => follower.fetched && gate.changeLayout({ learn: follower.fetched }))
+          .catch(() => {})
+          .finally(() => (fetching = undefined));
+      }
+      return `${self} runs with a different configuration than ${peer}`;
+    },
     store: storeConfiguration(config),
+    async beforeRecovery(access) {
+      follower.open(access);
+      if (links !== 'none') await follower.fetch();
+    },
     definition: sizes.from(
       registerMachine({
         self,
         members: peersOf(self, config),
-        replicaSetOf,
+        replicaSetOf: replicationIn(file),
         replicaSets: [...config.registers, ...config.tokens],
         replacement,
+        layouts: {
+          first: { ...placementOf(file), fingerprints: [fingerprint] },
+          get fetched() {
+            return follower.fetched;
+          },
+          get isNewNode() {
+            return follower.isNewNode;
+          },
+          onLayout,
+        },
         random: systemRandom,
         onDisk: (disk) => {
           members.setDisk(disk);
@@ -75,7 +124,7 @@ export function registerApplication(
     door: gate,
     services: [
       registerService(gate, { calls: metrics, silence, backlog }),
-      tokenService(new TokenHandler(tokens, gate, instruments), { calls: metrics, silence, backlog }),
+      tokenService(tokenHandler, { calls: metrics, silence, backlog }),
     ],
     observer: new RegisterObserver(gate, { adoptions, sizes }, new MembershipEvents(events, ready)),
     async replace({ server: node, disk, address }) {
@@ -83,7 +132,16 @@ export function registerApplication(
       return { type: 'configuration', version: replacement.version };
     },
     backup: {
-      replicaSets: [...new Map([...config.registers, ...config.tokens].map(replicasByName)).values()],
+      get replicaSets() {
+        return [...new Map([...config.registers, ...config.tokens].map(replicasByName)).values()];
+      },
+      get fingerprint() {
+        return layout ? `${layout.fingerprints[0]} layout ${numberOf(layout)}` : fingerprint;
+      },
+      async barrier() {
+        if (layout?.previous)
+          throw new SynodError('not_ready', 'the layout is changing: finish `synod cluster apply` first');
+      },
       async isEmpty() {
         const report = await gate.report();
         return !report.ready && report.cells === 0;
@@ -94,12 +152,25 @@ export function registerApplication(
       hasMajority: replicaSetsOf(self, config).every((set) => set.filter(responds).length >= quorumSize(set.length)),
     }),
     recovered: () => recovered(gate, instruments),
-    started: () => void writeInitial(tokens, events, ending.signal),
+    started() {
+      isStarted = true;
+      void writeInitial(tokens, events, ending.signal);
+    },
     close: () => {
       ending.abort();
       return pool.close();
     },
   };
+}
+
+function reportLayout(layout: Layout, { server, events }: Instruments): void {
+  const number = String(numberOf(layout));
+  const isRemoved = !layout.previous && !layout.nodes.some(({ id }) => id === server);
+  const state = layout.previous ? 'is chosen, and the keys that move are sealed' : 'is in force';
+  const message = `layout ${number} ${state}${isRemoved ? `; ${server} is not part of it, and can be stopped` : ''}`;
+  events.add(isRemoved ? 'warn' : 'info', layout.previous ? 'layout-sealed' : 'layout-opened', message, {
+    layout: number,
+  });
 }
 
 async function recovered(gate: RegisterHandler, { server, members: { disk } }: Instruments): Promise<Recovered> {

@@ -1,35 +1,57 @@
 import { SynodError, cachedNow } from '@synod/kernel';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '@synod/register';
+import type { Placement } from '@synod/register/internal/layouts';
 import { RequestGate, type Instruments } from '@synod/server';
-import type { InvokeRegister, RegisterConfig } from '@synod/tokens';
+import { tokenKey, type InvokeRegister, type RegisterConfig } from '@synod/tokens';
 import type { CellSizes, RegisterBackend, RegisterLayout, RegisterReport } from '@synod/transport/server/registers';
+import type { LayoutFollower } from './layout-follower.js';
 import type { Adoptions } from './observation/adoptions.js';
+
+type Keys = Pick<RegisterConfig, 'registers' | 'tokens'>;
+
+interface HandlerOptions {
+  readonly config: Keys;
+  readonly adoptions: Adoptions;
+  readonly sizes: CellSizes;
+  readonly maxRange: bigint;
+  readonly follower: LayoutFollower;
+}
 
 /** Handles the registers' client requests: passes them to the machine, times them and builds the status report. */
 export class RegisterHandler extends RequestGate<RegisterProtocol> implements RegisterBackend {
-  readonly #config: Pick<RegisterConfig, 'registers' | 'tokens'>;
-  readonly #adoptions: Adoptions;
-  readonly #sizes: CellSizes;
+  readonly #options: HandlerOptions;
+  #keys: Keys = { registers: [], tokens: [] };
   /** Tokens by their registers' keys. */
-  readonly #tokens: ReadonlyMap<string, string>;
+  #tokens: ReadonlyMap<string, string> = new Map();
   /** Token operations in flight. They are counted here because they search between their calls to the machine. */
   #tokenOperations = 0;
 
-  constructor(
-    instruments: Instruments,
-    options: { config: RegisterConfig; tokens: ReadonlyMap<string, string>; adoptions: Adoptions; sizes: CellSizes },
-  ) {
+  constructor(instruments: Instruments, options: HandlerOptions) {
     super(instruments);
-    this.#config = options.config;
-    this.#tokens = options.tokens;
-    this.#adoptions = options.adoptions;
-    this.#sizes = options.sizes;
+    this.#options = options;
+    this.setKeys(options.config);
+  }
+
+  setKeys({ registers, tokens }: Keys): void {
+    this.#keys = { registers, tokens };
+    this.#tokens = new Map(tokens.map(({ id }) => [tokenKey(id), id]));
   }
 
   get layout(): RegisterLayout {
-    const { registers, tokens } = this.#config;
-    return { nodes: this.instruments.members.addresses, registers, tokens };
+    return { nodes: this.instruments.members.addresses, ...this.#keys };
   }
+
+  /** The layout in the answer has the addresses at which this node reaches the others. */
+  readonly changeLayout: NonNullable<RegisterBackend['changeLayout']> = async (step) => {
+    const { report } = await this.ask({ type: 'layout', ...step }, 'layout');
+    const addresses = new Map(this.instruments.members.addresses.map(({ id, address }) => [id, address]));
+    const located = <P extends Placement>(placement: P): P => ({
+      ...placement,
+      nodes: placement.nodes.map((node) => ({ ...node, address: addresses.get(node.id) ?? node.address })),
+    });
+    const layout = { ...located(report.layout), previous: report.layout.previous && located(report.layout.previous) };
+    return { ...report, layout, maxRange: this.#options.maxRange, ...this.#options.follower.history };
+  };
 
   override get underWay(): number {
     return super.underWay + this.#tokenOperations;
@@ -70,11 +92,11 @@ export class RegisterHandler extends RequestGate<RegisterProtocol> implements Re
   }
 
   sizeOf(key: string): number {
-    return this.#sizes.of(key);
+    return this.#options.sizes.of(key);
   }
 
   onAdopted(key: string, listener: () => void): () => void {
-    return this.#adoptions.add(key, listener);
+    return this.#options.adoptions.add(key, listener);
   }
 
   async report(): Promise<RegisterReport> {

@@ -50,6 +50,11 @@ export class TokenHandler implements TokenBackend {
     return this.#tokens.list();
   }
 
+  /** Called when this node's tokens have changed. */
+  refresh(): void {
+    this.#ids = undefined;
+  }
+
   keyOf(id: string): string {
     return tokenKey(id);
   }

@@ -1,5 +1,13 @@
-import type { MachineDefinition, NodeId, Observer } from '@synod/kernel';
-import type { GrpcService, MessageCodec, Replaced, Replacement, SilenceSubject, Topic } from '@synod/rpc/server';
+import type { MachineDefinition, NodeId, Observer, Storage } from '@synod/kernel';
+import type {
+  GrpcService,
+  MessageCodec,
+  Replaced,
+  Replacement,
+  ServerTls,
+  SilenceSubject,
+  Topic,
+} from '@synod/rpc/server';
 import type { StoreConfiguration } from './data-directory.js';
 import type { RequestGate } from './handlers/request-gate.js';
 import type { Instruments } from './observation/instruments.js';
@@ -17,6 +25,8 @@ export interface Application<P extends ServedProtocol> {
    */
   readonly dynamic?: { readonly join: readonly string[] };
   readonly store: StoreConfiguration;
+  /** Awaited when the store is open, before the machine recovers from it. */
+  beforeRecovery?(access: PeerAccess): Promise<void>;
   readonly definition: MachineDefinition<P>;
   readonly codec: MessageCodec<P['message']>;
   /** Describes a message for people. It must return the same on the sender and the receiver. */
@@ -45,6 +55,8 @@ export interface Application<P extends ServedProtocol> {
   readonly backup?: {
     /** A backup needs the stores of a majority of each of these. Empty if one store is enough after the `barrier`. */
     readonly replicaSets: readonly (readonly NodeId[])[];
+    /** What the stores of one backup must have in common. Default: the fingerprint. */
+    readonly fingerprint?: string;
     /** Resolves when the store holds all that was acknowledged before the call. */
     barrier?(): Promise<void>;
     /** Whether the disk is not admitted and holds no data. It then takes the generation of a restored cluster. */
@@ -63,6 +75,12 @@ export interface Application<P extends ServedProtocol> {
   started?(): void;
   /** Ends what runs beside the machine, such as worker threads. Called once, however the server or its start ends. */
   close?(): void | Promise<void>;
+}
+
+/** What an application needs to compare its store with its peers' outside the links. */
+interface PeerAccess {
+  readonly storage: Pick<Storage, 'get'>;
+  readonly tls: ServerTls | undefined;
 }
 
 /** How far a server is. An application leaves out what does not apply to it. Counts begin at the start of the process. */

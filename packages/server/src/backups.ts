@@ -34,7 +34,7 @@ export class Backups<P extends ServedProtocol> {
   }
 
   async *pages(fromKey: string): AsyncGenerator<BackupPage> {
-    const { backup, door, fingerprint } = this.#application;
+    const { backup, door } = this.#application;
     if (!backup) throw new SynodError('invalid_argument', 'this kind of server has no backups');
     if (door.refusal) throw door.refusal;
     const storage = this.#storage!;
@@ -49,7 +49,7 @@ export class Backups<P extends ServedProtocol> {
       cluster,
       server,
       format,
-      fingerprint: this.#generation.appendTo(fingerprint),
+      fingerprint: this.#generation.appendTo(backup.fingerprint ?? this.#application.fingerprint),
       replicaSets,
       founding,
     };

@@ -5,7 +5,7 @@ import type { ServerOptions } from './options.js';
 
 /** The part of `PeerLinks` that `Members` keeps up to date. */
 export type MemberLinks = Pick<PeerLinks<unknown>, 'setDisk' | 'setMember'> &
-  Partial<Pick<PeerLinks<unknown>, 'setPeers' | 'forgetMember' | 'addressOf' | 'health'>>;
+  Partial<Pick<PeerLinks<unknown>, 'setPeers' | 'setFingerprint' | 'forgetMember' | 'addressOf' | 'health'>>;
 
 /** Where the servers of a cluster are: as configured, until the application replaces one or changes the membership. */
 export class Members {
@@ -79,7 +79,12 @@ export class Members {
     this.#links?.setDisk(disk);
   }
 
-  /** Sets the whole membership, with or without this server. Only for an application that is `dynamic`. */
+  /** Takes the place of `Application.fingerprint`, for an application that has stored the one of its founding. */
+  setFingerprint(fingerprint: string): void {
+    this.#links?.setFingerprint?.(fingerprint);
+  }
+
+  /** Sets the whole membership, with or without this server. */
   setPeers(servers: readonly ServerAddress[]): void {
     const membership = new Map(servers.map(({ id, address }) => [id, address]));
     for (const id of this.#membership?.keys() ?? []) {

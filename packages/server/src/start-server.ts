@@ -82,6 +82,7 @@ async function open<P extends ServedProtocol>(
   assembly.backups.open(storage);
   links.hold(true);
   const wasOutvoted = historyRecord.decode(storage.get(historyRecord.key)).stop !== '';
+  await application.beforeRecovery?.({ storage, tls: assembly.security.tls });
   const loop = await recover(options, assembly, storage, (error) => server.fail(error));
   const discovery =
     application.dynamic &&

@@ -45,7 +45,7 @@ export interface TokenManagerOptions {
  */
 export class TokenManager {
   readonly #self: NodeId;
-  readonly #configs: ReadonlyMap<string, TokenConfig>;
+  #configs: ReadonlyMap<string, TokenConfig>;
   readonly #registers: RegisterPort;
   readonly #pool: SearchPool;
   readonly #finals: FinalStates;
@@ -53,6 +53,10 @@ export class TokenManager {
   /** Tokens whose single writer, this node, knows that they are not dropped: only it could drop them. */
   readonly #live = new Set<string>();
   #isSuccessor = false;
+  /** Tokens that once had another writer, whose unanswered drop may surface at any time. */
+  #handedOver: ReadonlySet<string> = new Set();
+  /** Counts, for each token, how often its writer has changed while this node ran. */
+  readonly #writerChanges = new Map<string, number>();
   /** Tokens whose register holds something, and so always will: they need no initial value any more. */
   readonly #begun = new Set<string>();
 
@@ -67,6 +71,15 @@ export class TokenManager {
   /** This disk has taken the place of another: what was dropped there, without an answer, may come to light at any time. */
   succeeds(): void {
     this.#isSuccessor = true;
+  }
+
+  /** @internal Follows a change of layout. */
+  setTokens(tokens: readonly TokenConfig[], handedOver: ReadonlySet<string>): void {
+    for (const { id, writer } of tokens) {
+      if (this.#configs.get(id)?.writer !== writer) this.#writerChanges.set(id, (this.#writerChanges.get(id) ?? 0) + 1);
+    }
+    this.#configs = new Map(tokens.map((token) => [token.id, token]));
+    this.#handedOver = handedOver;
   }
 
   /** The ids of the tokens that this node holds, in natural order. */
@@ -107,8 +120,8 @@ export class TokenManager {
     checkDomain(domain);
     this.#pool.checkRange(domain.low, domain.high);
     return this.#inTurn(id, signal, async () => {
-      if (this.#isSuccessor || !this.#live.has(id)) await this.#checkLive(id);
-      const partial = await this.#pool.argMin(name, domain.low, domain.mid, { signal });
+      if (this.#isSuccessor || this.#handedOver.has(id) || !this.#live.has(id)) await this.#checkLive(id);
+      const partial = await this.#searchAsWriter({ id, name, domain }, signal);
       return { partial, tag: await this.#write(id, { kind: 'written', name, domain, partial }) };
     });
   }
@@ -148,10 +161,21 @@ export class TokenManager {
     this.#pool.checkRange(domain.low, domain.high);
     await this.#inTurn(id, signal, async () => {
       if ((await this.#read(id)).kind !== 'empty') return;
-      const partial = await this.#pool.argMin(name, domain.low, domain.mid, { signal });
+      const partial = await this.#searchAsWriter({ id, name, domain }, signal);
       await this.#write(id, { kind: 'written', name, domain, partial });
     });
     this.#begun.add(id);
+  }
+
+  /** Finds the partial state. Fails if the token has had another writer meanwhile, which may have changed it. */
+  async #searchAsWriter(
+    { id, name, domain }: Pick<Token, 'id' | 'name' | 'domain'>,
+    signal: AbortSignal | undefined,
+  ): Promise<Hashed | undefined> {
+    const before = this.#writerChanges.get(id);
+    const partial = await this.#pool.argMin(name, domain.low, domain.mid, { signal });
+    if (this.#writerChanges.get(id) === before) return partial;
+    throw new SynodError('not_ready', `the writer of token ${JSON.stringify(id)} has changed; nothing was written`);
   }
 
   #check(id: string, access: Access): void {

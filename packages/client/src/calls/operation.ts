@@ -185,6 +185,8 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
     this.#failures++;
     // Tries each candidate once before it backs off.
     if (this.#failures % candidates > 0) return this.#attempt(now);
+    // The servers may have lost these keys to others.
+    this.#call.core.layout.refresh(now);
     if (!this.#backoff) {
       this.#backoff = new Backoff();
       this.#backoff.next();
@@ -244,6 +246,7 @@ export class Operation<Command, Outcome> implements Timed, Chooser {
 
   #timeUp(now: number): void {
     for (const { link } of this.#tries) link.health.failed(now);
+    this.#call.core.layout.refresh(now);
     const sent = this.#withdrawAll();
     if (sent) this.#mayHaveHappened = true;
     const { traffic, deadline } = this.#call;

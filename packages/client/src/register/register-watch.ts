@@ -123,7 +123,10 @@ class Replicas implements Chooser {
   /** Whether the watch goes on after this error. */
   mayGoOn(error: SynodError): boolean {
     this.#link?.health.served(this.replicas, error, performance.now());
-    if (passing.has(error.code)) return true;
+    if (passing.has(error.code)) {
+      this.#core.layout.refresh(performance.now());
+      return true;
+    }
     this.#outdated = true;
     return isMisdirected(error) && this.#redirects++ < maxRedirects;
   }

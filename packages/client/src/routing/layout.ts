@@ -5,11 +5,15 @@ import type { ServerLink } from './server-link.js';
 import type { Servers } from './servers.js';
 import { LookupTimeout } from '../calls/lookup-timeout.js';
 
+/** The least time between two calls of `refresh` that ask a server. */
+const refreshMs = 1_000;
+
 /** The layout of registers and tokens: learned once when it is first needed, and anew when it misled somebody. */
 export class Layout {
   readonly #servers: Servers;
   readonly #patience = new LookupTimeout();
   #routes: Routes | undefined;
+  #refreshAt = 0;
   #waiting: ((problem: Error | undefined) => void)[] = [];
 
   constructor(servers: Servers) {
@@ -34,6 +38,13 @@ export class Layout {
       () => this.#notify(undefined),
       (problem: Error) => this.#notify(problem),
     );
+  }
+
+  /** Renews known routes in the background, because a server that is gone cannot say that it is the wrong one. */
+  refresh(now: number): void {
+    if (!this.#routes || now < this.#refreshAt) return;
+    this.#refreshAt = now + refreshMs;
+    this.renew(this.#routes, () => {});
   }
 
   /** Asks for the layout of this moment. */

@@ -27,6 +27,7 @@ const services: Readonly<Record<string, Partial<Record<MethodRule, readonly stri
   'synod.register.v1.RegisterService': {
     client: ['Read', 'Write', 'Delete', 'Session', 'Watch', 'Inspect', 'Layout'],
     inspect: ['Cells', 'Status', 'WatchStatus'],
+    peer: ['FetchLayout'],
   },
   'synod.token.v1.TokenService': { client: ['Create', 'Drop', 'Write', 'Read', 'List', 'Session'] },
   'etcdserverpb.KV': { client: ['Range', 'Put', 'DeleteRange', 'Txn'] },

@@ -53,7 +53,7 @@ export class PeerLinks<M> implements Transport<M> {
   /** What the node's server must serve, so that its peers can dial it. */
   readonly service: GrpcService;
   readonly health: LinkHealth;
-  readonly #own: LinkIdentity;
+  #own: LinkIdentity;
   readonly #codec: MessageCodec<M>;
   readonly #dynamic: PeerLinksOptions<M>['dynamic'];
   readonly #limits: Required<LinkLimits>;
@@ -155,20 +155,25 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   /**
-   * Replaces the list of peers; needs `dynamic`. Each has the addresses where it may be, which are dialled in turn. A peer that
-   * is no longer listed stays as a guest while it is connected.
+   * Replaces the list of peers. With `dynamic`, each has the addresses where it may be, which are dialled in turn, and a peer
+   * that is no longer listed stays as a guest while it is connected.
    */
   setPeers(peers: ReadonlyMap<NodeId, readonly [string, ...string[]]>): void {
-    invariant(this.#dynamic, 'only dynamic links change their peers');
     for (const [peer, addresses] of peers) {
       if (peer === this.#own.self) continue;
       const link = this.#links.get(peer) ?? this.#link(peer, addresses[0]);
       this.#links.set(peer, link);
       this.#guests.delete(link);
-      link.setAddresses(addresses);
+      if (this.#dynamic) link.setAddresses(addresses);
     }
-    for (const [peer, link] of this.#links) if (!peers.has(peer)) this.#guests.add(link);
+    const drop = (link: PeerLink): void => (this.#dynamic ? this.#guests.add(link) : this.#forget(link));
+    for (const [peer, link] of this.#links) if (!peers.has(peer)) drop(link);
     this.#keepLinks();
+  }
+
+  /** Sets the fingerprint for later hellos. */
+  setFingerprint(fingerprint: string): void {
+    this.#own = { ...this.#own, fingerprint };
   }
 
   /** Sets the disk identity for later hellos. */

@@ -7,6 +7,7 @@ import { RegisterServiceService as methods } from '@synod/rpc/internal/gen/synod
 import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
 import { checkKey } from '@synod/rpc/internal/encoding/name-checks';
 import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
+import { readState, writeStep, type LayoutState, type LayoutStep } from './layout-wire.js';
 import { registerSession } from './register-session-frames.js';
 import { readCell, readKeyedCell } from './register-types.js';
 import type { OperationOutcome, RegisterOperation, OperationAnswer } from './operation.js';
@@ -56,6 +57,18 @@ export class RegisterConnection extends ServiceConnection {
   /** Which registers and tokens there are, and who may. */
   layout(options?: CallOptions): Promise<RegisterLayout> {
     return this.connection.unary(methods.layout, {}, { ...options, ...read });
+  }
+
+  /** @internal One step of `synod cluster apply`. */
+  async changeLayout(step: LayoutStep, options?: CallOptions): Promise<LayoutState> {
+    return readState(
+      (await this.connection.unary(methods.changeLayout, writeStep(step), { ...options, readOnly: false })).state,
+    );
+  }
+
+  /** @internal The numbered layout, for a peer that starts. */
+  async fetchLayout(options?: CallOptions): Promise<LayoutState> {
+    return readState((await this.connection.unary(methods.fetchLayout, {}, { ...options, ...read })).state);
   }
 
   /** The cell that this server itself holds, which may be old. */

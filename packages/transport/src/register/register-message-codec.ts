@@ -9,6 +9,7 @@ import * as wire from '@synod/rpc/internal/gen/synod/register/v1/messages';
 import type { MessageCodec } from '@synod/rpc/internal/encoding/message-codec';
 import { parseMessage } from '@synod/rpc/internal/encoding/parse-message';
 import { nonEmpty, positive, required } from '@synod/rpc/internal/encoding/wire-checks';
+import { readNumbered, writeNumbered } from './layout-wire.js';
 import { isPacked, packMessage, unpackMessage, type PackedMessage } from './packed-register-messages.js';
 import { readIncarnation, readKeyedCell, writeIncarnation, writeKeyedCell } from './register-types.js';
 
@@ -47,12 +48,18 @@ function toContent(message: Exclude<RegisterMessage, PackedMessage>): Content {
     case 'acquainted':
       return { $case: type, value: { identity: writeIncarnation(message.identity) } };
     case 'copy': {
-      const { request, from, members, mark } = message;
-      const value = { request: writeRequest(request), from, members: [...members], mark: writeConfigId(mark) };
+      const { request, from, members, mark, onlySealed } = message;
+      const value = {
+        request: writeRequest(request),
+        from,
+        members: [...members],
+        mark: writeConfigId(mark),
+        onlySealed,
+      };
       return { $case: type, value };
     }
     case 'page': {
-      const { request, incarnation, identity, peers, cells, next } = message;
+      const { request, incarnation, identity, peers, cells, next, isVoting } = message;
       return {
         $case: type,
         value: {
@@ -62,11 +69,15 @@ function toContent(message: Exclude<RegisterMessage, PackedMessage>): Content {
           peers: peers.map(({ node, identity: disk }) => ({ node, identity: writeIncarnation(disk) })),
           cells: cells.map(writeKeyedCell),
           next: next ?? 0,
+          isVoting,
         },
       };
     }
     case 'configuration':
-      return { $case: type, value: { replacements: message.replacements.map(writeReplacement) } };
+      return {
+        $case: type,
+        value: { replacements: message.replacements.map(writeReplacement), layout: writeNumbered(message.layout) },
+      };
   }
 }
 
@@ -80,12 +91,19 @@ function fromContent({ $case: type, value }: Content): RegisterMessage {
     case 'acquainted':
       return { type, identity: readIncarnation(value.identity) };
     case 'copy': {
-      const { request, from, members, mark } = value;
+      const { request, from, members, mark, onlySealed } = value;
       for (const member of members) nonEmpty(member, 'member');
-      return { type, request: readRequest(request), mark: readIncarnation(mark), from, members };
+      return {
+        type,
+        request: readRequest(request),
+        mark: readIncarnation(mark),
+        from,
+        members,
+        ...(onlySealed && { onlySealed }),
+      };
     }
     case 'page': {
-      const { request, incarnation, identity, peers, cells, next } = value;
+      const { request, incarnation, identity, peers, cells, next, isVoting } = value;
       return {
         type,
         request: readRequest(request),
@@ -97,10 +115,15 @@ function fromContent({ $case: type, value }: Content): RegisterMessage {
         })),
         cells: cells.map((cell) => readKeyedCell(cell, 'cells')),
         next: next === 0 ? undefined : next,
+        ...(isVoting && { isVoting }),
       };
     }
     case 'configuration':
-      return { type, replacements: value.replacements.map(readReplacement) };
+      return {
+        type,
+        replacements: value.replacements.map(readReplacement),
+        ...(value.layout && { layout: readNumbered(value.layout) }),
+      };
   }
 }
 

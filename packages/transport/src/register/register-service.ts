@@ -1,4 +1,4 @@
-import { invariant, type CallObserver } from '@synod/kernel';
+import { invariant, SynodError, type CallObserver } from '@synod/kernel';
 import type { RegisterResult } from '@synod/register';
 import { rightsOf } from '@synod/rpc/internal/access/rights';
 import { inPages } from '@synod/rpc/internal/encoding/pages';
@@ -8,6 +8,7 @@ import {
   type CellsResponse,
   type RegisterServiceServer,
 } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
+import type { ChangeLayoutResponse } from '@synod/rpc/internal/gen/synod/register/v1/layout';
 import type { GrpcService } from '@synod/rpc/internal/host/grpc-service';
 import { fail, paged, unary } from '@synod/rpc/internal/host/handlers';
 import { ask } from '@synod/rpc/internal/node/ask';
@@ -18,6 +19,7 @@ import { Sessions } from '@synod/rpc/internal/session/sessions';
 import { never, type Muting } from '@synod/rpc/internal/silence/topic';
 import { checkKey } from '@synod/rpc/internal/encoding/name-checks';
 import { demandKey } from './key-rights.js';
+import { readStep, writeState, type LayoutStep } from './layout-wire.js';
 import { registerSession } from './register-session-frames.js';
 import { writeCell, writeKeyedCell } from './register-types.js';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
@@ -63,6 +65,11 @@ export function registerService(backend: RegisterBackend, options: RegisterServi
 
   const mutes = (keys: readonly string[]): boolean => !silence.isEmpty && silence.mutes({ keys, phase: undefined });
 
+  const change = async (step: LayoutStep): Promise<ChangeLayoutResponse> => {
+    if (!backend.changeLayout) throw new SynodError('refused', 'the layout of this server is fixed');
+    return { state: writeState(await backend.changeLayout(step)) };
+  };
+
   const implementation: Implementation = {
     read: unary(async (value, call) =>
       writeRead(expectOf(await admission.answer(readOperation({ $case: 'read', value }), call), 'value')),
@@ -84,6 +91,14 @@ export function registerService(backend: RegisterBackend, options: RegisterServi
     },
     layout: unary(
       async () => writeLayout(backend.layout),
+      () => mutes([]),
+    ),
+    changeLayout: unary(
+      async (request) => change(readStep(request)),
+      () => mutes([]),
+    ),
+    fetchLayout: unary(
+      () => change({}),
       () => mutes([]),
     ),
     inspect: unary(
