@@ -20,7 +20,7 @@ const rules = [
   ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/(e2e/)?${suite}\\b`) })),
   { suite: 'benchmarks', path: /\/e2e\/(bench|versus)\./ },
   { suite: 'test', path: /\/e2e\/smoke\// },
-  { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/torture\.)/ },
+  { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/(torture|apply)\.)/ },
   { suite: 'processes', path: /^(tools|\w+\/[^/]+)\/e2e\// },
   { suite: 'tooling', path: /^tools\/(boundaries|check-types|mutation|purity)\./ },
   { suite: 'tooling', path: /^packages\/lab\/src\/(bench|nemesis|record)\// },

@@ -80,6 +80,7 @@ describe('with real servers', () => {
       expect(report).toMatchObject({ system: 'register', servers: 3, verdict: 'good', problems: [] });
       expect(report.judgement).toMatchObject({ verdict: 'linearizable', tags: { violated: [] } });
       expectCounted(report, registerFailpoints, stderr);
+      expect(report.layouts).toBeGreaterThan(1);
       for (const name of ['introduce:after-write', 'acquainted:before-write']) {
         expect(report.failpoints[name]).toBeGreaterThan(0);
       }

@@ -2,6 +2,8 @@ import { Option, type Command } from 'commander';
 import { addressPattern, quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import { replaceServer } from '@synod/lab/internal/cluster';
+import type { LayoutPlan } from '@synod/lab/internal/layouts';
+import { renderPlan } from './answers/layout-answer.js';
 import { renderAdded, renderMembers } from './answers/member-answers.js';
 import { renderReplaced } from './answers/replace-answer.js';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
@@ -34,11 +36,15 @@ interface AddChoices extends ClusterChoices {
   readonly voter?: true;
 }
 
+interface ApplyChoices extends ClusterChoices {
+  readonly dryRun: boolean;
+}
+
 const maxTimeout = 3_600;
 const defaultTimeoutMs = 30_000;
 const listTimeoutMs = 3_000;
 
-/** `synod cluster`: lists, adds, removes and replaces servers. */
+/** `synod cluster`: lists, adds, removes and replaces servers, and changes layouts. */
 export function addCluster(program: Command, end: End): void {
   const cluster = program.command('cluster').description('manage cluster membership');
   const listing = cluster
@@ -73,6 +79,12 @@ export function addCluster(program: Command, end: End): void {
   withOptions(replacing).action((server: string, address: string, choices: ReplaceChoices) =>
     replace(server, address, choices, end),
   );
+  const applying = cluster
+    .command('apply')
+    .argument('<file>', 'the new cluster.yaml or token scheme')
+    .description('take a running cluster of registers and tokens to new nodes, keys, readers or writers')
+    .option('--dry-run', 'print the plan, and change nothing', false);
+  withOptions(withConnect(applying)).action((file: string, choices: ApplyChoices) => apply(file, choices, end));
 }
 
 function withConnect(command: Command): Command {
@@ -133,6 +145,28 @@ function replace(server: string, address: string, choices: ReplaceChoices, end: 
       const ask = connect === undefined ? undefined : addressesIn(connect);
       const { answer, hasLedger } = await replaceServer({ server, address, ask, timeoutMs });
       await writeFound(answer, { json, render: (found) => renderReplaced(found, hasLedger) });
+    },
+    { json, end },
+  );
+}
+
+function apply(file: string, { connect, timeout: timeoutMs, json, dryRun }: ApplyChoices, end: End): Promise<void> {
+  return request(
+    async () => {
+      const [{ loadRegisterConfig }, { applyLayout }] = await Promise.all([
+        import('@synod/tokens'),
+        import('@synod/lab/internal/layouts'),
+      ]);
+      let plan: LayoutPlan | undefined;
+      const confirm = async (found: LayoutPlan): Promise<boolean> => {
+        plan = found;
+        if (!json) await writeFound(found, { json, render: renderPlan });
+        return !dryRun;
+      };
+      const config = await loadRegisterConfig(file);
+      const layout = await applyLayout({ config, ask: addressesIn(connect), timeoutMs, confirm });
+      const result = dryRun ? 'dry run: nothing was changed' : `layout ${layout} is in force`;
+      await writeFound({ ...plan, layout, dryRun }, { json, render: () => [result] });
     },
     { json, end },
   );

@@ -6,6 +6,7 @@ import { record, type RecordingOptions } from '../record/recording.js';
 import { serverSubject } from '../record/server-subject.js';
 import { judgeHistory, type SystemFindings, type TortureSystem } from './driver.js';
 import { erase } from './eraser.js';
+import { LayoutChanges } from './layout-changes.js';
 import { runFor } from './time-limit.js';
 import type { TortureRun } from './torture-run.js';
 
@@ -14,7 +15,7 @@ const keyCount = 5;
 /** The prefix of the keys that are also deleted. */
 const gone = 'gone/';
 
-/** Registers are read, written and deleted, and the history must be linearizable. */
+/** Registers are read, written and deleted while their layout changes, and the history must be linearizable. */
 export const registerTorture: TortureSystem<OwnCluster> = {
   name: 'register',
   output: 'history',
@@ -29,17 +30,22 @@ export const registerTorture: TortureSystem<OwnCluster> = {
       atServer: run.ofRecovery.filter((name) => name.startsWith('page:')),
       atPeers: run.ofRecovery.filter((name) => name.startsWith('copy:')),
     };
-    const options = { ...recordingOf(cluster, run), output: (await emptied(file)).createWriteStream() };
+    const layouts = new LayoutChanges(local.config, run.options);
+    const options = { ...recordingOf(cluster, run, layouts), output: (await emptied(file)).createWriteStream() };
     const work = async (signal: AbortSignal): Promise<void> => void (await record({ ...options, signal }));
     return {
       faulty,
       work: () => runFor(seconds, run.signal, work, run.extension(classes)),
-      judge: () => judge(path, local.servers.length),
+      judge: async () => ({ ...(await judge(path, local.servers.length)), layouts: layouts.count }),
     };
   },
 };
 
-function recordingOf(cluster: OwnCluster, run: TortureRun): Omit<RecordingOptions, 'signal' | 'output'> {
+function recordingOf(
+  cluster: OwnCluster,
+  run: TortureRun,
+  layouts: LayoutChanges,
+): Omit<RecordingOptions, 'signal' | 'output'> {
   const { local, faulty, subjects, keys } = cluster;
   const { classes, perSecond, seed } = run.options;
   const [{ servers }, { failpoints }] = [local, faulty];
@@ -49,10 +55,12 @@ function recordingOf(cluster: OwnCluster, run: TortureRun): Omit<RecordingOption
     beside: [
       (signal) => new FailpointHunt({ failpoints, servers, names: run.atWork, seed, signal }).run(),
       (signal, recorder) => erase({ client: local.client, prefix: gone, seed, recorder, signal }),
+      (signal) => layouts.run(signal),
     ],
     atRest: async () => {
       await faulty.settled();
       for (const server of servers) await local.untilTakingPart(server);
+      await layouts.restore();
     },
     last: servers.map((server) => serverSubject(local, server)),
   };

@@ -14,6 +14,7 @@ export function renderReport(report: TortureReport): string[] {
     `  outcomes: ${outcomes.join(', ')}`,
     `  completed: ${count(perSecond)} per second, longest gap: ${seconds(longestGapMs)}`,
     `  faults: ${showFaults(faults)}`,
+    ...(report.layouts === undefined ? [] : [`  layout changes: ${count(report.layouts)}`]),
     ...(report.replica ? [renderCounts(report.replica, system)] : []),
     ...(report.kv ? renderKv(report.kv) : []),
     ...(hits.length > 0 ? table(['killed at failpoint', 'times'], hits, [1]) : []),

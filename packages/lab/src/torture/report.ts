@@ -44,6 +44,8 @@ export interface TortureReport extends Pick<RecordingSummary, 'milliseconds' | '
   readonly never: readonly string[];
   /** Servers whose disk is lost for good, and the number of acknowledged transfers that were lost with them. */
   readonly lost?: { readonly servers: readonly NodeId[]; readonly transfers: number };
+  /** How often the layout of the registers has changed. */
+  readonly layouts?: number;
   readonly replica?: ReplicaCounts;
   readonly kv?: KvCounts;
   /** What the run had to exercise, and did not. */

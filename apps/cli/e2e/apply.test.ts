@@ -1,0 +1,123 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { connect, type SynodClient } from '@synod/client';
+import { freePorts } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
+import { startRegisterServer, type RegisterServer } from '@synod/register-server';
+import { loadRegisterConfig } from '@synod/tokens';
+import { runMain } from '../test/run-main.js';
+
+let folder: string;
+let ports: number[];
+let client: SynodClient;
+const running = new Map<string, RegisterServer>();
+const addressOf = (id: string) => `127.0.0.1:${ports[Number(id.slice(1)) - 1]}`;
+const abc = { name: 'abc', domain: { low: 1n, mid: 5n, high: 25n } };
+
+/** The first of `nodes` writes `a/*` and the token 1. */
+async function fileOf(name: string, nodes: string[], moreTokens: object[] = []) {
+  const [writer, ...readers] = nodes as [string, ...string[]];
+  const token = { token: 1, writer: addressOf(writer), readers: readers.map(addressOf) };
+  await writeFile(join(folder, `${name}-tokens.yaml`), JSON.stringify([token, ...moreTokens]));
+  const servers = nodes.toSorted().map((id) => ({ id, address: addressOf(id) }));
+  const registers = [{ key: 'a/*', writer, readers }];
+  const file = join(folder, `${name}.yaml`);
+  await writeFile(file, JSON.stringify({ cluster: 'moving', servers, registers, tokens: `${name}-tokens.yaml` }));
+  return file;
+}
+
+async function start(file: string, ids: string[], replacement = false) {
+  const config = await loadRegisterConfig(file);
+  for (const id of ids) {
+    running.set(id, await startRegisterServer({ config, id, dataDirectory: join(folder, id), replacement }));
+  }
+}
+
+async function stop(...ids: string[]) {
+  await Promise.all(ids.map((id) => running.get(id)!.stop()));
+  for (const id of ids) running.delete(id);
+}
+
+const apply = (file: string, ...flags: string[]) =>
+  runMain('cluster', 'apply', file, '--connect', `${addressOf('S2')},${addressOf('S1')}`, ...flags);
+const read = async (key: string, through = client) =>
+  Buffer.from((await through.register(key).read()).value!).toString();
+
+let first: string;
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'synod-apply-'));
+  ports = await freePorts(6);
+  first = await fileOf('first', ['S1', 'S2', 'S3']);
+  await start(first, ['S1', 'S2', 'S3']);
+  client = connect({ servers: ['S1', 'S2', 'S3'].map(addressOf), timeoutMs: 30_000 });
+  await client.register('a/1').write(Buffer.from('one'));
+  await client.token('1').write(abc);
+});
+
+afterEach(async () => {
+  jest.restoreAllMocks();
+  client.close();
+  await stop(...running.keys());
+  await rm(folder, { recursive: true, force: true });
+});
+
+test('a new node waits, gets the keys and a new token, and a node that was down returns with the new file', async () => {
+  const token = { token: 2, writer: addressOf('S2'), readers: [addressOf('S4')], name: 'abc', domain: [1, 5, 25] };
+  const next = await fileOf('next', ['S1', 'S2', 'S3', 'S4'], [token]);
+  await start(next, ['S4']);
+  const plan =
+    /^plan for layout 1:\n {2}add node S4\n {2}key a\/\*: add replica S4\n {2}token 1: add replica S4\n {2}add token 2: /;
+  expect((await apply(next, '--dry-run')).stdout).toMatch(plan);
+  await stop('S3');
+  expect(await apply(next)).toMatchObject({ code: 0, stdout: expect.stringMatching(/\nlayout 1 is in force\n$/) });
+  expect(JSON.parse((await apply(next, '--json')).stdout)).toMatchObject({ from: 1, layout: 1, moves: [] });
+
+  await start(next, ['S3']);
+  await stop('S1', 'S2');
+  await start(first, ['S2']);
+  expect(await read('a/1')).toBe('one');
+  expect((await client.token('1').read()).token).toMatchObject(abc);
+  const initial = await until(() =>
+    client
+      .token('2')
+      .read()
+      .catch(() => undefined),
+  );
+  expect(initial.token).toMatchObject(abc);
+});
+
+test('another writer rescues the keys of a dead one, also for a client that has the old layout', async () => {
+  await stop('S1');
+  expect((await apply(await fileOf('next', ['S2', 'S3']))).code).toBe(0);
+  expect(await client.register('a/1').write(Buffer.from('two'))).toEqual({ tag: [2, 'S2'] });
+  await client.token('1').drop();
+});
+
+test('all keys move to new nodes that wait, and stay there when the old ones are gone', async () => {
+  const next = await fileOf('next', ['S4', 'S5', 'S6']);
+  await start(next, ['S4', 'S5', 'S6'], true);
+  expect((await apply(next)).code).toBe(0);
+  expect(await read('a/1')).toBe('one');
+  await stop(...running.keys());
+  await start(next, ['S4', 'S5', 'S6']);
+  await client.register('a/2').write(Buffer.from('two'));
+  expect([await read('a/1'), await read('a/2')]).toEqual(['one', 'two']);
+});
+
+test('a change that lacks a majority, or would drop keys, is refused and changes nothing', async () => {
+  const unheld = await apply(await fileOf('next', ['S1', 'S5', 'S6']), '--timeout', '1');
+  expect(unheld.stderr).toMatch(/no majority of S1, S5, S6, the replicas of "a\/\*", is ready .*; nothing was changed/);
+  const { servers } = await loadRegisterConfig(first);
+  const registers = [{ key: 'b', writer: 'any', readers: ['S1'] }];
+  const file = join(folder, 'dropping.yaml');
+  await writeFile(
+    file,
+    JSON.stringify({ cluster: 'moving', servers: servers.map(({ id, address }) => ({ id, address })), registers }),
+  );
+  expect((await apply(file)).stderr).toMatch(/"a\/\*", "token\/1" would have no replica set/);
+  expect((await apply(first)).stdout).toBe(
+    'layout 0 has the nodes and replica sets of this file\nlayout 0 is in force\n',
+  );
+});

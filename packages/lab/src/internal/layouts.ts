@@ -1,0 +1,1 @@
+export { applyLayout, type LayoutPlan } from '../cluster/apply-layout.js';
