@@ -84,6 +84,24 @@ async function startStore() {
   throw new Error('synod up --kv exited without printing its endpoints');
 }
 
+test("the tokens' tutorial adds a reader", async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
+  const page = readFileSync(join(root, 'docs/start/ledger-and-tokens.md'), 'utf8');
+  const section = await onFreePorts(page.split(/^## /m).find((text) => text.startsWith('Add a reader')));
+  const [[scheme], [, reader]] = [blocks(section, 'yaml'), /with `(.*?)` added/.exec(section)];
+  writeFileSync(join(folder, 'before.yaml'), scheme);
+  writeFileSync(join(folder, 'after.yaml'), scheme.replace(']', `, ${reader}]`));
+  for (const [, program, args] of section.matchAll(/`npx (\S+) (.*?)`/g)) {
+    const child = spawn(process.execPath, [join(root, `bin/${program}.js`), ...args.split(' ')], { cwd: folder });
+    servers.set(program, { child, closed: once(child, 'close'), signal: 'SIGTERM' });
+    for await (const line of createInterface({ input: child.stdout })) if (/ReadToken|serving on/.test(line)) break;
+    child.stdout.resume();
+  }
+  const [session] = blocks(section, 'console');
+  const [line, command] = /^\$ (.*)\n/.exec(session);
+  expect(line + (await run(command))).toBe(session);
+});
+
 /** Keeps the names, addresses and votes in the output of `synod cluster list`. The rest depends on timing. */
 function withoutTiming(session) {
   return session
