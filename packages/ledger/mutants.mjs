@@ -6,11 +6,77 @@ const checks = 'src/checks.test.ts';
 const committed = 'src/committed.test.ts';
 const deciding = 'src/deciding.test.ts';
 const gather = 'src/gather.test.ts';
+const opening = 'src/opening.test.ts';
 const pending = 'src/pending.test.ts';
 const snapshot = 'src/encoding/snapshot.test.ts';
 const sharedRounds = 'src/shared-rounds.test.ts';
+const statements = 'src/statements.test.ts';
 
 export const mutants = [
+  {
+    name: 'a later opening that takes a name over',
+    rule: 'only the first opening of a name has an effect',
+    file: 'src/state/accounts.ts',
+    find: 'if (!this.#holdings.has(id)) this.#add(',
+    replace: 'this.#add(',
+    killedBy: { file: opening, test: 'loses to an earlier one of the same name' },
+  },
+  {
+    name: 'an account that is called unknown after any block',
+    rule: 'a server catches up before it calls an account unknown',
+    file: 'src/rounds/account-waiters.ts',
+    find: "(end.kind === 'fresh' || end.kind === 'empty') && asked <= end.asked",
+    replace: 'true',
+    killedBy: { file: opening, test: 'is refused only after a round that began later' },
+  },
+  {
+    name: 'an account that is called unknown after an earlier round',
+    rule: 'a server catches up before it calls an account unknown',
+    file: 'src/rounds/account-waiters.ts',
+    find: ' && asked <= end.asked',
+    replace: '',
+    killedBy: { file: opening, test: 'is refused only after a round that began later' },
+  },
+  {
+    name: 'a transfer that overtakes one whose receiver is not known yet',
+    rule: 'the transfers of an account are decided in order of arrival',
+    file: 'src/rounds/account-waiters.ts',
+    find: 'return isBehindOthers || ',
+    replace: 'return ',
+    killedBy: { file: opening, test: 'before later ones of its sender' },
+  },
+  {
+    name: 'opened accounts of a snapshot that are not stored',
+    rule: 'a snapshot has the effect of all its blocks',
+    file: 'src/state/ledger-state.ts',
+    find: 'this.accounts.open(account);\n    this.#storeOpened(openedCount, effects);',
+    replace: 'this.accounts.open(account);',
+    killedBy: { file: opening, test: 'arrives with a snapshot, and is stored' },
+  },
+  {
+    name: 'a switch of format that a restart forgets',
+    rule: 'a covered transfer needs only its home',
+    file: 'src/state/upgrade.ts',
+    find: "effects.put(key, { kind: 'upgraded' });",
+    replace: '',
+    killedBy: { file: opening, test: 'until all servers were seen upgraded' },
+  },
+  {
+    name: 'an index that repeats the beginning of a block after a crash',
+    rule: 'a statement has each movement once',
+    file: 'src/state/statement-index.ts',
+    find: 'height: this.#height, entries: this.#entries });',
+    replace: 'height: this.#height, entries: 0 });',
+    killedBy: { file: statements, test: 'after a crash in the middle of a block' },
+  },
+  {
+    name: 'a statement that ends silently at a gap',
+    rule: 'a statement is complete, or says that it is not',
+    file: 'src/statements.ts',
+    find: 'isCovered || (more && last === undefined)',
+    replace: 'true',
+    killedBy: { file: statements, test: 'a server that skipped blocks says so' },
+  },
   {
     name: 'a step that does not see the outcomes that it has put itself',
     rule: 'a transfer is decided at most once',

@@ -1,13 +1,18 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import type { Consensus } from '@synod/paxos';
 import type { Account, Accounts } from './state/accounts.js';
-import type { GatherFrom, Transfer } from './transfer.js';
+import type { GatherFrom, NewAccount, Transfer } from './transfer.js';
 
 /** Longest id of a transfer, in UTF-16 code units. */
 export const maxIdLength = 128;
 
 /** The largest amount: 2^64-1. */
 export const maxAmount = 0xffff_ffff_ffff_ffffn;
+
+const maxMemoBytes = 256;
+
+/** The rule for names in `cluster.yaml`. */
+const accountName = /^(?!(?:all|any)$)(?=.*[\p{L}\p{N}])(?!\s)[^\p{C}\p{Zl}\p{Zp}/\\]{1,64}(?<!\s)$/iu;
 
 /**
  * What is refused and never logged: a transfer that could not be executed whatever the balances become.
@@ -18,6 +23,10 @@ export function validate(transfer: Transfer, accounts: Accounts, self: NodeId): 
   if (id.length === 0 || id.length > maxIdLength)
     return invalid(`id: must have 1 to ${maxIdLength} characters, got ${id.length}`);
   if (!isName(id)) return invalid('id: must be well-formed Unicode');
+  if (transfer.memo && !isName(transfer.memo)) return invalid('memo: must be well-formed Unicode');
+  const memoBytes = transfer.memo ? Buffer.byteLength(transfer.memo) : 0;
+  if (memoBytes > maxMemoBytes) return invalid(`memo: must have at most ${maxMemoBytes} bytes, got ${memoBytes}`);
+  if (transfer.opensAt !== undefined) return invalid('opensAt: a transfer cannot open an account');
   const sender = accounts.get(from);
   if (!sender) return unknownAccount('from', from);
   if (!accounts.get(to)) return unknownAccount('to', to);
@@ -27,6 +36,23 @@ export function validate(transfer: Transfer, accounts: Accounts, self: NodeId): 
   if (amount > accounts.total)
     return invalid(`amount: ${amount} is more than the total of all accounts, ${accounts.total}`);
   return sender.home === self ? undefined : wrongHome(sender, self);
+}
+
+/** Whether an account of this name can be opened. */
+export function isAccountName(name: string): boolean {
+  return accountName.test(name);
+}
+
+export function validateOpening({ id, home }: NewAccount, members: readonly NodeId[]): SynodError | undefined {
+  if (!isAccountName(id)) {
+    const rule = '1 to 64 characters, at least one letter or digit, no slash, control character or outer space';
+    return invalid(`id: ${JSON.stringify(id)} is not a name for an account (${rule}; not "all" or "any")`);
+  }
+  if (members.includes(home)) return undefined;
+  return new SynodError(
+    'unknown_server',
+    `home: there is no server ${JSON.stringify(home)}; use ${members.join(', ')}`,
+  );
 }
 
 /** A round can gather from members only: waiting for a stranger would fail after all others have answered. */
@@ -52,6 +78,15 @@ export function wrongHome({ id, home }: Account, self: NodeId): SynodError {
 
 export function unknownAccount(field: string, account: string): SynodError {
   return new SynodError('unknown_account', `${field}: there is no account ${JSON.stringify(account)}`);
+}
+
+export function notUpgraded(self: NodeId): SynodError {
+  const problem = `${self} has not yet seen every server run a release after 0.2.0, which memos and new accounts need`;
+  return new SynodError('not_ready', `${problem}: upgrade and start all servers; nothing was done`);
+}
+
+export function tooManyOpenings(self: NodeId): SynodError {
+  return new SynodError('resource_exhausted', `${self} has too many openings that wait for a block; nothing was done`);
 }
 
 export function tooManyPending(self: NodeId, most: number): SynodError {

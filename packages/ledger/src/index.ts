@@ -9,14 +9,23 @@
 export type { Account } from './state/accounts.js';
 export { ledgerMachine } from './machine.js';
 export type { LedgerOptions } from './options.js';
-export type { LedgerBlock, LedgerCommand, LedgerProtocol, LedgerResult, TransferOutcome } from './protocol.js';
-export type { Transfer } from './transfer.js';
+export type {
+  FoundTransfer,
+  LedgerBlock,
+  LedgerCommand,
+  LedgerProtocol,
+  LedgerResult,
+  Movement,
+  TransferOutcome,
+} from './protocol.js';
+export type { NewAccount, Transfer } from './transfer.js';
 
 // Building blocks for other Synod packages.
 export { maxAmount, maxIdLength } from './checks.js';
 export { LedgerAudit, type Holdings } from './ledger-audit.js';
 export type {
   AccountBalance,
+  AccountSelection,
   AttemptQueueCommand,
   BalanceMap,
   HeightRange,

@@ -26,7 +26,9 @@ export interface Holdings {
 export class LedgerAudit {
   /** What is wrong, in the order in which it came to light. */
   readonly problems: string[] = [];
-  readonly #accounts: ReadonlyMap<AccountId, Account>;
+  readonly #configured: readonly Account[];
+  /** Also those that the chain has opened. */
+  readonly #accounts: Map<AccountId, Account>;
   readonly #balances: Map<AccountId, bigint>;
   readonly #total: bigint;
   readonly #chain: LedgerBlock[] = [];
@@ -40,6 +42,7 @@ export class LedgerAudit {
   readonly #refused = new Map<string, AccountId>();
 
   constructor(accounts: readonly Account[]) {
+    this.#configured = accounts;
     this.#accounts = new Map(accounts.map((account) => [account.id, account]));
     this.#balances = new Map(accounts.map(({ id, initial }) => [id, initial]));
     this.#total = sum(this.#balances.values());
@@ -48,6 +51,11 @@ export class LedgerAudit {
   /** The longest chain that any server has shown. */
   get chain(): readonly LedgerBlock[] {
     return this.#chain;
+  }
+
+  /** The home of an account that is configured, or opened in the chain; undefined if there is no such account. */
+  homeOf(account: AccountId): NodeId | undefined {
+    return this.#accounts.get(account)?.home;
   }
 
   /** The highest sequence of `owner` in a block; 0 if there is none. */
@@ -89,6 +97,10 @@ export class LedgerAudit {
     if (before && !sameTransfer(before, value)) {
       return this.#complain(`${number} is ${showWithId(value)}, and was ${showWithId(before)} before`);
     }
+    if (value.opensAt !== undefined) {
+      this.#entries.set(number, value); // it has no id of its own, and may be repeated
+      return;
+    }
     const place = this.#places.get(transferKey(value));
     if (place !== undefined && place !== number) this.#complain(`${showWithId(value)} is both ${place} and ${number}`);
     if (this.#refused.has(transferKey(value)))
@@ -126,12 +138,21 @@ export class LedgerAudit {
     const last = this.committedSequence(owner);
     if (sequence !== last + 1) this.#complain(`block ${height} holds entry ${sequence} of ${owner} after ${last}`);
     this.#committed.set(owner, sequence);
+    if (value.opensAt !== undefined) return this.#open(value, value.opensAt, height);
+    if (!this.#accounts.has(value.to)) this.#complain(`${showWithId(value)} in block ${height} pays no account`);
     if (this.#accounts.get(value.from)?.home !== owner) this.#complain(`${owner} is not the home of ${value.from}`);
     if (value.amount <= 0n || value.from === value.to)
       this.#complain(`${showWithId(value)} in block ${height} moves nothing`);
     this.#move(value, this.#balances);
     const left = this.#balances.get(value.from) ?? 0n;
     if (left < 0n) this.#complain(`${showWithId(value)} in block ${height} leaves ${value.from} with ${left}`);
+  }
+
+  #open({ from: id, amount }: Transfer, home: NodeId, height: number): void {
+    if (amount !== 0n) this.#complain(`block ${height} opens ${id} with ${amount}`);
+    if (this.#accounts.has(id)) return;
+    this.#accounts.set(id, { id, home, initial: 0n });
+    this.#balances.set(id, 0n);
   }
 
   /** A server is replaced: what its former disk held and no block does is lost, refusals included. */
@@ -143,7 +164,7 @@ export class LedgerAudit {
       const [, other, sequence] = /^(.*)\/(\d+)$/.exec(number)!;
       if (isLeft({ owner: other!, sequence: Number(sequence), value: transfer })) continue;
       this.#entries.delete(number);
-      this.#places.delete(transferKey(transfer));
+      if (transfer.opensAt === undefined) this.#places.delete(transferKey(transfer));
     }
     for (const [id, account] of this.#refused) {
       if (this.#accounts.get(account)?.home === owner) this.#refused.delete(id);
@@ -152,10 +173,11 @@ export class LedgerAudit {
 
   #holds(server: NodeId, { height, log, balances }: Holdings): void {
     if (height > this.#chain.length) this.#complain(`${server} is at height ${height}, above every reported block`);
-    const known = new Map([...this.#accounts.values()].map(({ id, initial }) => [id, initial]));
+    const known = new Map(this.#configured.map(({ id, initial }) => [id, initial]));
     let next = 1;
     for (const { entries } of this.#chain.slice(0, height)) {
       for (const { owner, value } of entries) {
+        if (value.opensAt !== undefined && !known.has(value.from)) known.set(value.from, 0n);
         this.#move(value, known);
         if (owner === server) next++;
       }
@@ -164,7 +186,11 @@ export class LedgerAudit {
       this.logged(entry);
       if (entry.sequence !== next) this.#complain(`${server}'s log holds ${entry.sequence} where ${next} belongs`);
       next = entry.sequence + 1;
+      if (entry.value.opensAt !== undefined) continue;
       known.set(entry.value.from, (known.get(entry.value.from) ?? 0n) - entry.value.amount);
+    }
+    for (const account of balances.keys()) {
+      if (!known.has(account)) this.#complain(`${server} reports ${account}, which none of its blocks opens`);
     }
     for (const [account, balance] of known) {
       if (balance < 0n) this.#complain(`${server}'s log overdraws ${account} by ${-balance}`);

@@ -1,6 +1,5 @@
 import {
   Effects,
-  invariant,
   quorumSize,
   SynodError,
   type Input,
@@ -12,29 +11,32 @@ import {
   type RecordReader,
   type Time,
 } from '@synod/kernel';
-import { Consensus, liveKeys, Replacing, type Application, type PaxosRecord, type RoundEnd } from '@synod/paxos';
+import { Consensus, liveKeys, Replacing, type Application, type RoundEnd } from '@synod/paxos';
+import { AccountRequests } from './account-requests.js';
 import { LedgerState } from './state/ledger-state.js';
 import {
   isName,
   notDecided,
   notPending,
   notReady,
+  notUpgraded,
   validate,
   validateGather,
   tooManyPending,
-  unknownAccount,
-  wrongHome,
 } from './checks.js';
+import { AccountWaiters } from './rounds/account-waiters.js';
 import { CommitTimer } from './rounds/commit-timer.js';
 import { Inspection } from './state/inspection.js';
 import { LogRounds } from './rounds/log-rounds.js';
 import { checkOptions, type LedgerOptions } from './options.js';
 import type { LedgerBlock, LedgerCommand, LedgerProtocol, TransferCommand } from './protocol.js';
 import { QueueRounds } from './rounds/queue-rounds.js';
-import { ledgerRecordCodec, type LedgerRecord } from './encoding/records.js';
+import { asPaxos, isPaxos, ledgerRecordCodec, type LedgerRecord } from './encoding/records.js';
 import { Replies } from './replies.js';
 import { Shortage } from './rounds/shortage.js';
-import { readBalances, writeBalances } from './encoding/snapshot.js';
+import { readSnapshot, writeSnapshot } from './encoding/snapshot.js';
+import { Upgrade } from './state/upgrade.js';
+import { Statements } from './statements.js';
 import { sameTransfer, transferCodec, type AccountId, type LoggedTransfer, type Transfer } from './transfer.js';
 
 /**
@@ -65,6 +67,10 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   readonly #logRounds: LogRounds;
   readonly #commitTimer: CommitTimer;
   readonly #inspection: Inspection;
+  readonly #waiters: AccountWaiters;
+  readonly #statements: Statements;
+  readonly #upgrade: Upgrade;
+  readonly #requests: AccountRequests;
   readonly #replacing = new Replacing();
   #effects = new Effects<LedgerProtocol>();
 
@@ -99,6 +105,18 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     this.#logRounds = new LogRounds(queueRounds === 'automatic' ? logEntries : Number.POSITIVE_INFINITY);
     this.#commitTimer = new CommitTimer(options.commitIntervalMs);
     this.#inspection = new Inspection(self, this.#state, this.#consensus);
+    const context = { self, accounts: this.#state.accounts, consensus: this.#consensus };
+    this.#waiters = new AccountWaiters({ ...context, run: (id, command, at) => this.#run(id, command, at) });
+    this.#statements = new Statements({ ...context, reader });
+    this.#upgrade = new Upgrade(options.allUpgraded, reader);
+    const parts = {
+      state: this.#state,
+      shortage: this.#shortage,
+      inspection: this.#inspection,
+      waiters: this.#waiters,
+    };
+    const rules = { self, members, pendingEntries, upgrade: this.#upgrade, unready: () => this.#unready };
+    this.#requests = new AccountRequests({ ...parts, ...rules, statements: this.#statements });
   }
 
   /** Restores one stored record. */
@@ -127,6 +145,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       this.#consensus.wakeAt,
       this.#queueRounds.dueAt ?? Number.POSITIVE_INFINITY,
       this.#commitTimer.dueAt,
+      this.#statements.dueAt,
     );
   }
 
@@ -145,12 +164,15 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
         this.#link(input.peer, input.up, now);
         break;
       case 'wake':
+        this.#statements.wake(effects, now);
         this.#consensus.wake(effects, now);
         if (this.#queueRounds.take(now)) this.#shortage.attemptQueues(effects, now);
         break;
       case 'turn': // the ledger batches nothing per turn
         break;
     }
+    if (input.kind !== 'invoke' && this.#consensus.ready) this.#upgrade.check(effects);
+    this.#statements.update(now);
     if (this.#state.queues.isEmpty) this.#queueRounds.rest();
     else this.#queueRounds.keep(now);
     if (this.#logRounds.due(this.#consensus.log.length)) this.#consensus.requestRound(undefined, effects, now);
@@ -160,22 +182,25 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   }
 
   apply(block: LedgerBlock): void {
+    this.#upgrade.applied(block, this.#effects);
     this.#shortage.applied(block.entries, this.#state.apply(block, this.#effects), this.#effects);
   }
 
   snapshot(): Uint8Array {
-    return writeBalances(this.#state.accounts.balances());
+    const { accounts } = this.#state;
+    return writeSnapshot({ balances: accounts.balances(), opened: accounts.opened() });
   }
 
   adopt(state: Uint8Array, own: readonly LoggedTransfer[]): void {
-    this.#shortage.applied(own, this.#state.adopt(readBalances(state), own, this.#effects), this.#effects);
+    this.#shortage.applied(own, this.#state.adopt(readSnapshot(state), own, this.#effects), this.#effects);
   }
 
   ended(end: RoundEnd, _effects: unknown, now: Time): void {
     const effects = this.#effects;
     for (const { id, result } of this.#replacing.settled(end, this.#consensus)) effects.answer(id, result);
-    if (end.kind === 'replaced') return this.#shortage.fail(end.error, effects);
-    this.#shortage.ended(end, effects, now);
+    if (end.kind === 'replaced') this.#shortage.fail(end.error, effects);
+    else this.#shortage.ended(end, effects, now);
+    this.#waiters.ended(end, effects, now);
     const hasBlock = end.kind === 'fresh' || end.kind === 'other';
     if (hasBlock && this.#logRounds.isLong(this.#consensus.log.length))
       this.#consensus.requestRound(undefined, effects, now);
@@ -193,41 +218,36 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   }
 
   #invoke(id: OperationId, command: LedgerCommand, now: Time): void {
+    if (command.type === 'open' || !this.#waiters.mustWait(command)) this.#run(id, command, now);
+    else if (this.#unready) this.#refuse(id, this.#unready);
+    else this.#waiters.add(id, command, this.#effects, now);
+  }
+
+  #run(id: OperationId, command: LedgerCommand, now: Time): void {
     const effects = this.#effects;
     switch (command.type) {
       case 'transfer':
         return this.#transfer(id, command, now);
       case 'attempt-queue': {
-        const rejection = this.#validateOwner(command.account) ?? validateGather(command.gather, this.#members);
+        const rejection =
+          this.#requests.validateOwner(command.account) ?? validateGather(command.gather, this.#members);
         if (rejection) return this.#refuse(id, rejection);
         return this.#shortage.attemptQueue(command.account, command.gather, id, effects, now);
       }
       case 'withdraw':
         return this.#withdraw(id, command.account, command.id);
-      case 'balance': {
-        const account = this.#state.accounts.get(command.account);
-        if (!account) return this.#refuse(id, unknownAccount('account', command.account));
-        return effects.answer(id, { type: 'balance', balance: this.#inspection.balance(account) });
-      }
-      case 'balance-map':
-        return effects.answer(id, { type: 'balance-map', map: this.#inspection.balanceMap(command.home) });
-      case 'log':
-        return effects.answer(id, { type: 'log', log: this.#inspection.log(command.after) });
-      case 'blocks': {
-        const blocks = this.#consensus.blocks(command.from, command.limit);
-        return effects.answer(id, { type: 'blocks', blocks, height: this.#consensus.height });
-      }
-      case 'status':
-        return effects.answer(id, {
-          type: 'status',
-          status: this.#inspection.status(this.#shortage.undecided.length),
-        });
+      case 'open':
+      case 'lookup':
+      case 'statement':
+        return this.#requests.run(id, command, effects, now);
       case 'replace': {
         if (this.#unready) return this.#refuse(id, this.#unready);
         const result = this.#replacing.ask(id, command.change, this.#consensus, effects, now);
         if (result) effects.answer(id, result);
         return;
       }
+      default:
+        return effects.answer(id, this.#inspection.answer(command, this.#shortage.undecided.length));
     }
   }
 
@@ -241,6 +261,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (this.#repeat(id, command, now)) return;
 
     const effects = this.#effects;
+    if (transfer.memo && !this.#upgrade.check(effects)) return this.#refuse(id, notUpgraded(this.#self));
     const isBehindOthers = this.#shortage.undecided.lengthOf(transfer.from) > 0;
     if (!isBehindOthers && this.#state.canExecute(transfer)) {
       const outcome = this.#state.execute(transfer, 'local', effects);
@@ -264,22 +285,16 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
 
   #withdraw(id: OperationId, account: AccountId, transfer: string): void {
     const effects = this.#effects;
-    const rejection = this.#validateOwner(account) ?? (isName(transfer) ? undefined : notPending(account, transfer));
+    const rejection =
+      this.#requests.validateOwner(account) ?? (isName(transfer) ? undefined : notPending(account, transfer));
     if (rejection) return this.#refuse(id, rejection);
     if (this.#unready) return this.#refuse(id, this.#unready);
     const withdrawn = this.#state.withdraw(account, transfer, effects);
     const outcome = withdrawn ?? this.#state.outcomes.find(account, transfer);
-    const isUndecided = this.#shortage.undecided.find(account, transfer) !== undefined;
+    const isUndecided = this.#requests.isUndecided(account, transfer);
     if (!outcome) return this.#refuse(id, (isUndecided ? notDecided : notPending)(account, transfer));
     this.#replies.decided([id], outcome, effects);
     if (withdrawn) this.#shortage.applied([], this.#state.executeHeads(account, effects), effects);
-  }
-
-  /** Returns an error unless this server is the account's home. */
-  #validateOwner(id: AccountId): SynodError | undefined {
-    const account = this.#state.accounts.get(id);
-    if (!account) return unknownAccount('account', id);
-    return account.home === this.#self ? undefined : wrongHome(account, this.#self);
   }
 
   /** Handles a repeated id, which joins the transfer in flight or gets its outcome. Returns false if the id is new. */
@@ -292,7 +307,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (!before) return false;
     const effects = this.#effects;
     if (!sameTransfer(before, transfer)) {
-      const was = `${before.amount} to ${before.to}`;
+      const memo = (before.memo ?? '') === (transfer.memo ?? '') ? '' : ' with another memo';
+      const was = `${before.amount} to ${before.to}${memo}`;
       this.#refuse(id, new SynodError('id_conflict', `id: ${JSON.stringify(transfer.id)} was used for ${was} before`));
     } else if (undecided) {
       undecided.askers.push({ id, durability });
@@ -315,16 +331,4 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   #refuse(id: OperationId, error: SynodError): void {
     this.#effects.answer(id, { type: 'error', error });
   }
-}
-
-/** Narrows the ledger's records to those that Paxos wrote. */
-function isPaxos(record: LedgerRecord): record is PaxosRecord<Transfer> {
-  const { kind } = record;
-  return kind !== 'account' && kind !== 'balances' && kind !== 'pending' && kind !== 'outcome';
-}
-
-function asPaxos(record: LedgerRecord | undefined): PaxosRecord<Transfer> | undefined {
-  if (record === undefined) return undefined;
-  invariant(isPaxos(record), 'Paxos reads only its own records');
-  return record;
 }

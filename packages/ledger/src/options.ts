@@ -32,6 +32,11 @@ export interface LedgerOptions {
    * `resource_exhausted`. Default 262,144.
    */
   readonly pendingEntries?: number;
+  /**
+   * Whether every member is known now to read memos and openings. Both are refused until it has returned true once,
+   * which is recorded on disk. Default: all members read them.
+   */
+  readonly allUpgraded?: () => boolean;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
   /** Makes an empty disk wait until a block names it as the disk of `self`. It has no effect on an admitted disk. */

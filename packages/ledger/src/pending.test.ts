@@ -200,7 +200,7 @@ describe('attempt-queue', () => {
   });
 
   test.each([
-    ['S9', undefined, 'unknown_account: account: there is no account "S9"'],
+    ['S/9', undefined, 'unknown_account: account: there is no account "S/9"'],
     ['S2', undefined, "wrong_home: S2's transfers are executed by S2, not by S1"],
     ['S1', ['S1', 'S9'], 'unknown_server: gather: there is no server "S9"'],
   ])('refuses %s gathered from %s', (account, gather, error) => {

@@ -1,7 +1,15 @@
 import type { NodeId, PerformanceReport } from '@synod/kernel';
 import type { Ballot, Block, Change, PaxosMessage, ReplaceResult } from '@synod/paxos';
 import type { LedgerRecord } from './encoding/records.js';
-import type { AccountId, Durability, GatherFrom, LoggedTransfer, ShortPolicy, Transfer } from './transfer.js';
+import type {
+  AccountId,
+  Durability,
+  GatherFrom,
+  LoggedTransfer,
+  NewAccount,
+  ShortPolicy,
+  Transfer,
+} from './transfer.js';
 
 /** The vocabularies of the ledger machine. */
 export interface LedgerProtocol {
@@ -24,7 +32,14 @@ export type LedgerCommand =
   | { readonly type: 'withdraw'; readonly account: AccountId; readonly id: string }
   | { readonly type: 'balance'; readonly account: AccountId }
   /** Every account as this server knows it; `home`: only the accounts of that server. */
-  | { readonly type: 'balance-map'; readonly home?: NodeId }
+  | ({ readonly type: 'balance-map'; readonly home?: NodeId } & AccountSelection)
+  /** The accounts that this server is home of, for its report. */
+  | { readonly type: 'own' }
+  /** Opens the accounts that do not exist, and is answered when blocks hold all of them. */
+  | { readonly type: 'open'; readonly accounts: readonly NewAccount[] }
+  /** What became of a transfer. Only on the account's home. */
+  | { readonly type: 'lookup'; readonly account: AccountId; readonly id: string }
+  | StatementCommand
   /** The local log, without the entries up to a sequence (default 0), and what is pending. */
   | { readonly type: 'log'; readonly after?: number }
   /**
@@ -35,6 +50,49 @@ export type LedgerCommand =
   | { readonly type: 'status' }
   /** Gives another server another disk and address, by a block. Done already, it is answered as before. */
   | { readonly type: 'replace'; readonly change: Change };
+
+/** Restricts a balance map to a page of the accounts and to named ones. Without `limit` and `accounts` it has all. */
+export interface AccountSelection {
+  /** The size of the page. Pages list the configured accounts, then the others in the order of their opening. */
+  readonly limit?: number | undefined;
+  /** How many accounts come before the page. Default 0. */
+  readonly after?: number | undefined;
+  /** Those of these accounts that exist are listed too. */
+  readonly accounts?: readonly AccountId[] | undefined;
+  /** The server catches up with a majority before it leaves out one of `accounts`. */
+  readonly catchUp?: boolean | undefined;
+}
+
+/** Asks the home of an account for one page of its statement. */
+export interface StatementCommand {
+  readonly type: 'statement';
+  readonly account: AccountId;
+  /** Leaves out the movements up to this number. */
+  readonly after: number;
+  /** Leaves out all but this many of the latest movements. */
+  readonly last?: number | undefined;
+  readonly limit: number;
+}
+
+/** A committed transfer, as the statement of one of its two accounts shows it. */
+export interface Movement {
+  /** Its position in the statement, from 1. */
+  readonly number: number;
+  /** The height of its block. */
+  readonly height: number;
+  /** The transfer's id, which is unique only for its sender. */
+  readonly id: string;
+  /** The other account. */
+  readonly other: AccountId;
+  /** Negative if the money left the account. */
+  readonly amount: bigint;
+  /** The committed balance after it. */
+  readonly balance: bigint;
+  readonly memo?: string | undefined;
+}
+
+/** A transfer and its present outcome. */
+export interface FoundTransfer extends TransferOutcome, Omit<Transfer, 'opensAt'> {}
 
 export interface TransferCommand {
   readonly type: 'transfer';
@@ -60,6 +118,12 @@ export type LedgerResult =
   | { readonly type: 'queue'; readonly executed: readonly string[]; readonly height: number }
   | { readonly type: 'balance'; readonly balance: AccountBalance }
   | { readonly type: 'balance-map'; readonly map: BalanceMap }
+  | ({ readonly type: 'own' } & Pick<ServerReport, 'own' | 'totals'>)
+  /** The accounts as they exist, in the order of the command. One that was opened before may have another home. */
+  | { readonly type: 'opened'; readonly accounts: readonly NewAccount[] }
+  | { readonly type: 'found'; readonly transfer: FoundTransfer | undefined }
+  /** `more`: there may be further movements. */
+  | { readonly type: 'statement'; readonly movements: readonly Movement[]; readonly more: boolean }
   | { readonly type: 'log'; readonly log: LocalLog }
   | { readonly type: 'blocks'; readonly blocks: readonly LedgerBlock[]; readonly height: number }
   | { readonly type: 'status'; readonly status: LedgerStatus }
@@ -100,6 +164,8 @@ export interface BalanceMap {
   readonly balances: readonly AccountBalance[];
   /** True if accounts were left out, because the caller may not read their balances. */
   readonly partial?: boolean | undefined;
+  /** The number of all accounts. Set only if `balances` is a selection, which need not be in natural order. */
+  readonly total?: number | undefined;
 }
 
 /** What one server holds that no block does. */
@@ -148,8 +214,10 @@ export interface HeightRange {
 /** What a server reports continuously. */
 export interface ServerReport {
   readonly status: LedgerStatus;
-  /** The accounts this server is home of. */
+  /** The accounts this server is home of: the configured ones, then the first 100 that were opened. */
   readonly own: readonly AccountBalance[];
+  /** The number and the sums of all its accounts. Set only if `own` leaves some out. */
+  readonly totals?: { readonly accounts: number; readonly committed: bigint; readonly spendable: bigint } | undefined;
   readonly performance: Pick<PerformanceReport, 'writes' | 'loopDelayMs'> & {
     readonly transfersPerSecond: number;
     readonly p50Ms: number;

@@ -12,17 +12,43 @@ export interface Transfer {
   readonly to: AccountId;
   /** A whole number of units, 1 to 2^64-1. */
   readonly amount: bigint;
+  /** The client's note, of up to 256 bytes of UTF-8. It may hold control characters: escape it before showing it. */
+  readonly memo?: string | undefined;
+  /**
+   * Set only in an entry of a log or block that opens the account `from`, and names its home. Such an entry moves no
+   * money: `to` equals `from` and `amount` is 0. Only the first opening of a name in the chain has an effect.
+   */
+  readonly opensAt?: NodeId | undefined;
+}
+
+/** An account to open, or one that was opened. */
+export interface NewAccount {
+  readonly id: AccountId;
+  /** The only server that executes its outgoing transfers. */
+  readonly home: NodeId;
+}
+
+/** The log entry that opens an account. */
+export function openingOf({ id, home }: NewAccount): Transfer {
+  return { id: 'open', from: id, to: id, amount: 0n, opensAt: home };
+}
+
+/** Whether the entry needs the encoding that releases up to 0.2.0 cannot read. */
+export function isExtended({ memo, opensAt }: Transfer): boolean {
+  return Boolean(memo) || opensAt !== undefined;
 }
 
 /** A transfer in a local log or block: its owner is the home of the sending account. */
 export type LoggedTransfer = Entry<Transfer>;
 
 export function sameTransfer(a: Transfer, b: Transfer): boolean {
+  if ((a.memo ?? '') !== (b.memo ?? '') || a.opensAt !== b.opensAt) return false;
   return a.id === b.id && a.from === b.from && a.to === b.to && a.amount === b.amount;
 }
 
-/** `S1 → S3: 45` */
-export function showTransfer({ from, to, amount }: Transfer): string {
+/** `S1 → S3: 45`, or `open cy at S2` */
+export function showTransfer({ from, to, amount, opensAt }: Transfer): string {
+  if (opensAt !== undefined) return `open ${from} at ${opensAt}`;
   return `${from} → ${to}: ${amount}`;
 }
 
@@ -36,16 +62,27 @@ export function transferKey({ from, id }: Pick<Transfer, 'from' | 'id'>): string
   return `${from}\n${id}`;
 }
 
-/** The canonical bytes of a transfer, in records and in the hash of a block: id, from, to, amount. */
+/**
+ * The canonical bytes of a transfer, in records and in the hash of a block: id, from, to, amount. The extended form
+ * begins with an empty string, which no id is, and ends with the memo and the home of an opened account.
+ */
 export const transferCodec: ValueCodec<Transfer> = {
-  write(writer: ByteWriter, { id, from, to, amount }: Transfer): void {
+  write(writer: ByteWriter, transfer: Transfer): void {
+    const { id, from, to, amount, memo = '', opensAt = '' } = transfer;
+    const extended = isExtended(transfer) || id === '';
+    if (extended) writer.text('');
     writer.text(id).text(from).text(to).uint64(amount);
+    if (extended) writer.text(memo).text(opensAt);
   },
   read(reader: ByteReader): Transfer {
-    return { id: reader.text(), from: reader.name(), to: reader.name(), amount: reader.uint64() };
+    const first = reader.text();
+    const transfer = { id: first || reader.text(), from: reader.name(), to: reader.name(), amount: reader.uint64() };
+    if (first !== '') return transfer;
+    const [memo, opensAt] = [reader.text(), reader.name()];
+    return { ...transfer, ...(memo !== '' && { memo }), ...(opensAt !== '' && { opensAt }) };
   },
-  /** They are short: their number bounds a message. */
-  size: () => 0,
+  /** Apart from their memos they are short, so that their number bounds a message. */
+  size: ({ memo }) => (memo ? Buffer.byteLength(memo) : 0),
 };
 
 /** What a server does with a transfer that stays short: `queue` keeps it as pending, `reject` refuses it. */

@@ -5,8 +5,8 @@ import { nodesUpTo } from '@synod/simulator';
 import type { LedgerOptions } from '../src/options.js';
 import type { LedgerCommand, LedgerProtocol, LedgerResult, TransferCommand } from '../src/protocol.js';
 import type { LedgerRecord } from '../src/encoding/records.js';
-import { writeBalances } from '../src/encoding/snapshot.js';
-import { transferCodec, type AccountId, type Transfer } from '../src/transfer.js';
+import { writeSnapshot } from '../src/encoding/snapshot.js';
+import { transferCodec, type AccountId, type NewAccount, type Transfer } from '../src/transfer.js';
 import { genesis } from '../src/simulation/simulated-bank.js';
 
 type Message = PaxosMessage<Transfer>;
@@ -128,8 +128,9 @@ export class LoneHome {
     height: number,
     balances: Record<AccountId, bigint>,
     sequences: Record<NodeId, number>,
+    opened: readonly NewAccount[] = [],
   ): string[] {
-    const state = writeBalances(new Map(Object.entries(balances)));
+    const state = writeSnapshot({ balances: new Map(Object.entries(balances)), opened });
     const message = { height, hash: 'f'.repeat(64), sequences: Object.entries(sequences), members: [], state };
     return this.deliver(from, { type: 'snapshot', ballot: { round: 0, server: from }, ...message });
   }

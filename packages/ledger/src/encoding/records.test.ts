@@ -69,7 +69,7 @@ describe('the ledger record codec', () => {
   });
 
   test.each([
-    ['an unknown kind of the ledger', new ByteWriter().number(68), 'unknown kind'],
+    ['an unknown kind of the ledger', new ByteWriter().number(99), 'unknown kind'],
     ['an unknown kind of Paxos', new ByteWriter().number(63), 'unknown kind'],
     ['an unknown status', transferOf(new ByteWriter().number(66)).number(9).number(0).text(''), 'unknown status'],
     ['bytes too many', new ByteWriter().number(64).text('S1').uint64(1n).number(0), '1 bytes too many'],

@@ -1,6 +1,6 @@
-import { ByteReader, keyPart, SynodError, type ByteWriter, type RecordCodec } from '@synod/kernel';
+import { ByteReader, invariant, keyPart, SynodError, type ByteWriter, type RecordCodec } from '@synod/kernel';
 import { readPaxosRecord, writePaxosRecord, type PaxosRecord } from '@synod/paxos';
-import { transferCodec, type AccountId, type Transfer } from '../transfer.js';
+import { transferCodec, type AccountId, type NewAccount, type Transfer } from '../transfer.js';
 
 /** What the ledger keeps on disk, beside what Paxos keeps. */
 export type LedgerRecord =
@@ -9,7 +9,23 @@ export type LedgerRecord =
   | { readonly kind: 'account'; readonly account: AccountId; readonly balance: bigint }
   | BalancesRecord
   | PendingRecord
-  | OutcomeRecord;
+  | OutcomeRecord
+  /** The accounts that one block, or one snapshot, has opened. */
+  | { readonly kind: 'opened'; readonly accounts: readonly NewAccount[] }
+  /** Every member was seen to read memos and openings. */
+  | { readonly kind: 'upgraded' }
+  /** The statements cover the blocks up to `height`, and this many entries of the next one. */
+  | { readonly kind: 'indexed'; readonly height: number; readonly entries: number }
+  | MovementsRecord;
+
+/** One page of an account's statement. `count` and `balance` are the number of its last movement and the balance then. */
+export interface MovementsRecord {
+  readonly kind: 'movements';
+  readonly count: number;
+  readonly balance: bigint;
+  /** The encoded movements, so that appending to a page need not decode it. */
+  readonly bytes: Uint8Array;
+}
 
 /** What is committed of one account. */
 export interface Balance {
@@ -49,12 +65,25 @@ export const ledgerKeys = {
   account: (account: AccountId) => `state/account/${keyPart(account)}`,
   balances: (number: number) => `state/balances/${hex(number)}`,
   pending: (number: number) => `state/queue/${hex(number)}`,
+  /** `before`: how many accounts were opened earlier. These keys sort before all others that name an account. */
+  opened: (before: number) => `state/account-list/${hex(before)}`,
 };
 
 /** Kind numbers from here on are the ledger's; below are those of Paxos. */
 const firstKind = 64;
-const kinds = ['account', 'pending', 'outcome', 'balances'] as const;
+const kinds = ['account', 'pending', 'outcome', 'balances', 'opened', 'upgraded', 'indexed', 'movements'] as const;
 const statuses = ['local', 'consensus', 'rejected'] as const;
+
+/** Narrows the ledger's records to those that Paxos wrote. */
+export function isPaxos(record: LedgerRecord): record is PaxosRecord<Transfer> {
+  return !(kinds as readonly string[]).includes(record.kind);
+}
+
+export function asPaxos(record: LedgerRecord | undefined): PaxosRecord<Transfer> | undefined {
+  if (record === undefined) return undefined;
+  invariant(isPaxos(record), 'Paxos reads only its own records');
+  return record;
+}
 
 export const ledgerRecordCodec: RecordCodec<LedgerRecord> = {
   encode(_key, record, writer) {
@@ -72,6 +101,25 @@ export const ledgerRecordCodec: RecordCodec<LedgerRecord> = {
       case 'balances':
         writer.number(firstKind + 3).number(record.balances.length);
         for (const { account, balance } of record.balances) writer.text(account).uint64(balance);
+        break;
+      case 'opened':
+        writeAccounts(writer.number(firstKind + 4), record.accounts);
+        break;
+      case 'upgraded':
+        writer.number(firstKind + 5);
+        break;
+      case 'indexed':
+        writer
+          .number(firstKind + 6)
+          .number(record.height)
+          .number(record.entries);
+        break;
+      case 'movements':
+        writer
+          .number(firstKind + 7)
+          .number(record.count)
+          .uint64(record.balance)
+          .bytes(record.bytes);
         break;
       default:
         writePaxosRecord(writer, record, transferCodec);
@@ -102,9 +150,28 @@ function readLedgerRecord(reader: ByteReader): LedgerRecord {
       }
       return { kind, balances };
     }
+    case 'opened':
+      return { kind, accounts: readAccounts(reader) };
+    case 'upgraded':
+      return { kind };
+    case 'indexed':
+      return { kind, height: reader.number(), entries: reader.number() };
+    case 'movements':
+      return { kind, count: reader.number(), balance: reader.uint64(), bytes: reader.bytes() };
     default:
       return damaged('unknown kind');
   }
+}
+
+export function writeAccounts(writer: ByteWriter, accounts: readonly NewAccount[]): void {
+  writer.number(accounts.length);
+  for (const { id, home } of accounts) writer.text(id).text(home);
+}
+
+export function readAccounts(reader: ByteReader): NewAccount[] {
+  const accounts: NewAccount[] = [];
+  for (let left = reader.number(); left > 0; left--) accounts.push({ id: reader.text(), home: reader.name() });
+  return accounts;
 }
 
 function writeOutcome(writer: ByteWriter, { transfer, status, sequence, reason, earlier }: OutcomeRecord): void {

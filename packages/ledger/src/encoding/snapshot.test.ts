@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { readBalances, writeBalances } from './snapshot.js';
+import { readSnapshot, writeSnapshot } from './snapshot.js';
 import { LoneHome } from '../../test/lone-home.js';
 
 const balances = { S1: 30n, S2: 150n, S3: 120n };
@@ -84,5 +84,7 @@ test('balances come back as they were written', () => {
     ['S1', 0n],
     ['Zoë', 2n ** 64n - 1n],
   ]);
-  expect(readBalances(writeBalances(written))).toEqual(written);
+  for (const opened of [[], [{ id: 'cy', home: 'S2' }]]) {
+    expect(readSnapshot(writeSnapshot({ balances: written, opened }))).toEqual({ balances: written, opened });
+  }
 });

@@ -1,6 +1,6 @@
 import { invariant, type NodeId, type SynodError } from '@synod/kernel';
 import type { TransferCommand, TransferOutcome, TransferStatus } from '../protocol.js';
-import type { AccountId } from '../transfer.js';
+import { sameTransfer, type AccountId } from '../transfer.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /** How long a client waits before it repeats its transfer. */
@@ -58,6 +58,11 @@ export class Clients {
       if (this.#bank.isLost(this.#homeOf(submission))) continue;
       const { outcome } = this.#bank.ask(this.#homeOf(submission), command, 'outcome');
       this.#take(submission, outcome);
+      const { from: account, id } = command.transfer;
+      if (command.transfer.memo === undefined) continue; // a sample is enough
+      const found = this.#bank.ask(this.#homeOf(submission), { type: 'lookup', account, id }, 'found').transfer;
+      invariant(found && sameTransfer(found, command.transfer), `${id} is found as it was submitted`);
+      invariant(outcome.status === 'pending' || found.status === outcome.status, `${id} is found ${found.status}`);
     }
   }
 
@@ -102,10 +107,14 @@ export class Clients {
     if (submission.life === undefined && !submission.replaced) submission.arrival = ++this.#arrivals;
     else if (submission.life !== life && !submission.answer) submission.arrival = undefined;
     submission.life = life;
+    const wasOpen = this.#bank.audit.homeOf(submission.command.transfer.to) !== undefined;
     this.#bank.simulation.invoke(node, submission.command, (result) => {
       if (this.#bank.nodeOf(home) !== node) return; // answers of a replaced server are ignored
       if (this.#bank.isLost(home)) return; // so are those of a lost disk
-      if (result.type === 'error' && isNotYet(result.error, node !== home)) {
+      const code = result.type === 'error' ? result.error.code : undefined;
+      invariant(code !== 'unknown_account' || !wasOpen, `${home} denies an account that a block had opened before`);
+      const lacksAccount = code === 'unknown_account' || code === 'no_quorum';
+      if (result.type === 'error' && (lacksAccount || isNotYet(result.error, node !== home))) {
         Object.assign(submission, { arrival: undefined, replaced: true }); // it was refused, and arrives again later
         return;
       }

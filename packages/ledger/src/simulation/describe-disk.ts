@@ -31,6 +31,8 @@ function describeRecord(record: LedgerRecord): string | undefined {
       return `waits ${record.number}: ${record.transfer.id} ${showTransfer(record.transfer)}`;
     case 'account':
       return `${record.account} ${record.balance}`;
+    case 'opened':
+      return `opened ${record.accounts.map(({ id, home }) => `${id} at ${home}`).join(', ')}`;
     case 'balances':
       return `then ${record.balances.map(({ account, balance }) => `${account} ${balance}`).join(', ')}`;
     default:

@@ -15,6 +15,7 @@ import {
 import type { Account } from '../state/accounts.js';
 import type { LedgerProtocol } from '../protocol.js';
 import type { AccountId, Durability, ShortPolicy } from '../transfer.js';
+import { AccountClients } from './account-clients.js';
 import { Clients } from './clients.js';
 import { describeDisk } from './describe-disk.js';
 import { settle } from './settle.js';
@@ -30,13 +31,18 @@ export type LedgerOperation =
       readonly amount: number;
       readonly short: ShortPolicy;
       readonly durability: Durability;
+      readonly memo?: string;
     }
+  /** A client asks `server` to open an account, and then the other servers until it has an answer. */
+  | { readonly type: 'open'; readonly account: AccountId; readonly home: NodeId; readonly server: NodeId }
+  | { readonly type: 'statement'; readonly account: AccountId }
   | { readonly type: 'repeat'; readonly id: string }
   /** An operator replaces a server that is dead, or cut off and back at the end; the replacement crashes meanwhile. */
   | { readonly type: 'replace'; readonly server: NodeId; readonly cutOff: boolean; readonly rebootMs: number };
 
 /** In 30 s. */
 const transfers = 200;
+const openings = 6;
 /** How often, in virtual ms, the order of execution is judged while the run goes on. */
 const judgeMs = 5000;
 
@@ -44,17 +50,18 @@ const judgeMs = 5000;
  * A ledger. In all runs: one chain, without gaps, each (owner, sequence) once; no balance below 0 at any prefix, and a
  * constant sum; what was acknowledged is durable, what was refused is never applied, a repeat is answer the same; each
  * account's transfers are executed as they arrived; after healing all chains are equal, and no queue's head is covered.
+ * An account has the home of its first opening and is never denied afterwards; statements agree with the chain.
  */
 export const ledgerSystem: System<LedgerOperation> = {
   name: 'ledger',
-  operations: ['transfer', 'repeat', 'replace'] satisfies LedgerOperation['type'][],
+  operations: ['transfer', 'repeat', 'replace', 'open', 'statement'] satisfies LedgerOperation['type'][],
   survives: faultKinds.filter((kind) => kind !== 'lost-write'), // which nobody can notice
   messages: messageTypes,
   subjectOf(message) {
     const { ballot, height } = message as LedgerProtocol['message'];
     return `ballot ${showBallot(ballot)}, height ${height}`;
   },
-  answers: ['local', 'consensus', 'pending', 'rejected', 'replaced'],
+  answers: ['local', 'consensus', 'pending', 'rejected', 'replaced', 'opened', 'exists', 'statement'],
   plan(seed, options = {}) {
     const pages: Record<string, number> = seed % 7 === 0 ? { gatherEntries: 3, pageEntries: 4 } : {};
     const snapshots: Record<string, number> = seed % 4 === 3 ? {} : { snapshotEntries: seed % 5 };
@@ -62,6 +69,7 @@ export const ledgerSystem: System<LedgerOperation> = {
     return drawSchedule(ledgerSystem, seed, options, limits, (draw) => [
       ...drawOperations(draw, accountsOf(draw, limits)),
       ...drawReplacements(draw, seed),
+      ...(seed % 11 < 4 ? [] : drawOpenings(draw)),
     ]);
   },
   start(
@@ -83,7 +91,8 @@ export const ledgerSystem: System<LedgerOperation> = {
     });
     const clients = new Clients(bank);
     const answers: Record<string, number> = clients.answers;
-    const replaced = (): void => void (answers['replaced'] = (answers['replaced'] ?? 0) + 1);
+    const count = (answer: string): void => void (answers[answer] = (answers[answer] ?? 0) + 1);
+    const customers = new AccountClients(bank, count);
     const { simulation } = bank;
     for (let ms = judgeMs; ms < forMs; ms += judgeMs) simulation.after(ms, () => clients.checkOrder());
     return {
@@ -92,14 +101,16 @@ export const ledgerSystem: System<LedgerOperation> = {
       allows: (fault) => isPromised(fault, bank),
       operate: (operation) =>
         operation.type === 'replace'
-          ? bank.replace(operation.server, operation, replaced)
-          : operate(clients, operation),
+          ? bank.replace(operation.server, operation, () => count('replaced'))
+          : operate(bank, clients, customers, operation),
       settle() {
         simulation.runUntil(() => bank.allReplaced, { within: 20_000, goal: 'that every replacement is ready' });
+        simulation.runUntil(() => customers.allAnswered, { within: 20_000, goal: 'that every account is opened' });
         simulation.runUntil(() => clients.allAnswered, { within: 20_000, goal: 'that every client has an answer' });
         settle(bank, 60_000);
         clients.repeatAll();
         clients.checkOrder();
+        customers.readAll();
       },
       describe: (node) => describeDisk(simulation.durable(node)),
     } satisfies RunningSystem<LedgerOperation>;
@@ -131,10 +142,21 @@ function isPromised(fault: Fault, bank: SimulatedBank): boolean {
   return fault.kind !== 'lying-fsync' || simulation.isRollbackDetected(fault.node, fault.kept, firm);
 }
 
-function operate(clients: Clients, operation: Exclude<LedgerOperation, { type: 'replace' }>): boolean {
+function operate(
+  bank: SimulatedBank,
+  clients: Clients,
+  customers: AccountClients,
+  operation: Exclude<LedgerOperation, { type: 'replace' }>,
+): boolean {
   if (operation.type === 'repeat') return clients.repeat(operation.id);
-  const { id, from, to, amount, short, durability } = operation;
-  const transfer = { id, from, to, amount: BigInt(amount) };
+  if (operation.type === 'statement') return customers.read(operation.account);
+  if (operation.type === 'open') {
+    customers.open({ id: operation.account, home: operation.home }, operation.server);
+    return true;
+  }
+  const { id, from, to, amount, short, durability, memo } = operation;
+  if (bank.audit.homeOf(from) === undefined || !customers.expects(to)) return false;
+  const transfer = { id, from, to, amount: BigInt(amount), ...(memo !== undefined && { memo }) };
   clients.submit({ type: 'transfer', transfer, short, durability, gather: undefined });
   return true;
 }
@@ -163,6 +185,39 @@ function drawOperations(
     const operations: Timed<LedgerOperation>[] = [{ at, type: 'transfer', id, from, to, amount, short, durability }];
     if (random() < 0.5) operations.push({ at: at + random() * 500, type: 'repeat', id });
     return operations;
+  }).flat();
+}
+
+/** Each name is opened twice at nearly the same time, and used from then on, also before it exists. */
+function drawOpenings({ random, nodes, scaled, moment }: OperationDraw): Timed<LedgerOperation>[] {
+  const anyNode = (): NodeId => nodes[drawIndex(random, nodes.length)]!;
+  return Array.from({ length: scaled(openings) }, (_, i): Timed<LedgerOperation>[] => {
+    const account = `N${i + 1}`;
+    const opened = moment();
+    const later = (): number => (random() < 0.5 ? opened + random() * 1500 : Math.max(opened, moment()));
+    const transfer = (n: number): Timed<LedgerOperation> => {
+      const [from, to] = n % 3 === 2 ? [account, anyNode()] : [anyNode(), account];
+      const amount = Math.ceil(drawFrom(random, [0, 10]));
+      const short = random() < 0.3 ? 'queue' : 'reject';
+      return {
+        at: later(),
+        type: 'transfer',
+        id: `${account}-${n}`,
+        from,
+        to,
+        amount,
+        short,
+        durability: 'local',
+        memo: `für ${n}`,
+      };
+    };
+    return [
+      { at: opened, type: 'open', account, home: anyNode(), server: anyNode() },
+      { at: opened + random() * 20, type: 'open', account, home: anyNode(), server: anyNode() },
+      ...Array.from({ length: 6 }, (_, n) => transfer(n)),
+      { at: later(), type: 'statement', account },
+      { at: moment(), type: 'statement', account: anyNode() },
+    ];
   }).flat();
 }
 

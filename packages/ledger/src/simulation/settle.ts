@@ -29,8 +29,8 @@ function isSettled(bank: SimulatedBank): boolean {
   const balances = new Map(bank.accounts.map(({ id, initial }) => [id, initial]));
   const executed = [...bank.audit.chain, ...logs].flatMap(({ entries }) => entries);
   for (const { value } of executed) {
-    balances.set(value.from, balances.get(value.from)! - value.amount);
-    balances.set(value.to, balances.get(value.to)! + value.amount);
+    balances.set(value.from, (balances.get(value.from) ?? 0n) - value.amount);
+    balances.set(value.to, (balances.get(value.to) ?? 0n) + value.amount);
   }
   const heads = new Map(logs.flatMap(({ pending }) => pending.toReversed()).map((head) => [head.from, head]));
   return [...heads.values()].every(({ from, amount }) => balances.get(from)! < amount);
@@ -51,6 +51,9 @@ function holdings(bank: SimulatedBank, server: NodeId): Holdings {
   const { log } = bank.ask(server, { type: 'log' }, 'log');
   const { map } = bank.ask(server, { type: 'balance-map' }, 'balance-map');
   invariant(log.height === map.height, `${server} is quiet`);
+  for (const { account, home } of map.balances) {
+    invariant(home === bank.home(account), `${server} takes ${home} for the home of ${account}`);
+  }
   return {
     height: log.height,
     log: log.entries,

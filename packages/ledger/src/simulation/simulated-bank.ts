@@ -276,7 +276,7 @@ export class SimulatedBank {
   }
 
   home(account: AccountId): NodeId {
-    const home = this.accounts.find(({ id }) => id === account)?.home;
+    const home = this.audit.homeOf(account);
     invariant(home !== undefined, `${account} is an account`);
     return home;
   }

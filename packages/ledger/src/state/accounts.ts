@@ -1,7 +1,7 @@
 import { compareNatural, invariant, SynodError, stringInterner, type NodeId } from '@synod/kernel';
 import type { LedgerBlock } from '../protocol.js';
 import type { Balance } from '../encoding/records.js';
-import type { AccountId, LoggedTransfer, Transfer } from '../transfer.js';
+import type { AccountId, LoggedTransfer, NewAccount, Transfer } from '../transfer.js';
 
 /** One account as the configuration names it. */
 export interface Account {
@@ -11,6 +11,15 @@ export interface Account {
   readonly initial: bigint;
 }
 
+/** The accounts of one home, and their sums. */
+interface HomeAccounts {
+  /** The configured ones, then the opened ones. */
+  readonly accounts: Holding[];
+  configured: number;
+  committed: bigint;
+  outgoing: bigint;
+}
+
 /** An account, and what moves with its transfers. */
 interface Holding extends Account {
   committed: bigint;
@@ -18,6 +27,7 @@ interface Holding extends Account {
   outgoing: bigint;
   /** The height of the last block that named it; 0: none has since the start. */
   changedAt: number;
+  readonly ofHome: HomeAccounts;
 }
 
 /**
@@ -28,18 +38,39 @@ interface Holding extends Account {
 export class Accounts {
   /** The sum of all balances: no transfer changes it. */
   readonly total: bigint;
-  readonly #holdings: ReadonlyMap<AccountId, Holding>;
+  readonly #holdings = new Map<AccountId, Holding>();
+  /** The configured accounts, then the others in the order of their opening, which is the same on every server. */
+  readonly #listed: Holding[] = [];
+  /** The same in natural order. It lags behind until `all` is called. */
+  #sorted: Holding[] = [];
+  readonly #homes = new Map<NodeId, HomeAccounts>();
+  readonly #configured: number;
   /** What the disk calls an account, and is none here. */
   #strange: AccountId | undefined;
 
   constructor(accounts: readonly Account[]) {
-    const inOrder = accounts.map(newHolding).sort((a, b) => compareNatural(a.id, b.id));
-    this.#holdings = new Map(inOrder.map((holding) => [holding.id, holding]));
-    this.total = sumOf(inOrder.map(({ initial }) => initial));
+    for (const account of accounts.toSorted(byName)) this.#add(account).configured++;
+    this.#configured = accounts.length;
+    this.total = sumOf(accounts.map(({ initial }) => initial));
   }
 
   get size(): number {
     return this.#holdings.size;
+  }
+
+  /** How many accounts were opened, as opposed to configured. */
+  get openedCount(): number {
+    return this.#listed.length - this.#configured;
+  }
+
+  /** The opened accounts in the order of their opening, without the first `after`. */
+  opened(after = 0): NewAccount[] {
+    return this.#listed.slice(this.#configured + after).map(({ id, home }) => ({ id, home }));
+  }
+
+  /** Adds an account with a balance of 0. Does nothing if the name is taken, because the first opening wins. */
+  open({ id, home }: NewAccount): void {
+    if (!this.#holdings.has(id)) this.#add({ id, home, initial: 0n });
   }
 
   /** What the disk holds of an account: its balance, a transfer in the log, or one that waits. */
@@ -49,6 +80,8 @@ export class Accounts {
       this.#strange = account;
       return;
     }
+    holding.ofHome.committed += (committed ?? holding.committed) - holding.committed;
+    holding.ofHome.outgoing += outgoing;
     holding.committed = committed ?? holding.committed;
     holding.outgoing += outgoing;
   }
@@ -69,7 +102,25 @@ export class Accounts {
 
   /** In natural order. */
   all(): Iterable<Account> {
-    return this.#holdings.values();
+    if (this.#sorted.length < this.size) {
+      this.#sorted = this.#sorted.concat(this.#listed.slice(this.#sorted.length)).sort(byName);
+    }
+    return this.#sorted;
+  }
+
+  /** Up to `limit` accounts after the first `after`: the configured ones come first, then the opened ones. */
+  page(after: number, limit: number): readonly Account[] {
+    return this.#listed.slice(after, after + limit);
+  }
+
+  /** The configured accounts of a home and the first `mostOpened` others, with the sums over all of its accounts. */
+  ofHome(
+    home: NodeId,
+    mostOpened: number,
+  ): { listed: readonly Account[]; accounts: number; committed: bigint; spendable: bigint } {
+    const { accounts, configured, committed, outgoing } = this.#home(home);
+    const listed = accounts.slice(0, configured + mostOpened);
+    return { listed, accounts: accounts.length, committed, spendable: committed - outgoing };
   }
 
   get(account: AccountId): Account | undefined {
@@ -77,8 +128,9 @@ export class Accounts {
   }
 
   /** The same transfer between the accounts as they are known here: to rest in memory it needs no names of its own. */
-  named({ id, from, to, amount }: Transfer): Transfer {
-    return { id, from: this.#holding(from).id, to: this.#holding(to).id, amount };
+  named({ id, from, to, amount, memo }: Transfer): Transfer {
+    const transfer = { id, from: this.#holding(from).id, to: this.#holding(to).id, amount };
+    return memo ? { ...transfer, memo } : transfer;
   }
 
   committed(account: AccountId): bigint {
@@ -97,6 +149,7 @@ export class Accounts {
   /** The transfer stands in the local log: its money is gone from the sender, and reaches nobody before its block. */
   reserve({ from, amount }: Transfer): void {
     this.#holding(from).outgoing += amount;
+    this.#holding(from).ofHome.outgoing += amount;
   }
 
   /**
@@ -111,10 +164,12 @@ export class Accounts {
       `a snapshot holds ${sum} in ${balances.size} accounts, not our ${this.total}`,
     );
     for (const { value } of own) this.#holding(value.from).outgoing -= value.amount;
+    for (const { value } of own) this.#holding(value.from).ofHome.outgoing -= value.amount;
     const changed: Balance[] = [];
     for (const holding of this.#holdings.values()) {
       const { id, committed, outgoing } = holding;
       holding.committed = balances.get(id)!;
+      holding.ofHome.committed += holding.committed - committed;
       if (holding.committed !== committed) changed.push(balanceOf(holding));
       invariant(outgoing <= holding.committed, `a snapshot leaves ${id} less than its log has spent`);
     }
@@ -128,7 +183,11 @@ export class Accounts {
   apply({ height, entries }: LedgerBlock, self: NodeId | undefined): Balance[] {
     const changed: Holding[] = [];
     for (const { owner, value } of entries) {
-      const { from, to, amount } = value;
+      const { from, to, amount, opensAt } = value;
+      if (opensAt !== undefined) {
+        this.open({ id: from, home: opensAt });
+        continue;
+      }
       const sender = this.#holdings.get(from);
       const receiver = this.#holdings.get(to);
       invariant(sender?.home === owner, () => `block ${height} lets ${owner} spend ${from}'s money`);
@@ -137,11 +196,30 @@ export class Accounts {
       invariant(sender.committed >= 0n, () => `block ${height} overdraws ${from} by ${-sender.committed}`);
       receiver.committed += amount;
       if (owner === self) sender.outgoing -= amount;
+      if (owner === self) sender.ofHome.outgoing -= amount;
+      sender.ofHome.committed -= amount;
+      receiver.ofHome.committed += amount;
       if (sender.changedAt !== height) changed.push(sender);
       if (receiver.changedAt !== height) changed.push(receiver);
       sender.changedAt = receiver.changedAt = height;
     }
     return changed.map(balanceOf);
+  }
+
+  #add(account: Account): HomeAccounts {
+    const ofHome = this.#home(account.home);
+    const holding = newHolding(account, ofHome);
+    this.#holdings.set(holding.id, holding);
+    this.#listed.push(holding);
+    ofHome.accounts.push(holding);
+    ofHome.committed += account.initial;
+    return ofHome;
+  }
+
+  #home(home: NodeId): HomeAccounts {
+    let found = this.#homes.get(home);
+    if (!found) this.#homes.set(home, (found = { accounts: [], configured: 0, committed: 0n, outgoing: 0n }));
+    return found;
   }
 
   #holding(account: AccountId): Holding {
@@ -152,7 +230,7 @@ export class Accounts {
 }
 
 /** Its names are the very strings that are read from the wire: these are compared without a look into them. */
-function newHolding({ id, home, initial }: Account): Holding {
+function newHolding({ id, home, initial }: Account, ofHome: HomeAccounts): Holding {
   return {
     id: stringInterner.of(id),
     home: stringInterner.of(home),
@@ -160,7 +238,12 @@ function newHolding({ id, home, initial }: Account): Holding {
     committed: initial,
     outgoing: 0n,
     changedAt: 0,
+    ofHome,
   };
+}
+
+function byName(a: Account, b: Account): number {
+  return compareNatural(a.id, b.id);
 }
 
 function balanceOf({ id, committed }: Holding): Balance {

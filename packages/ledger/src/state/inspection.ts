@@ -1,9 +1,25 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import type { Consensus } from '@synod/paxos';
+import { unknownAccount } from '../checks.js';
 import type { Account } from './accounts.js';
 import type { LedgerState } from './ledger-state.js';
-import type { AccountBalance, BalanceMap, LedgerStatus, LocalLog } from '../protocol.js';
-import type { Transfer } from '../transfer.js';
+import type {
+  AccountBalance,
+  AccountSelection,
+  BalanceMap,
+  FoundTransfer,
+  LedgerCommand,
+  LedgerResult,
+  LedgerStatus,
+  LocalLog,
+  ServerReport,
+} from '../protocol.js';
+import type { AccountId, Transfer } from '../transfer.js';
+
+/** A report is made after every block, so it must not grow with the opened accounts. */
+const mostOpenedInReport = 100;
+
+type Query = Extract<LedgerCommand, { type: 'balance' | 'balance-map' | 'own' | 'log' | 'blocks' | 'status' }>;
 
 /** A server's reports about itself. They are released like any other answer, so they show only what is durable. */
 export class Inspection {
@@ -15,6 +31,29 @@ export class Inspection {
     this.#self = self;
     this.#state = state;
     this.#consensus = consensus;
+  }
+
+  /** `undecided`: how many transfers wait for a round. */
+  answer(query: Query, undecided: number): LedgerResult {
+    switch (query.type) {
+      case 'balance': {
+        const account = this.#state.accounts.get(query.account);
+        if (!account) return { type: 'error', error: unknownAccount('account', query.account) };
+        return { type: 'balance', balance: this.balance(account) };
+      }
+      case 'balance-map':
+        return { type: 'balance-map', map: this.balanceMap(query.home, query) };
+      case 'own':
+        return { type: 'own', ...this.own() };
+      case 'log':
+        return { type: 'log', log: this.log(query.after) };
+      case 'blocks': {
+        const blocks = this.#consensus.blocks(query.from, query.limit);
+        return { type: 'blocks', blocks, height: this.#consensus.height };
+      }
+      case 'status':
+        return { type: 'status', status: this.status(undecided) };
+    }
   }
 
   balance({ id, home }: Account): AccountBalance {
@@ -29,10 +68,30 @@ export class Inspection {
   }
 
   /** `home`: only the accounts of that server. */
-  balanceMap(home?: NodeId): BalanceMap {
-    const asked = [...this.#state.accounts.all()].filter((account) => home === undefined || account.home === home);
+  balanceMap(home?: NodeId, { after = 0, limit, accounts: names }: AccountSelection = {}): BalanceMap {
+    const { accounts } = this.#state;
+    const isAll = limit === undefined && names === undefined;
+    const named = names?.flatMap((name) => accounts.get(name) ?? []) ?? [];
+    const selected = isAll ? accounts.all() : new Set([...accounts.page(after, limit ?? 0), ...named]);
+    const asked = [...selected].filter((account) => home === undefined || account.home === home);
     const balances = asked.map((account) => this.balance(account));
-    return { server: this.#self, height: this.#consensus.height, balances };
+    return { server: this.#self, height: this.#consensus.height, balances, ...(!isAll && { total: accounts.size }) };
+  }
+
+  own(): Pick<ServerReport, 'own' | 'totals'> {
+    const { listed, ...totals } = this.#state.accounts.ofHome(this.#self, mostOpenedInReport);
+    return { own: listed.map((account) => this.balance(account)), ...(listed.length < totals.accounts && { totals }) };
+  }
+
+  /** A decided or pending transfer of an own account. */
+  lookup(account: AccountId, id: string): FoundTransfer | undefined {
+    const { height, log } = this.#consensus;
+    const outcome = this.#state.outcomes.find(account, id);
+    const transfer = outcome?.transfer ?? this.#state.queues.find(account, id)?.transfer;
+    if (!transfer) return undefined;
+    const { status, sequence, reason } =
+      outcome ?? ({ status: 'pending', sequence: 0, reason: 'still pending' } as const);
+    return { ...transfer, status, sequence, reason, committed: sequence > 0 && !log.has(sequence), height };
   }
 
   log(after = 0): LocalLog {

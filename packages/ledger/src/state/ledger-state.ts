@@ -5,7 +5,8 @@ import { Outcomes } from './outcomes.js';
 import type { LedgerBlock, LedgerProtocol } from '../protocol.js';
 import { ledgerKeys, type Balance, type LedgerRecord, type Outcome, type PendingRecord } from '../encoding/records.js';
 import { StoredBalances } from './stored-balances.js';
-import type { AccountId, LoggedTransfer, Transfer } from '../transfer.js';
+import type { LedgerSnapshot } from '../encoding/snapshot.js';
+import { openingOf, type AccountId, type LoggedTransfer, type NewAccount, type Transfer } from '../transfer.js';
 import { Waiting } from './waiting.js';
 
 /** The durable queues of transfers that wait for money. */
@@ -36,6 +37,8 @@ export class LedgerState {
   readonly accounts: Accounts;
   readonly queues = new Queues();
   readonly outcomes: Outcomes;
+  /** The names that the local log is to open and that no block has opened yet. */
+  readonly opening = new Set<AccountId>();
   readonly #stored: StoredBalances;
   readonly #self: NodeId;
   readonly #consensus: Consensus<Transfer>;
@@ -61,8 +64,14 @@ export class LedgerState {
         return this.accounts.recover(record.account, { committed: record.balance });
       case 'balances':
         return this.#stored.recover(record);
+      case 'opened':
+        for (const account of record.accounts) this.accounts.open(account);
+        return;
       case 'entry':
-        for (const { value } of entriesOf(record)) this.accounts.recover(value.from, { outgoing: value.amount });
+        for (const { value } of entriesOf(record)) {
+          if (value.opensAt === undefined) this.accounts.recover(value.from, { outgoing: value.amount });
+          else if (!this.accounts.get(value.from)) this.opening.add(value.from);
+        }
         return;
       case 'pending':
         this.accounts.recover(record.transfer.from, {});
@@ -83,6 +92,13 @@ export class LedgerState {
     this.accounts.reserve(transfer);
     const { sequence } = this.#consensus.append(transfer, effects);
     return this.outcomes.add({ transfer, status, sequence, reason: '' }, effects);
+  }
+
+  /** Logs an opening, unless an earlier one of that name would win anyway. The account exists once a block holds it. */
+  open(account: NewAccount, effects: LedgerEffects): void {
+    if (this.accounts.get(account.id) || this.opening.has(account.id)) return;
+    this.opening.add(account.id);
+    this.#consensus.append(openingOf(account), effects);
   }
 
   reject(asked: Transfer, reason: string, effects: LedgerEffects): Outcome {
@@ -120,7 +136,9 @@ export class LedgerState {
   apply(block: LedgerBlock, effects: LedgerEffects): Outcome[] {
     const { waits } = this.#consensus.disk;
     if (waits) this.#inherit(block, effects);
+    const { openedCount } = this.accounts;
     const changed = this.accounts.apply(block, waits ? undefined : this.#self);
+    this.#storeOpened(openedCount, effects);
     // Only a credit can cover the head of a queue, so only the accounts that the block changed need a check.
     const waiting = this.queues.isEmpty ? [] : this.queues.accounts(changed.map(({ account }) => account));
     return this.#committed(changed, waiting, effects);
@@ -129,10 +147,21 @@ export class LedgerState {
   /**
    * Takes over the balances of a snapshot, which includes the entries `own` of the local log. Executes covered heads.
    */
-  adopt(balances: ReadonlyMap<AccountId, bigint>, own: readonly LoggedTransfer[], effects: LedgerEffects): Outcome[] {
+  adopt({ balances, opened }: LedgerSnapshot, own: readonly LoggedTransfer[], effects: LedgerEffects): Outcome[] {
+    const { openedCount } = this.accounts;
+    for (const account of opened) this.accounts.open(account);
+    this.#storeOpened(openedCount, effects);
     const changed = this.accounts.adopt(balances, own);
     // Checks all accounts: one that received as much as it spent has an unchanged balance, but more to spend.
     return this.#committed(changed, this.queues.accounts(), effects);
+  }
+
+  /** Stores the accounts that were opened after the first `before`. */
+  #storeOpened(before: number, effects: LedgerEffects): void {
+    if (this.accounts.openedCount === before) return;
+    const accounts = this.accounts.opened(before);
+    for (const { id } of accounts) this.opening.delete(id);
+    effects.put(ledgerKeys.opened(before), { kind: 'opened', accounts });
   }
 
   /** `waiting`: the accounts whose heads may be covered now. */
@@ -148,6 +177,7 @@ export class LedgerState {
   #inherit({ entries }: LedgerBlock, effects: LedgerEffects): void {
     for (const { owner, sequence, value: transfer } of entries) {
       if (owner !== this.#self) continue;
+      if (transfer.opensAt !== undefined) continue;
       this.outcomes.add({ transfer, status: 'consensus', sequence, reason: '' }, effects);
     }
   }

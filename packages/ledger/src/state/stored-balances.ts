@@ -14,14 +14,16 @@ const mostListed = 16_384;
  */
 export class StoredBalances {
   readonly #accounts: Accounts;
-  readonly #mostListed: number;
   /** The accounts in the stored lists, once for each occurrence. */
   #listed: AccountId[] = [];
   #lists = 0;
 
   constructor(accounts: Accounts) {
     this.#accounts = accounts;
-    this.#mostListed = Math.min(mostListed, mostPerAccount * accounts.size);
+  }
+
+  get #mostListed(): number {
+    return Math.min(mostListed, mostPerAccount * this.#accounts.size);
   }
 
   /** In the order of their keys lists come after the records of accounts, and the later ones later. */

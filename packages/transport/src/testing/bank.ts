@@ -218,6 +218,8 @@ export class Bank implements LedgerBackend, NodeBackend, CallObserver {
         return { type: 'status', status: this.#status() };
       case 'replace':
         return { type: 'replaced', height, sequence: 0 };
+      default:
+        return failure(new SynodError('refused', `this bank has no command ${command.type}`));
     }
   }
 

@@ -1,0 +1,104 @@
+import type { Effects, NodeId, OperationId, SynodError, Time } from '@synod/kernel';
+import {
+  isName,
+  notDecided,
+  notUpgraded,
+  tooManyOpenings,
+  unknownAccount,
+  validateOpening,
+  wrongHome,
+} from './checks.js';
+import type { LedgerCommand, LedgerProtocol } from './protocol.js';
+import type { AccountWaiters } from './rounds/account-waiters.js';
+import type { Shortage } from './rounds/shortage.js';
+import type { Inspection } from './state/inspection.js';
+import type { LedgerState } from './state/ledger-state.js';
+import type { Upgrade } from './state/upgrade.js';
+import type { Statements } from './statements.js';
+import type { AccountId } from './transfer.js';
+
+type Command<Type> = Extract<LedgerCommand, { type: Type }>;
+type LedgerEffects = Effects<LedgerProtocol>;
+
+interface RequestContext {
+  readonly self: NodeId;
+  readonly members: readonly NodeId[];
+  /** No more openings are logged while this many wait for a block. */
+  readonly pendingEntries: number;
+  readonly state: LedgerState;
+  readonly shortage: Shortage;
+  readonly inspection: Inspection;
+  readonly waiters: AccountWaiters;
+  readonly statements: Statements;
+  readonly upgrade: Upgrade;
+  /** The error for requests while this server is not ready; undefined if it is. */
+  readonly unready: () => SynodError | undefined;
+}
+
+/** The commands that open accounts and read their history. */
+export class AccountRequests {
+  readonly #context: RequestContext;
+
+  constructor(context: RequestContext) {
+    this.#context = context;
+  }
+
+  run(id: OperationId, command: Command<'open' | 'lookup' | 'statement'>, effects: LedgerEffects, now: Time): void {
+    const error =
+      command.type === 'open' ? this.#open(id, command, effects, now) : this.#read(id, command, effects, now);
+    if (error) effects.answer(id, { type: 'error', error });
+  }
+
+  /** Returns an error unless this server is the account's home. */
+  validateOwner(id: AccountId): SynodError | undefined {
+    const { self, state } = this.#context;
+    const account = state.accounts.get(id);
+    if (!account) return unknownAccount('account', id);
+    return account.home === self ? undefined : wrongHome(account, self);
+  }
+
+  /** Whether the transfer waits for a round, which may still execute it. */
+  isUndecided(account: AccountId, id: string): boolean {
+    const { shortage, waiters } = this.#context;
+    return shortage.undecided.find(account, id) !== undefined || waiters.hasTransfer(account, id);
+  }
+
+  /** Logs the openings and waits for their block. It runs again then, and finds that all accounts exist. */
+  #open(id: OperationId, command: Command<'open'>, effects: LedgerEffects, now: Time): SynodError | undefined {
+    const { self, members, pendingEntries, state, waiters, upgrade, unready } = this.#context;
+    const invalid = command.accounts.map((account) => validateOpening(account, members)).find(Boolean);
+    if (invalid) return invalid;
+    if (!waiters.mustWait(command)) {
+      const accounts = command.accounts.map(({ id: name }) => ({ id: name, home: state.accounts.get(name)!.home }));
+      effects.answer(id, { type: 'opened', accounts });
+      return undefined;
+    }
+    const rejection = unready() ?? (upgrade.check(effects) ? undefined : notUpgraded(self));
+    if (rejection) return rejection;
+    const isRepeat = command.accounts.every(({ id: name }) => state.accounts.get(name) ?? state.opening.has(name));
+    if (!isRepeat && state.opening.size >= pendingEntries) return tooManyOpenings(self);
+    for (const account of command.accounts) state.open(account, effects);
+    waiters.add(id, command, effects, now);
+    return undefined;
+  }
+
+  #read(
+    id: OperationId,
+    command: Command<'lookup' | 'statement'>,
+    effects: LedgerEffects,
+    now: Time,
+  ): SynodError | undefined {
+    const { inspection, statements, unready } = this.#context;
+    const { account } = command;
+    const rejection = this.validateOwner(account) ?? unready();
+    if (rejection) return rejection;
+    if (command.type === 'statement') {
+      statements.ask(id, command, effects, now);
+      return undefined;
+    }
+    const transfer = isName(command.id) ? inspection.lookup(account, command.id) : undefined;
+    if (!transfer && this.isUndecided(account, command.id)) return notDecided(account, command.id);
+    effects.answer(id, { type: 'found', transfer });
+    return undefined;
+  }
+}

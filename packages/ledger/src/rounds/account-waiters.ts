@@ -1,0 +1,105 @@
+import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import type { Consensus, RoundEnd } from '@synod/paxos';
+import { isAccountName } from '../checks.js';
+import type { LedgerCommand, LedgerProtocol } from '../protocol.js';
+import type { Accounts } from '../state/accounts.js';
+import type { AccountId, Transfer } from '../transfer.js';
+
+type LedgerEffects = Effects<LedgerProtocol>;
+
+interface Waiter {
+  readonly id: OperationId;
+  readonly command: LedgerCommand;
+  /** Its request number. Only a round that begins after that request proves that an account does not exist. */
+  readonly asked: number;
+}
+
+interface WaitersContext {
+  readonly self: NodeId;
+  readonly accounts: Accounts;
+  readonly consensus: Consensus<Transfer>;
+  /** Carries out a command that need not wait any longer. */
+  readonly run: (id: OperationId, command: LedgerCommand, now: Time) => void;
+}
+
+/**
+ * The commands that name an account which this server does not know. A block that it lacks may have opened it, so they
+ * wait until the account appears, or until a later round has brought the whole chain. Openings wait for their accounts.
+ */
+export class AccountWaiters {
+  readonly #context: WaitersContext;
+  #waiters: Waiter[] = [];
+  /** The ids of the waiting transfers, by sender. Later transfers of a sender wait too, to keep their order. */
+  #transfers = new Map<AccountId, Set<string>>();
+
+  constructor(context: WaitersContext) {
+    this.#context = context;
+  }
+
+  mustWait(command: LedgerCommand): boolean {
+    const isBehindOthers = command.type === 'transfer' && this.#transfers.has(command.transfer.from);
+    return isBehindOthers || this.#unknownIn(command) !== undefined;
+  }
+
+  hasTransfer(account: AccountId, id: string): boolean {
+    return this.#transfers.get(account)?.has(id) ?? false;
+  }
+
+  add(id: OperationId, command: LedgerCommand, effects: LedgerEffects, now: Time): void {
+    const { consensus } = this.#context;
+    this.#keep({ id, command, asked: consensus.nextRequestNumber() });
+    if (this.#unknownIn(command) !== undefined) consensus.requestRound(undefined, effects, now);
+  }
+
+  /** Called when a round ends or a block arrives. */
+  ended(end: RoundEnd, effects: LedgerEffects, now: Time): void {
+    const waiters = this.#waiters;
+    if (waiters.length === 0) return;
+    this.#waiters = [];
+    this.#transfers = new Map();
+    for (const waiter of waiters) {
+      const { id, command, asked } = waiter;
+      const unknown = this.#unknownIn(command);
+      const isCaughtUp = (end.kind === 'fresh' || end.kind === 'empty') && asked <= end.asked;
+      const isBehindOthers = command.type === 'transfer' && this.#transfers.has(command.transfer.from);
+      if (end.kind === 'replaced' || (end.kind === 'no-quorum' && unknown !== undefined)) {
+        effects.answer(id, { type: 'error', error: this.#failure(command, end, unknown) });
+      } else if (!isBehindOthers && (unknown === undefined || (isCaughtUp && command.type !== 'open'))) {
+        this.#context.run(id, command, now);
+      } else this.#keep(waiter);
+    }
+    if (this.#waiters.length > 0) this.#context.consensus.requestRound(undefined, effects, now);
+  }
+
+  #keep(waiter: Waiter): void {
+    this.#waiters.push(waiter);
+    if (waiter.command.type !== 'transfer') return;
+    const { from, id } = waiter.command.transfer;
+    this.#transfers.set(from, (this.#transfers.get(from) ?? new Set<string>()).add(id));
+  }
+
+  /** A name that no block can open is not worth a round. */
+  #unknownIn(command: LedgerCommand): AccountId | undefined {
+    return namesIn(command).find((name) => !this.#context.accounts.get(name) && isAccountName(name));
+  }
+
+  #failure(command: LedgerCommand, end: RoundEnd, unknown: AccountId | undefined): SynodError {
+    if (command.type === 'open') {
+      const [code, why] =
+        end.kind === 'replaced'
+          ? [end.error.code, end.error.message]
+          : (['no_quorum', 'no majority answered in time'] as const);
+      return new SynodError(code, `${why}; the opening may still happen: repeat it to find out`, { definite: false });
+    }
+    if (end.kind === 'replaced') return end.error;
+    const problem = `${this.#context.self} knows no account ${JSON.stringify(unknown)}`;
+    return new SynodError('no_quorum', `${problem}, and no majority answered whether it was opened; nothing was done`);
+  }
+}
+
+function namesIn(command: LedgerCommand): readonly AccountId[] {
+  if (command.type === 'transfer') return [command.transfer.from, command.transfer.to];
+  if (command.type === 'open') return command.accounts.map(({ id }) => id);
+  if (command.type === 'balance-map') return command.catchUp ? (command.accounts ?? []) : [];
+  return 'account' in command ? [command.account] : [];
+}
