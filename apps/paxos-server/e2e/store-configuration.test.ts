@@ -37,7 +37,10 @@ function yaml(ledger: string): string {
 test.each([
   ['{ initial: 50 }', 'account S1 with initial balance 100, not 50'],
   ['{ accounts: [{ id: a, home: S1 }] }', 'account S1, which is no longer configured'],
-  ['{ accounts: [{ id: S1, home: S1 }, { id: a, home: S1 }] }', 'no account a'],
+  [
+    '{ accounts: [{ id: S1, home: S1 }, { id: a, home: S1 }] }',
+    'no account a: remove it from the file, start the servers and run `synod account open a --home S1`',
+  ],
 ])('a store that was made with other accounts than %s is refused', async (ledger, why) => {
   await used();
   expect(await refusal(yaml(ledger))).toBe(`the store in …/data/S1/store was created with ${why}`);

@@ -85,7 +85,7 @@ async function fill(images: readonly Image[], self: NodeId, store: NewStore<Ledg
     const effects = new Effects<LedgerProtocol>();
     outcomes.begin();
     for (const { owner, sequence, value: transfer } of entries) {
-      if (owner !== self || outcomes.find(transfer.from, transfer.id)) continue;
+      if (owner !== self || transfer.opensAt !== undefined || outcomes.find(transfer.from, transfer.id)) continue;
       outcomes.add({ transfer, status: 'consensus', sequence, reason: '' }, effects);
     }
     for (const { key, value } of effects.persist) store.put(key, value!);
@@ -93,8 +93,10 @@ async function fill(images: readonly Image[], self: NodeId, store: NewStore<Ledg
   }
   if (head.height > 0) store.put(paxosKeys.head, { kind: 'head', ...head });
   for (const [owner, sequence] of history.sequences) store.put(paxosKeys.owner(owner), { kind: 'owner', sequence });
+  if (accounts.openedCount > 0) store.put(ledgerKeys.opened(0), { kind: 'opened', accounts: accounts.opened() });
   for (const [account, balance] of accounts.balances()) {
     store.put(ledgerKeys.account(account), { kind: 'account', account, balance });
+    await store.pace();
   }
 }
 
@@ -128,7 +130,9 @@ class History {
   /** Reads all blocks. */
   async countTransfers(mayLackHistory: boolean): Promise<number> {
     let transfers = 0;
-    for await (const { entries } of this.blocks(mayLackHistory)) transfers += entries.length;
+    for await (const { entries } of this.blocks(mayLackHistory)) {
+      transfers += entries.filter(({ value }) => value.opensAt === undefined).length;
+    }
     return transfers;
   }
 

@@ -9,6 +9,9 @@ import { LedgerObserver } from './observation/ledger-observer.js';
 import type { PaxosServerOptions } from './options.js';
 import { storeConfiguration } from './store-configuration.js';
 
+/** The first link version whose servers read memos and openings. */
+const openingsVersion = 8;
+
 /** Plugs the ledger into the generic server. */
 export function ledgerApplication(
   {
@@ -39,6 +42,7 @@ export function ledgerApplication(
       commitIntervalMs: usableInterval(commitIntervalMs),
       limits: { snapshotEntries },
       replacement,
+      allUpgraded: () => members.allSpeak(openingsVersion),
       onDisk: (disk) => members.setDisk(disk),
       onMember: (server, { height, disk, address }) => members.setMember(server, { since: height, disk, address }),
     }),

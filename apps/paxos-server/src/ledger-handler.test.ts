@@ -31,8 +31,5 @@ test('a report asks for the balances of its own accounts only', async () => {
   const asked = jest.spyOn(LedgerHandler.prototype, 'invoke');
   const { own } = await workspace.ledger('S1').status();
   expect(own).toMatchObject([{ account: 'S1' }]);
-  expect(asked.mock.calls.map(([command]) => command)).toEqual([
-    { type: 'status' },
-    { type: 'balance-map', home: 'S1' },
-  ]);
+  expect(asked.mock.calls.map(([command]) => command)).toEqual([{ type: 'status' }, { type: 'own' }]);
 });

@@ -22,14 +22,12 @@ export class LedgerHandler extends RequestGate<LedgerProtocol> implements Ledger
   }
 
   async report(): Promise<ServerReport> {
-    const [status, { map }] = await Promise.all([
-      this.status(),
-      this.ask({ type: 'balance-map', home: this.instruments.server }, 'balance-map'),
-    ]);
+    const [status, { own, totals }] = await Promise.all([this.status(), this.ask({ type: 'own' }, 'own')]);
     const { requests, writes, loopDelayMs } = this.instruments.metrics.report({ recent: 0 });
     return {
       status,
-      own: map.balances,
+      own,
+      ...(totals && { totals }),
       performance: {
         transfersPerSecond: requests.perSecond,
         p50Ms: requests.p50Ms,

@@ -36,6 +36,8 @@ function difference(before: Cluster, now: Cluster): string {
     if (account.initial !== initial) return `account ${id} with initial balance ${initial}, not ${account.initial}`;
     accounts.delete(id);
   }
-  const [added] = accounts.keys();
-  return added === undefined ? 'another configuration' : `no account ${added}`;
+  const [added] = accounts.values();
+  if (!added) return 'another configuration';
+  const command = `synod account open ${added.id} --home ${added.home}`;
+  return `no account ${added.id}: remove it from the file, start the servers and run \`${command}\``;
 }

@@ -15,9 +15,12 @@ export {
 export type {
   AccountBalance,
   BalanceMap,
+  FoundTransfer,
   LedgerBlock,
   LedgerStatus,
   LocalLog,
+  Movement,
+  NewAccount,
   ServerReport,
   Transfer,
   TransferOutcome,

@@ -90,6 +90,8 @@ export interface TransferRequest {
   readonly to: AccountId;
   /** The amount, from 1 to 2^64-1. */
   readonly amount: bigint;
+  /** A note of up to 256 bytes of UTF-8, which the statements of both accounts show. */
+  readonly memo?: string | undefined;
 }
 
 /** Options of a transfer. */

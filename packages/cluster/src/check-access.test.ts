@@ -45,7 +45,6 @@ test.each([
   ['{ clients: [a] }', 'access.clients: is not a mapping, for example'],
   ['{ clients: { "*": {} } }', '"*" is not a name, for example alice'],
   ['{ clients: { a: { debits: [S1] } } }', 'access.clients.a: unknown key "debits"'],
-  ['{ clients: { a: { debit: [S1, B] } } }', 'access.clients.a.debit[1]: "B" is not an account'],
   ['{ clients: { a: { read: ["a*b"] } } }', 'access.clients.a.read[0]: "a*b" is not a key, or a prefix followed by *'],
 ])('access: %s is refused', (section, message) => {
   expect(() => read(`${secure}access: ${section}`)).toThrow(message);

@@ -3,14 +3,12 @@ import { quote, type FieldPath } from './config-error.js';
 
 interface Known {
   readonly servers: readonly { readonly id: string }[];
-  /** Undefined if the accounts are not known. */
-  readonly accounts?: readonly { readonly id: string }[] | undefined;
 }
 
-/** Checks what the schema cannot: that each name has one role, and that each rule can match something. */
+/** Checks what the schema cannot: that each name has one role. A rule may name an account that is opened later. */
 export function checkRoles(
   { admins = [], peers = [], clients = {} }: AccessConfig,
-  { servers, accounts }: Known,
+  { servers }: Known,
   refuse: (path: FieldPath, what: string) => Error,
 ): void {
   const roles = new Map([...servers.map(({ id }) => id), ...peers].map((name) => [name, 'a server']));
@@ -20,13 +18,5 @@ export function checkRoles(
     roles.set(name, role);
   };
   for (const [i, name] of admins.entries()) assign(name, 'an admin', ['admins', i]);
-  const accountIds = accounts && new Set(accounts.map(({ id }) => id));
-  for (const [name, client] of Object.entries(clients)) {
-    assign(name, 'a client', ['clients', name]);
-    for (const right of ['debit', 'balance'] as const) {
-      const rules = client[right] ?? [];
-      const i = rules.findIndex((rule) => !rule.endsWith('*') && accountIds?.has(rule) === false);
-      if (i >= 0) throw refuse(['access', 'clients', name, right, i], `${quote(rules[i])} is not an account`);
-    }
-  }
+  for (const name of Object.keys(clients)) assign(name, 'a client', ['clients', name]);
 }

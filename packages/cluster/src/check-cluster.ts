@@ -28,7 +28,7 @@ export function checkCluster(written: unknown, file: string): Cluster {
   const ids = new Set(servers.map((server) => server.id));
   const accounts = readAccounts(ledger, ids, refuse);
   if (access && !tls) throw refuse(['access'], needsTls);
-  if (access) checkRoles(access, { servers, accounts }, refuse);
+  if (access) checkRoles(access, { servers }, refuse);
   return {
     id,
     servers: servers

@@ -27,10 +27,14 @@ export interface AccessConfig {
 
 /** The rights of one client. Each list holds names, or prefixes followed by `*`. */
 export interface ClientAccess {
-  /** Accounts that it may transfer from, and whose balances it may read. */
+  /** Accounts that it may transfer from, and whose statements and balances it may read. */
   readonly debit?: readonly string[] | undefined;
   /** More accounts whose balances it may read. */
   readonly balance?: readonly string[] | undefined;
+  /** More accounts whose statements and balances it may read. */
+  readonly statement?: readonly string[] | undefined;
+  /** Accounts that it may open. */
+  readonly open?: readonly string[] | undefined;
   /** Keys that it may read and watch. */
   readonly read?: readonly string[] | undefined;
   /** Keys that it may write, delete and read. */

@@ -124,6 +124,8 @@ function rules(what: string, example: string) {
 const client = mapping({
   debit: rules('an account', 'alice').describe('Accounts that it may transfer from'),
   balance: rules('an account', 'alice').describe('More accounts whose balances it may read'),
+  statement: rules('an account', 'alice').describe('More accounts whose statements and balances it may read'),
+  open: rules('an account', 'shop-*').describe('Accounts that it may open'),
   read: rules('a key', 'config/*').describe('Keys that it may read'),
   write: rules('a key', 'config/*').describe('Keys that it may write, delete and read'),
   tokens: mapping({

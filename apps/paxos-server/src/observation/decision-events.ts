@@ -47,13 +47,15 @@ export class DecisionEvents {
     const level = change ? 'info' : this.#blocks.count();
     if (!level) return;
     const replaced = change ? `, ${change.server} replaced` : '';
-    const message = `block ${height} of ballot ${showBallot(ballot)} committed, ${entries.length} transfers${replaced}`;
+    const transfers = entries.reduce((count, { value }) => count + Number(value.opensAt === undefined), 0);
+    const openings = transfers < entries.length ? `, ${entries.length - transfers} openings` : '';
+    const message = `block ${height} of ballot ${showBallot(ballot)} committed, ${transfers} transfers${openings}${replaced}`;
     this.#events.add(level, 'block-committed', message, {
       height: String(height),
       ballot: showBallot(ballot),
       proposer: ballot.server,
       hash,
-      transfers: String(entries.length),
+      transfers: String(transfers),
     });
   }
 

@@ -1,21 +1,36 @@
 import { SynodError, type NodeId } from '@synod/kernel';
-import type { AccountId, BalanceMap } from '@synod/ledger';
+import type { AccountId, AccountSelection, BalanceMap, NewAccount } from '@synod/ledger';
 import type { CallOptions } from '@synod/transport/client';
 import { Deadline } from '../calls/deadline.js';
 import { firstAnswer } from '../routing/first-answer.js';
 import type { ServerLink } from '../routing/server-link.js';
 import type { Servers } from '../routing/servers.js';
 import { LookupTimeout } from '../calls/lookup-timeout.js';
+import { AccountBatches } from './account-batches.js';
 
 /** How long a server that has refused a transfer may take to return the homes of the accounts. */
 const waitLimitMs = 2_000;
+/** Longer than a server waits for a majority. */
+const catchUpMs = 5_000;
+/** The first lookup also asks for this many accounts, which in a small ledger are all. */
+const firstPage = 1000;
+/** No account has a longer name. */
+const maxNameLength = 128;
 
 /** Which server executes which account: learned when first needed. */
 export class Homes {
   readonly #servers: Servers;
   readonly #homes = new Map<AccountId, NodeId>();
   readonly #patience = new LookupTimeout();
-  #learning: Promise<BalanceMap> | undefined;
+  readonly #known = new AccountBatches((accounts) => {
+    const limit = this.#homes.size === 0 ? firstPage : undefined;
+    return this.#patience.within((options) => this.anyBalanceMap(options, { accounts, limit }));
+  });
+  readonly #caughtUp = new AccountBatches((accounts) =>
+    this.anyBalanceMap({ timeoutMs: catchUpMs }, { accounts, catchUp: true }),
+  );
+  /** The servers that are known to keep memos, or are being asked. */
+  readonly #memoChecks = new WeakMap<ServerLink, Promise<void> | 'passed'>();
   /** Homes whose server is looked for. */
   readonly #looking = new Map<NodeId, Promise<ServerLink>>();
 
@@ -35,30 +50,68 @@ export class Homes {
    */
   async of(account: AccountId): Promise<ServerLink> {
     let home: NodeId | undefined;
-    if (!this.#homes.has(account)) {
-      this.#learning ??= this.#patience
-        .within((options) => this.anyBalanceMap(options))
-        .finally(() => (this.#learning = undefined));
-      const { partial, server } = await this.#learning;
-      if (partial) home = server;
+    if (!this.#homes.has(account) && typeof account === 'string' && account.length <= maxNameLength) {
+      let map = await this.#known.join(account);
+      // That server may lack the block which opened it. Only this second request needs a majority.
+      if (!this.#homes.has(account) && !map.partial && map.total !== undefined) map = await this.#caughtUp.ask(account);
+      if (map.partial) home = map.server;
     }
     home = this.#homes.get(account) ?? home;
     if (home === undefined) throw new SynodError('unknown_account', `there is no account '${account}'`);
     return this.#servers.at(home) ?? this.#find(home);
   }
 
-  /** The server refused because it is not the home of some account: it knows who is. */
-  async relearn(link: ServerLink): Promise<void> {
-    this.#remember(link, await link.calls.ledger.balanceMap({ timeoutMs: waitLimitMs }));
+  /** The server refused because it is not the home of the account: it knows who is. */
+  async relearn(link: ServerLink, account: AccountId): Promise<void> {
+    this.#remember(link, await link.calls.ledger.balanceMap({ timeoutMs: waitLimitMs }, { accounts: [account] }));
   }
 
-  /** Every account as the first server knows it that answers. */
-  anyBalanceMap(options: CallOptions): Promise<BalanceMap> {
-    return firstAnswer(this.#servers.all, options, async (link, rest) => {
-      const map = await link.calls.ledger.balanceMap(rest);
-      this.#remember(link, map);
-      return map;
-    });
+  learn({ id, home }: NewAccount): void {
+    this.#homes.set(id, home);
+  }
+
+  /** Every account, or a selection, as the first server knows it that answers. */
+  async anyBalanceMap(options: CallOptions, selection?: AccountSelection): Promise<BalanceMap> {
+    let noQuorum: SynodError | undefined;
+    try {
+      return await firstAnswer(this.#servers.all, options, async (link, rest) => {
+        const map = await link.calls.ledger.balanceMap(rest, selection).catch((error: unknown) => {
+          if (error instanceof SynodError && error.code === 'no_quorum') noQuorum = error;
+          throw error;
+        });
+        this.#remember(link, map);
+        return map;
+      });
+    } catch (error) {
+      throw noQuorum ?? error; // it says more than that the other servers are down
+    }
+  }
+
+  /**
+   * A server up to 0.2.0 would execute a transfer and drop its memo, so each server is asked once. Returns undefined if
+   * it is known to keep memos, and otherwise a check that rejects with `SynodError`.
+   */
+  checkMemos(link: ServerLink): Promise<void> | undefined {
+    const known = this.#memoChecks.get(link);
+    if (known) return known === 'passed' ? undefined : known;
+    const check = this.#patience
+      .within((options) =>
+        firstAnswer([link], options, ({ calls }, rest) => calls.ledger.balanceMap(rest, { limit: 0 })),
+      )
+      .then(({ server, total }) => {
+        const problem = `${server} runs a release up to 0.2.0, which has no memos: upgrade all servers; nothing was done`;
+        if (total === undefined) throw new SynodError('refused', problem);
+        this.#memoChecks.set(link, 'passed');
+      });
+    this.#memoChecks.set(link, check);
+    check.catch(() => this.#memoChecks.delete(link));
+    return check;
+  }
+
+  /** The check that transfers to this server wait for, if one is in flight. */
+  memoCheck(link: ServerLink): Promise<void> | undefined {
+    const known = this.#memoChecks.get(link);
+    return known === 'passed' ? undefined : known;
   }
 
   #find(home: NodeId): Promise<ServerLink> {

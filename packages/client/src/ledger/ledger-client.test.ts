@@ -14,6 +14,13 @@ describe('a transfer', () => {
     expect(banks[0]!.log).toEqual([]);
   });
 
+  test('with a memo is not sent to a server of 0.2.0, which would drop the memo', async () => {
+    const { banks, client } = await cluster(); // like such a server, they ignore the selection of a balance map
+    const sent = client().ledger.transfer({ from: 'S2', to: 'S1', amount: 45n, memo: 'rent' });
+    await expect(sent).rejects.toMatchObject({ code: 'refused', definite: true });
+    expect(banks[1]!.log).toEqual([]);
+  });
+
   test('has an id of its own, the policy queue and local durability unless told otherwise', async () => {
     const { banks, client } = await cluster(1);
     const { ledger } = client();

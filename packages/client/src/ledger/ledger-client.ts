@@ -3,9 +3,13 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import type {
   AccountBalance,
   AccountId,
+  AccountSelection,
   BalanceMap,
+  FoundTransfer,
   LedgerBlock,
   LocalLog,
+  Movement,
+  NewAccount,
   ServerReport,
   TransferCommand,
   TransferOutcome,
@@ -14,11 +18,15 @@ import type { LedgerConnection, TransferResult } from '@synod/transport/client';
 import type { ClientCore } from '../client-core.js';
 import type { Deadline } from '../calls/deadline.js';
 import { Homes } from './homes.js';
+import { openAccounts } from './open-accounts.js';
 import { callOptions, transferOptions, warnOfUnknownOptions } from '../option-names.js';
 import type { CallOptions, TransferOptions, TransferRequest } from '../options.js';
 import { retry } from '../calls/retry.js';
 import { TransferCall } from './transfer-call.js';
 import { watchServer } from '../calls/watching.js';
+
+/** Accounts or movements per request. */
+const pageSize = 1000;
 
 /**
  * The ledger of a cluster, available as `client.ledger`. It finds each account's home server, batches the calls of one
@@ -87,21 +95,114 @@ export class LedgerClient {
     });
   }
 
+  /**
+   * Opens an account with a balance of 0, and resolves once a block holds it. Repeating it with the same home succeeds.
+   *
+   * @param options - `server` is the only server to ask. By default one after the other is asked.
+   * @throws {@link SynodError} `exists` if the account has another home. With `definite: false` it may still be opened.
+   */
+  async openAccount(
+    account: NewAccount,
+    options: CallOptions & { readonly server?: string } = {},
+  ): Promise<NewAccount> {
+    const [result] = await this.openAccounts([account], options);
+    if (result instanceof SynodError) throw result;
+    return result!;
+  }
+
+  /**
+   * Opens many accounts with few blocks. Returns for each, in order, the account or a {@link SynodError} `exists`.
+   *
+   * @throws {@link SynodError} for any other failure. With `definite: false` some may be open; repeating it is safe.
+   */
+  async openAccounts(
+    accounts: readonly NewAccount[],
+    options: CallOptions & { readonly server?: string } = {},
+  ): Promise<(NewAccount | SynodError)[]> {
+    warnOfUnknownOptions('openAccounts', options, { ...callOptions, server: true });
+    if (!accounts.every((account) => typeof account?.id === 'string' && typeof account.home === 'string')) {
+      throw new SynodError('invalid_argument', "an account needs an id and a home, as in { id: 'cy', home: 'S1' }");
+    }
+    const opened = await openAccounts(this.#core, accounts, this.#core.deadline(options), options.server);
+    return opened.map((account, i) => {
+      this.#homes.learn(account);
+      if (account.home === accounts[i]!.home) return account;
+      return new SynodError(
+        'exists',
+        `account ${JSON.stringify(account.id)} already exists, with home ${account.home}`,
+      );
+    });
+  }
+
+  /**
+   * Streams all accounts that the caller may read: the configured ones, then the others in the order of their opening.
+   * Each page has the time limit to itself, and comes from the first server that answers, which may be behind.
+   */
+  async *accounts(options: CallOptions = {}): AsyncGenerator<AccountBalance> {
+    warnOfUnknownOptions('accounts', options, callOptions);
+    for (let after = 0, more = true; more; after += pageSize) {
+      const { balances, total = 0 } = await this.balanceMap(undefined, options, { after, limit: pageSize });
+      yield* balances;
+      more = after + pageSize < total;
+    }
+  }
+
+  /**
+   * Returns a transfer of the sending `account` with its present outcome, or undefined if its home has none with this
+   * id. It executes nothing. It waits for a transfer that is being decided.
+   */
+  lookup(account: AccountId, id: string, options: CallOptions = {}): Promise<FoundTransfer | undefined> {
+    warnOfUnknownOptions('lookup', options, callOptions);
+    return this.#atHome(account, options, (calls, rest) => calls.lookup(account, id, rest));
+  }
+
+  /**
+   * Streams an account's committed movements from its home, in block order. Each page has the time limit to itself.
+   *
+   * @param options - `after` leaves out the movements up to that `number`, `last` all but that many of the latest ones.
+   *   `limit` is the most to return.
+   * @throws {@link SynodError} `not_ready` if the home caught up by a snapshot and still lacks the earlier blocks.
+   */
+  async *statement(
+    account: AccountId,
+    options: CallOptions & { readonly after?: number; readonly last?: number; readonly limit?: number } = {},
+  ): AsyncGenerator<Movement> {
+    warnOfUnknownOptions('statement', options, { ...callOptions, after: true, last: true, limit: true });
+    mustBeWhole('after', options.after, 0);
+    mustBeWhole('last', options.last, 1);
+    mustBeWhole('limit', options.limit, 1);
+    let { after = 0, last } = options;
+    for (let left = Math.min(options.limit ?? Infinity, last ?? Infinity); left > 0; last = undefined) {
+      const page = { after, last, limit: Math.min(left, pageSize) };
+      const { movements, more } = await this.#atHome(account, options, (calls, rest) =>
+        calls.statement(account, page, rest),
+      );
+      yield* movements;
+      left = more ? left - movements.length : 0;
+      after = movements.at(-1)?.number ?? after;
+    }
+  }
+
   /** Returns an account's balance from its home server, including what can be spent now. */
   balance(account: AccountId, options: CallOptions = {}): Promise<AccountBalance> {
     warnOfUnknownOptions('balance', options, callOptions);
     return this.#atHome(account, options, (calls, rest) => calls.balance(account, rest));
   }
 
-  /** Returns all balances as one server knows them. Without `server`, it uses the first server that answers. */
-  async balanceMap(server?: string, options: CallOptions = {}): Promise<BalanceMap> {
+  /**
+   * Returns all balances as one server knows them, or a `selection` of up to 10,000. Without `server`, it uses the first
+   * server that answers.
+   */
+  async balanceMap(server?: string, options: CallOptions = {}, selection: AccountSelection = {}): Promise<BalanceMap> {
     warnOfUnknownOptions('balanceMap', options, callOptions);
+    mustBeWhole('after', selection.after, 0);
+    mustBeWhole('limit', selection.limit, 0);
     const deadline = this.#core.deadline(options);
     if (server === undefined) {
-      return retry(deadline, this.#core.closed, () => this.#homes.anyBalanceMap(deadline.rest()));
+      return retry(deadline, this.#core.closed, () => this.#homes.anyBalanceMap(deadline.rest(), selection));
     }
     const { calls } = await this.#core.servers.named(server, deadline);
-    return calls.ledger.balanceMap(deadline.rest());
+    return calls.ledger.balanceMap(deadline.rest(), selection);
   }
 
   /** Returns a server's uncommitted transfers with a sequence number above `options.after` (default 0). */
@@ -197,7 +298,7 @@ export class LedgerClient {
         return await ask(home.calls.ledger, deadline.rest());
       } catch (error) {
         if (!(error instanceof SynodError) || error.code !== 'wrong_home') throw error;
-        await this.#homes.relearn(home);
+        await this.#homes.relearn(home, account);
         const { calls } = await deadline.within(this.#homes.of(account), `looking up the home server of ${account}`);
         return ask(calls.ledger, deadline.rest());
       }
@@ -205,9 +306,10 @@ export class LedgerClient {
   }
 
   #toCommand(transfer: TransferRequest, options: TransferOptions): TransferCommand {
-    const { id = `${this.#name}-${++this.#transfers}`, from, to, amount } = transfer;
+    const { id = `${this.#name}-${++this.#transfers}`, from, to, amount, memo = '' } = transfer;
     const { short = 'queue', durability = 'local', gather } = options;
-    return { type: 'transfer', transfer: { id, from, to, amount }, short, durability, gather };
+    const asked = memo === '' ? { id, from, to, amount } : { id, from, to, amount, memo };
+    return { type: 'transfer', transfer: asked, short, durability, gather };
   }
 }
 

@@ -14,7 +14,7 @@ import type { Timed } from '../calls/timer-wheel.js';
 const maxRedirects = 3;
 
 /** Answers that hold for the id whatever became of an earlier try: none can have been executed. */
-const finalWhateverHappened: ReadonlySet<ErrorCode> = new Set(['invalid_argument', 'unknown_account', 'id_conflict']);
+const finalWhateverHappened: ReadonlySet<ErrorCode> = new Set(['invalid_argument', 'id_conflict']);
 
 /**
  * One transfer until it is decided or its time is up. It is repeated, always under the same id, after a lost session:
@@ -95,6 +95,16 @@ export class TransferCall implements Timed {
 
   #submit(home: ServerLink): void {
     if (this.#settled) return;
+    const { memo } = this.#command.transfer;
+    // A transfer without a memo waits for the check too, or it would overtake the one that began it.
+    const check = memo ? this.#homes.checkMemos(home) : this.#homes.memoCheck(home);
+    if (check) {
+      check.then(
+        () => this.#submit(home),
+        (error: unknown) => (memo ? this.#failed(error) : this.#submit(home)),
+      );
+      return;
+    }
     const sentAt = cachedNow();
     if (this.#refusalMs !== undefined && !this.#unanswered && !this.#deadline.allowsRetry(sentAt, this.#refusalMs))
       return;
@@ -110,7 +120,7 @@ export class TransferCall implements Timed {
 
   #redirect(from: ServerLink): void {
     this.#redirects++;
-    this.#homes.relearn(from).then(
+    this.#homes.relearn(from, this.#command.transfer.from).then(
       () => this.#attempt(),
       (error: unknown) => this.#failed(error),
     );

@@ -37,7 +37,9 @@ const rolesFor: Readonly<Record<MethodRule, readonly Role['type'][]>> = {
 };
 
 const wording: Readonly<Record<Right, readonly [act: string, setting: string]>> = {
+  open: ['open account', 'open'],
   debit: ['debit account', 'debit'],
+  statement: ['read the statement of account', 'statement'],
   balance: ['read the balance of account', 'balance'],
   read: ['read key', 'read'],
   write: ['write key', 'write'],

@@ -21,7 +21,18 @@ const services: Readonly<Record<string, Partial<Record<MethodRule, readonly stri
   'synod.admin.v1.AdminService': { inspect: ['ListFailpoints'] },
   'synod.replica.v1.ReplicaService': { inspect: ['Status'] },
   'synod.ledger.v1.LedgerService': {
-    client: ['Transfer', 'TransferBatch', 'Session', 'AttemptQueue', 'Withdraw', 'Balance', 'BalanceMap'],
+    client: [
+      'Transfer',
+      'TransferBatch',
+      'Session',
+      'AttemptQueue',
+      'Withdraw',
+      'Balance',
+      'BalanceMap',
+      'OpenAccounts',
+      'Lookup',
+      'Statement',
+    ],
     inspect: ['Log', 'Blocks', 'Status', 'WatchStatus'],
   },
   'synod.register.v1.RegisterService': {

@@ -1,5 +1,5 @@
-/** What a client may do with an account (`debit`, `balance`), a key (`read`, `write`) or a token. */
-export type Right = 'debit' | 'balance' | 'read' | 'write' | 'readToken' | 'writeToken';
+/** What a client may do with an account (`open` to `balance`), a key (`read`, `write`) or a token. */
+export type Right = 'open' | 'debit' | 'statement' | 'balance' | 'read' | 'write' | 'readToken' | 'writeToken';
 
 /** The rights of one call's caller. `subject` is an account, a key or a token's id. */
 export interface Rights {

@@ -26,11 +26,14 @@ export function rolesFor(
 }
 
 /** The right to change something includes the right to read it. */
-function clientRole({ debit = [], balance = [], read = [], write = [], tokens = {} }: ClientAccess): Role {
+function clientRole(access: ClientAccess): Role {
+  const { open = [], debit = [], statement = [], balance = [], read = [], write = [], tokens = {} } = access;
   const { read: readTokens = [], write: writeTokens = [] } = tokens;
   const matchers: Record<Right, (subject: string) => boolean> = {
+    open: matcher(open),
     debit: matcher(debit),
-    balance: matcher([...balance, ...debit]),
+    statement: matcher([...statement, ...debit]),
+    balance: matcher([...balance, ...statement, ...debit]),
     read: matcher([...read, ...write]),
     write: matcher(write),
     readToken: matcher([...readTokens, ...writeTokens]),

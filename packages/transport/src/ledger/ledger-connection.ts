@@ -1,10 +1,15 @@
+import { SynodError } from '@synod/kernel';
 import type {
   AccountBalance,
   AccountId,
+  AccountSelection,
   BalanceMap,
+  FoundTransfer,
   GatherFrom,
   LedgerBlock,
   LocalLog,
+  Movement,
+  NewAccount,
   ServerReport,
   TransferCommand,
   TransferOutcome,
@@ -19,6 +24,7 @@ import {
 } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
 import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
+import { checkName } from '@synod/rpc/internal/encoding/name-checks';
 import { ledgerSession } from './ledger-session-frames.js';
 import { readBlocks, readLog } from './page-wire.js';
 import { readBalance, readReport } from './report-wire.js';
@@ -52,8 +58,60 @@ export class LedgerConnection extends ServiceConnection {
     return readBalance(balance);
   }
 
-  balanceMap(options?: CallOptions): Promise<BalanceMap> {
-    return this.connection.unary(methods.balanceMap, {}, { ...options, ...read });
+  /** A server up to 0.2.0 ignores the selection, and answers with all accounts and no `total`. */
+  balanceMap(options?: CallOptions, selection: AccountSelection = {}): Promise<BalanceMap> {
+    const request = {
+      ...selection,
+      after: toUint32(selection.after),
+      limit: toUint32(selection.limit),
+      accounts: [...(selection.accounts ?? [])],
+    };
+    return this.connection.unary(methods.balanceMap, request, { ...options, ...read });
+  }
+
+  /** At most 10,000, and 2 MiB together. Returns the accounts as they exist, perhaps with another home. */
+  async openAccounts(accounts: readonly NewAccount[], options?: CallOptions): Promise<NewAccount[]> {
+    const request = {
+      accounts: accounts.map(({ id, home }) => ({ id: checkName(id, 'id'), home: checkName(home, 'home') })),
+    };
+    return this.connection
+      .change(methods.openAccounts, request, (opened) => opened.accounts, options)
+      .catch(explainOldServer);
+  }
+
+  async lookup(account: AccountId, id: string, options?: CallOptions): Promise<FoundTransfer | undefined> {
+    const request = { account, id: checkName(id, 'id') };
+    const { transfer, outcome } = await this.connection
+      .unary(methods.lookup, request, { ...options, ...read })
+      .catch(explainOldServer);
+    if (!transfer) return undefined;
+    const { from, to, amount, memo } = transfer;
+    return { ...readOutcome(outcome), from, to, amount, ...(memo !== undefined && { memo }) };
+  }
+
+  /** One page of at most 1,000 movements, and whether more follow. */
+  async statement(
+    account: AccountId,
+    page: { readonly after: number; readonly limit: number; readonly last?: number | undefined },
+    options?: CallOptions,
+  ): Promise<{ movements: Movement[]; more: boolean }> {
+    const { movements, more } = await this.connection
+      .unary(methods.statement, { account, ...page, last: toUint32(page.last) }, { ...options, ...read })
+      .catch(explainOldServer);
+    return {
+      movements: movements.map(({ number, height, id, other, amount, debit, balance, memo }) => {
+        return {
+          number,
+          height,
+          id,
+          other,
+          amount: debit ? -amount : amount,
+          balance,
+          ...(memo !== undefined && { memo }),
+        };
+      }),
+      more,
+    };
   }
 
   /** The local log, without the entries up to the sequence `after` (default 0), and what is pending. */
@@ -96,14 +154,28 @@ export class LedgerConnection extends ServiceConnection {
   }
 }
 
+function toUint32(count: number | undefined): number | undefined {
+  return count && Math.min(count, 2 ** 32 - 1);
+}
+
+/** Rewords the error of a server that does not know a method which was added after 0.2.0. */
+function explainOldServer(error: unknown): never {
+  if (!(error instanceof SynodError) || !error.message.startsWith('this server does not serve ledger')) throw error;
+  const message = 'this call needs ledger servers of a release after 0.2.0: upgrade all of them; nothing was done';
+  throw new SynodError('refused', message, { cause: error });
+}
+
 /** Transfers as they travel on a session. */
 const ledgerSessionWire: SessionWire<TransferCommand, TransferOutcome, TransferRequest, WireTransferResult> = {
   method: ledgerSession,
   stops: false,
   write: writeTransferRequest,
   sizeOf({ transfer, gatherFrom }) {
-    const { id, from, to } = transfer!;
-    return gatherFrom.reduce((size, name) => size + name.length, 48 + id.length + from.length + to.length);
+    const { id, from, to, memo = '' } = transfer!;
+    return gatherFrom.reduce(
+      (size, name) => size + name.length,
+      48 + id.length + from.length + to.length + memo.length,
+    );
   },
   read: readResult,
 };

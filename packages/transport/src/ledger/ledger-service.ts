@@ -22,6 +22,7 @@ import type { OpenCall } from '@synod/rpc/internal/session/open-call';
 import { Sessions } from '@synod/rpc/internal/session/sessions';
 import { never, wholeServer, type Muting } from '@synod/rpc/internal/silence/topic';
 import { checkName } from '@synod/rpc/internal/encoding/name-checks';
+import { accountHandlers, readSelection } from './account-handlers.js';
 import { ledgerSession } from './ledger-session-frames.js';
 import type { LedgerBackend } from './ledger-backend.js';
 import { writeBlocks, writeLog } from './page-wire.js';
@@ -93,18 +94,29 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
       const { balance } = await ask(backend, command, 'balance');
       return { balance };
     }, mutes),
-    balanceMap: unary(async (_request, call) => {
+    ...accountHandlers(backend, mutes),
+    balanceMap: unary(async (request, call) => {
+      const rights = rightsOf(call);
+      const selection = readSelection(request, rights);
+      // Waits for a round, if one is needed, before it takes a turn among the large answers.
+      if (selection.catchUp) await ask(backend, { type: 'balance-map', ...selection, limit: 0 }, 'balance-map');
       const { answer, release } = await large.make(
         call,
-        () => ask(backend, { type: 'balance-map' }, 'balance-map'),
+        () =>
+          ask(
+            backend,
+            { type: 'balance-map', ...selection, ...(selection.catchUp && { catchUp: false }) },
+            'balance-map',
+          ),
         ({ map }) => accountBytes * map.balances.length,
       );
       if (call.cancelled) release();
       else call.once('cancelled', release);
       const { map } = answer;
-      const rights = rightsOf(call);
       const balances = map.balances.filter(({ account }) => rights.allows('balance', account));
-      return writeBalanceMap(balances.length === map.balances.length ? map : { ...map, balances, partial: true });
+      const isWhole =
+        balances.length === map.balances.length && (selection.accounts ?? []).length === request.accounts.length;
+      return writeBalanceMap(isWhole ? map : { ...map, balances, partial: true });
     }, mutes),
     log: paged((request, call) => log(backend, large, request, call), pages),
     blocks: paged((request, call) => blocks(backend, large, request, call), pages),

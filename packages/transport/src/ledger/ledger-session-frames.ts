@@ -51,7 +51,8 @@ function decodeRequest(reader: FieldReader, end: number): wire.TransferRequest {
 
 function encodeTransfer(transfer: Transfer): void {
   const amount = Number(transfer.amount);
-  if (!Number.isSafeInteger(amount)) return writer.bytesField(field.sized1, Transfer.encode(transfer).finish());
+  const isUnusual = !Number.isSafeInteger(amount) || transfer.memo !== undefined || transfer.opensAt !== undefined;
+  if (isUnusual) return writer.bytesField(field.sized1, Transfer.encode(transfer).finish());
   const start = writer.openField(field.sized1);
   writer.textField(field.sized1, transfer.id);
   writer.textField(field.sized2, transfer.from);

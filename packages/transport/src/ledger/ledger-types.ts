@@ -24,8 +24,21 @@ export function readBallotOrNone(from: wire.Ballot | undefined, field: string): 
 }
 
 export function readTransfer(wireTransfer: wire.Transfer | undefined, field: string): Transfer {
-  const transfer = required(wireTransfer, field);
-  if (transfer.amount === 0n) reject(`${field}.amount`, 'must be at least 1');
+  return checkTransfer(plainTransfer(required(wireTransfer, field)), field);
+}
+
+/** Without the members that are not set. */
+function plainTransfer({ id, from, to, amount, memo, opensAt }: wire.Transfer): Transfer {
+  const transfer = { id, from, to, amount };
+  if (memo === undefined && opensAt === undefined) return transfer;
+  return { ...transfer, ...(memo && { memo }), ...(opensAt !== undefined && { opensAt }) };
+}
+
+function checkTransfer(transfer: Transfer, field: string): Transfer {
+  if (transfer.opensAt !== undefined) {
+    const isOpening = transfer.opensAt !== '' && transfer.amount === 0n && transfer.from === transfer.to;
+    if (!isOpening) reject(field, 'is neither a transfer nor an opening');
+  } else if (transfer.amount === 0n) reject(`${field}.amount`, 'must be at least 1');
   if (transfer.id === '') reject(`${field}.id`, 'is empty');
   if (transfer.from === '') reject(`${field}.from`, 'is empty');
   if (transfer.to === '') reject(`${field}.to`, 'is empty');
@@ -43,12 +56,12 @@ export function readEntry(entry: wire.Entry): LoggedTransfer {
 export function checkEntry(entry: LoggedTransfer): LoggedTransfer {
   nonEmpty(entry.owner, 'entry.owner');
   positive(entry.sequence, 'entry.sequence');
-  readTransfer(entry.value, 'entry.transfer');
+  checkTransfer(entry.value, 'entry.transfer');
   return entry;
 }
 
 function uncheckedEntry({ owner, sequence, transfer }: wire.Entry): LoggedTransfer {
-  return { owner, sequence, value: required(transfer, 'entry.transfer') };
+  return { owner, sequence, value: plainTransfer(required(transfer, 'entry.transfer')) };
 }
 
 export function writeBlock(block: LedgerBlock): wire.Block {

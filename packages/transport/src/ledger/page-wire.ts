@@ -82,8 +82,8 @@ function join(parts: readonly BlockPart[]): LedgerBlock {
 /** Tags, lengths and numbers around the texts of one entry, at most. */
 const overhead = 32;
 
-function transferSize({ id, from, to }: Transfer): number {
-  return overhead + id.length + from.length + to.length;
+function transferSize({ id, from, to, memo = '', opensAt = '' }: Transfer): number {
+  return overhead + id.length + from.length + to.length + Buffer.byteLength(memo) + opensAt.length;
 }
 
 function entrySize({ owner, value }: LoggedTransfer): number {

@@ -9,15 +9,16 @@ import { hashLength, readBallot, readBallotOrNone } from './ledger-types.js';
  * `SynodError` `invalid_argument`.
  */
 
-export function writeReport({ status, own, performance }: ServerReport): wire.ServerReport {
-  return { ...performance, status: writeStatus(status), own: [...own] };
+export function writeReport({ status, own, totals, performance }: ServerReport): wire.ServerReport {
+  return { ...performance, status: writeStatus(status), own: [...own], totals };
 }
 
 export function readReport(from: wire.ServerReport | undefined): ServerReport {
-  const { status, own, writes, ...performance } = required(from, 'report');
+  const { status, own, totals, writes, ...performance } = required(from, 'report');
   return {
     status: readStatus(status),
     own,
+    ...(totals && { totals }),
     performance: { ...performance, writes: required(writes, 'report.writes') },
   };
 }
@@ -26,8 +27,8 @@ export function readBalance(from: wire.AccountBalance | undefined): AccountBalan
   return required(from, 'balance');
 }
 
-export function writeBalanceMap({ server, height, balances, partial }: BalanceMap): BalanceMapResponse {
-  return { server, height, balances: [...balances], ...(partial && { partial }) };
+export function writeBalanceMap({ server, height, balances, partial, total }: BalanceMap): BalanceMapResponse {
+  return { server, height, balances: [...balances], ...(partial && { partial }), total };
 }
 
 function writeStatus({ round, hash, connected, ...rest }: LedgerStatus): wire.LedgerStatus {

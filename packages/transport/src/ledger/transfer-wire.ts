@@ -98,13 +98,17 @@ const domainStatus = new Map(Object.entries(wireStatus).map(([domain, wired]) =>
 
 /** The largest uint64. */
 const maxAmount = 2n ** 64n - 1n;
+const maxMemoBytes = 256;
 
 /** Throws `SynodError` `invalid_argument`, naming the field. */
 function checkTransfer(transfer: Transfer): Transfer {
   checkName(transfer.id, 'transfer.id');
   checkName(transfer.from, 'transfer.from');
   checkName(transfer.to, 'transfer.to');
-  const { amount } = transfer;
+  const { amount, memo = '' } = transfer;
+  if (typeof memo !== 'string' || /\p{Cs}/u.test(memo)) throw invalid('transfer.memo', 'is not valid Unicode text');
+  if (memo !== '' && Buffer.byteLength(memo) > maxMemoBytes)
+    throw invalid('transfer.memo', `is longer than ${maxMemoBytes} bytes`);
   if (typeof amount !== 'bigint') throw invalid('transfer.amount', 'is not a bigint');
   if (amount < 1n || amount > maxAmount) throw invalid('transfer.amount', 'is not in 1 to 2^64-1');
   return transfer;
