@@ -15,10 +15,10 @@ type Held = NonNullable<ReadDump['servers'][string]>;
 
 /** Checks a dump against the ledger's invariants (docs/concepts/ledger.md), and returns the violations. */
 export function auditDump(dump: ReadDump, accounts: readonly Account[]): readonly string[] {
-  const homes = new Map(accounts.map(({ id, home }) => [id, home]));
   const audit = new LedgerAudit(accounts);
   const logged = (written: ReadTransfer): LoggedTransfer => {
-    return { owner: homes.get(written.from)!, sequence: written.seq ?? 0, value: transferOf(written) };
+    const owner = (written.opensAt === undefined ? audit.homeOf(written.from) : written.owner) ?? 'no server';
+    return { owner, sequence: written.seq ?? 0, value: transferOf(written) };
   };
   // Complete chains go first, because a server that received a snapshot lacks some blocks.
   const wholeFirst = Object.entries(dump.servers).sort(([, a], [, b]) => Number(!!a?.missing) - Number(!!b?.missing));
@@ -41,7 +41,7 @@ export function auditDump(dump: ReadDump, accounts: readonly Account[]): readonl
   const submitted = new Map(dump.submitted.map((transfer) => [transfer.id, transfer]));
   for (const id of dump.rejected) {
     const transfer = submitted.get(id);
-    if (transfer && !replaced.has(homes.get(transfer.from)!)) audit.refused(transferOf(transfer));
+    if (transfer && !replaced.has(audit.homeOf(transfer.from)!)) audit.refused(transferOf(transfer));
   }
   const holdings = Object.entries(dump.servers).map(([server, held]) => {
     if (!held) return [server, undefined] as const;
@@ -90,6 +90,6 @@ function initialBalances({ initial }: ReadDump, accounts: readonly Account[]): s
     .map(({ id, initial: began }) => `${id} started with ${began}, but the dump says ${initial[id]}`);
 }
 
-function transferOf({ id, from, to, amount }: ReadTransfer): Transfer {
-  return { id, from, to, amount };
+function transferOf({ id, from, to, amount, memo, opensAt }: ReadTransfer): Transfer {
+  return { id, from, to, amount, memo, opensAt };
 }

@@ -18,6 +18,10 @@ export interface DumpedTransfer {
   readonly to: string;
   readonly amount: bigint;
   readonly seq: number | null;
+  readonly memo?: string;
+  /** Only in an entry that opens the account `from`: its home, and the server whose log held the entry. */
+  readonly opensAt?: NodeId;
+  readonly owner?: NodeId;
 }
 
 export interface DumpedBlock {
@@ -66,8 +70,22 @@ export async function dumpLedger(
   submitted: Iterable<SubmittedTransfer>,
   { shortId = (id) => id, lost = new Set() }: { shortId?: (id: string) => string; lost?: ReadonlySet<NodeId> } = {},
 ): Promise<LedgerDump> {
-  const logged = ({ sequence, value: { id, from, to, amount } }: LoggedTransfer): DumpedTransfer => {
-    return { id: shortId(id), from, to, amount, seq: sequence };
+  const opened = new Set<string>();
+  const logged = ({
+    owner,
+    sequence,
+    value: { id, from, to, amount, memo, opensAt },
+  }: LoggedTransfer): DumpedTransfer => {
+    if (opensAt !== undefined) opened.add(from);
+    return {
+      id: shortId(id),
+      from,
+      to,
+      amount,
+      seq: sequence,
+      ...(memo && { memo }),
+      ...(opensAt && { opensAt, owner }),
+    };
   };
   const servers: Record<NodeId, DumpedServer | null> = {};
   const sequences = new Map<string, number>();
@@ -92,12 +110,13 @@ export async function dumpLedger(
     for (const { id, seq } of [...blocks.flatMap(({ txs }) => txs), ...local]) sequences.set(id, seq ?? 0);
   }
   const all = [...submitted].filter(({ fate }) => fate !== 'skipped');
-  const dumped = ({ transfer: { id, from, to, amount } }: SubmittedTransfer): DumpedTransfer => {
-    return { id, from, to, amount, seq: sequences.get(id) ?? null };
+  const dumped = ({ transfer: { id, from, to, amount, memo } }: SubmittedTransfer): DumpedTransfer => {
+    return { id, from, to, amount, seq: sequences.get(id) ?? null, ...(memo && { memo }) };
   };
-  const homes = [...view.homes].filter(([account, home]) => account !== home);
+  const homes = [...view.homes].filter(([account, home]) => account !== home && !opened.has(account));
+  const configured = (await view.initialBalances()).filter(({ id }) => !opened.has(id));
   return {
-    initial: Object.fromEntries((await view.initialBalances()).map(({ id, initial }) => [id, initial])),
+    initial: Object.fromEntries(configured.map(({ id, initial }) => [id, initial])),
     ...(homes.length > 0 && { homes: Object.fromEntries(homes) }),
     servers,
     acked: all.filter(({ fate }) => isExecuted(fate)).map(dumped),

@@ -16,6 +16,9 @@ const transfer = z.object({
   to: z.string(),
   amount: whole,
   seq: z.int().nullable(),
+  memo: z.string().optional(),
+  opensAt: z.string().optional(),
+  owner: z.string().optional(),
 });
 
 const block = z.object({
@@ -60,8 +63,9 @@ export function readDump(text: string): ReadDump {
   }
   const chains = Object.values(data.servers).flatMap((held) => held ?? []);
   const logged = chains.flatMap(({ blocks, local }) => [...blocks.flatMap(({ txs }) => txs), ...local]);
+  const opened = new Set(logged.flatMap(({ from, opensAt }) => (opensAt === undefined ? [] : [from])));
   for (const { id, from, to } of [...logged, ...data.submitted, ...data.acked]) {
-    const stranger = [from, to].find((account) => !(account in data.initial));
+    const stranger = [from, to].find((account) => !(account in data.initial) && !opened.has(account));
     if (stranger !== undefined)
       throw wrong(`initial: missing account ${JSON.stringify(stranger)}, used by transfer ${id}`);
   }

@@ -1,12 +1,15 @@
 import { connect, type LedgerClient, type SynodClient } from '@synod/client';
-import { quorumSize, type NodeId } from '@synod/kernel';
-import type { AccountId, LedgerCommand, LedgerResult, ServerReport } from '@synod/ledger';
+import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kernel';
+import type { AccountBalance, AccountId, LedgerCommand, LedgerResult, ServerReport } from '@synod/ledger';
 import type { AdminConnection, ServerAddress } from '@synod/transport/client';
 import { naming } from './out-of-reach.js';
 import { StatusBoard } from './status-board.js';
 
 /** How long running servers may take to connect, catch up or respond. */
 export const waitLimitMs = 10_000;
+
+/** The most accounts that a server lists in one selection. */
+const accountsPerPage = 10_000;
 
 /** What must be known of a ledger before connecting to it. */
 export interface KnownLedger {
@@ -30,16 +33,20 @@ export abstract class LedgerCluster {
   readonly servers: readonly NodeId[];
   /** The addresses at startup. */
   readonly addresses: KnownLedger['servers'];
+  /** The accounts that are known here, in natural order. It grows as opened ones are learned. */
   readonly homes: ReadonlyMap<AccountId, NodeId>;
   readonly board: StatusBoard<ServerReport>;
   readonly client: SynodClient;
   /** The peers that each server may be linked to. */
   readonly #links = new Map<NodeId, readonly NodeId[]>();
+  readonly #homes: Map<AccountId, NodeId>;
+  /** `homes` has the accounts of the blocks up to this height. */
+  #learnedHeight = 0;
 
   constructor({ id, servers, homes }: KnownLedger) {
     this.servers = servers.map((server) => server.id);
     this.addresses = servers;
-    this.homes = homes;
+    this.homes = this.#homes = new Map(homes);
     this.client = connect({ servers, cluster: id, timeoutMs: 2 * waitLimitMs });
     this.board = new StatusBoard((server, signal) => this.reportsOf(server, signal));
     for (const server of this.servers) this.#links.set(server, this.servers);
@@ -62,6 +69,37 @@ export abstract class LedgerCluster {
 
   get majority(): number {
     return quorumSize(this.servers.length);
+  }
+
+  /** Whether a running server reports blocks that may have opened accounts which `homes` lacks. */
+  get mayLackAccounts(): boolean {
+    return this.#tallest() !== undefined;
+  }
+
+  /** Adds newly opened accounts to `homes`. Does nothing if the server with the longest chain does not respond. */
+  async learnAccounts(): Promise<void> {
+    const server = this.#tallest();
+    if (server === undefined) return;
+    try {
+      for (let more = true; more;) {
+        const page = { after: this.#homes.size, limit: accountsPerPage };
+        const { balances, height, total = 0 } = await this.ledger.balanceMap(server, { timeoutMs: 2000 }, page);
+        this.addAccounts(balances);
+        more = balances.length > 0 && this.#homes.size < total;
+        if (!more) this.#learnedHeight = height;
+      }
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+    }
+  }
+
+  /** `balances` must be all accounts of a server, or the next ones in the order of their opening. */
+  addAccounts(balances: readonly AccountBalance[]): void {
+    const added = balances.filter(({ account }) => !this.#homes.has(account));
+    if (added.length === 0) return;
+    const all = [...this.#homes, ...added.map(({ account, home }) => [account, home] as const)];
+    this.#homes.clear();
+    for (const [account, home] of all.sort(([a], [b]) => compareNatural(a, b))) this.#homes.set(account, home);
   }
 
   /** Those of `servers` that run, in natural order. */
@@ -141,6 +179,13 @@ export abstract class LedgerCluster {
     await Promise.all(
       this.running(servers).map((server) => naming(server, this.admin(server).setLinks(allowed(server)))),
     );
+  }
+
+  /** The running server with the longest chain, if that has blocks whose accounts are not learned yet. */
+  #tallest(): NodeId | undefined {
+    const heightOf = (server: NodeId): number => this.board.get(server)?.status.height ?? 0;
+    const ahead = this.running().filter((server) => heightOf(server) > this.#learnedHeight);
+    return ahead.sort((a, b) => heightOf(b) - heightOf(a))[0];
   }
 
   /** Whether a server reports its intended links. Another client may have cut some. */

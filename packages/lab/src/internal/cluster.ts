@@ -5,7 +5,7 @@ export { areOfOtherHistories } from '../cluster/other-history.js';
 export { naming, outOfReach } from '../cluster/out-of-reach.js';
 export { replaceServer, type ReplaceAnswer } from '../cluster/replace-server.js';
 export { StatusBoard } from '../cluster/status-board.js';
-export { homesIn } from '../local/homes-in.js';
+export { homesIn, storedHomesIn } from '../local/homes-in.js';
 export { startKv, type LocalKv } from '../local/local-kv.js';
 export { refuseTaken } from '../local/refuse-taken.js';
 export { startAll, startLedger, type Place, type RegisterSetup, type Started } from '../local/start-servers.js';

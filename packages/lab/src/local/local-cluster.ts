@@ -180,6 +180,7 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
     for (const server of this.servers) this.launch(server);
     await this.#untilUp(this.servers);
     await this.settle(this.servers);
+    await this.learnAccounts();
   }
 
   /** Streams the reports of our own process, never those of a replacement at another address. */

@@ -4,9 +4,11 @@ import { auditDump } from '../check/audit-dump.js';
 import { readDump } from '../check/read-dump.js';
 import { LedgerView } from '../cluster/ledger-view.js';
 import type { LocalCluster } from '../local/local-cluster.js';
-import { dumpLedger, type DumpedServer, type SubmittedTransfer } from '../check/ledger-dump.js';
+import { dumpLedger, type DumpedServer, type LedgerDump, type SubmittedTransfer } from '../check/ledger-dump.js';
 import { coveredHeads } from './covered-heads.js';
 import type { TransferWorkload } from './transfer-workload.js';
+
+const statementMs = 60_000;
 
 /** The state of a ledger at rest, and what is wrong with it. */
 export interface LedgerEvidence {
@@ -25,10 +27,11 @@ export async function examineLedger(
 ): Promise<LedgerEvidence> {
   const view = new LedgerView(local);
   const left = local.servers.filter((server) => !lost.has(server));
-  const { dump, heads } = await atOneHeight(local, left, async () => ({
-    dump: await dumpLedger(view, answered(workload), { lost }),
-    heads: (await Promise.all(left.map((server) => headsOf(view, server)))).flat(),
-  }));
+  const { dump, heads, statements } = await atOneHeight(local, left, async () => {
+    const dump = await dumpLedger(view, answered(workload), { lost });
+    const heads = (await Promise.all(left.map((server) => headsOf(view, server)))).flat();
+    return { dump, heads, statements: await wrongStatements(local, workload, dump) };
+  });
   const text = toJson(dump);
   const chains = left.map((server) => dump.servers[server]!);
   const executed = executedIn(chains);
@@ -41,6 +44,7 @@ export async function examineLedger(
         tipOf(dump.servers[server]!) === tipOf(chains[0]!) ? [] : `${server} has a different chain from ${left[0]}`,
       ),
       ...heads,
+      ...statements,
       ...workload.contradictions,
       ...workload.outOfOrder(executed),
       ...workload.committed.flatMap(({ value }) =>
@@ -65,6 +69,34 @@ async function atOneHeight<T>(local: LocalCluster, servers: readonly NodeId[], l
     const found = await look();
     if ((await heights()).join() === before.join()) return found;
   }
+}
+
+/** Compares the statement of each account that the clients know with the blocks of its home, if that has them all. */
+async function wrongStatements(local: LocalCluster, { homes }: TransferWorkload, dump: LedgerDump): Promise<string[]> {
+  const problems: string[] = [];
+  for (const [account, home] of homes) {
+    const held = dump.servers[home];
+    if (!held || held.missing) continue;
+    if (!(account in held.balances)) {
+      problems.push(`${account} was reported as opened, but ${home} does not know it`);
+      continue;
+    }
+    let balance = dump.initial[account] ?? 0n;
+    const correct = held.blocks.flatMap(({ seq, txs }) =>
+      txs
+        .filter(({ from, to }) => from !== to && (from === account || to === account))
+        .map(({ id, to, amount, memo }) => [seq, id, (balance += to === account ? amount : -amount), memo].join()),
+    );
+    const shown: string[] = [];
+    for await (const { height, id, balance: after, memo } of local.ledger.statement(account, {
+      timeoutMs: statementMs,
+    })) {
+      shown.push([height, id, after, memo].join());
+    }
+    if (shown.join() !== correct.join())
+      problems.push(`the statement of ${account} differs from the blocks of ${home}`);
+  }
+  return problems;
 }
 
 async function headsOf(view: LedgerView, server: NodeId): Promise<string[]> {

@@ -18,6 +18,8 @@ import { TransferWorkload } from './transfer-workload.js';
 
 /** Enough that some can work while the others wait for a home that is down. */
 const clients = 48;
+/** Accounts that the clients open. */
+const openings = 12;
 /** The balance with which each account starts. */
 const initial = 1000;
 /** Disks are lost after this share of the time, because no server comes back from that. */
@@ -55,7 +57,7 @@ class LedgerTrial implements Trial {
     this.#run = run;
     this.#output = output;
     this.faulty = new FaultyServers({ local, lostDisk: 'stays out', seed });
-    this.#workload = new TransferWorkload({ cluster, clients, seed, perSecond });
+    this.#workload = new TransferWorkload({ cluster, clients, seed, perSecond, openings });
     const total = cluster.ledger.accounts.reduce((sum, account) => sum + account.initial, 0n);
     this.#inspector = new Inspector({ ledger, servers, total, seed });
   }

@@ -3,7 +3,7 @@ import { connect, SynodError, type SynodClient, type TransferOutcome } from '@sy
 import type { Cluster } from '@synod/cluster';
 import type { NodeId, Random } from '@synod/kernel';
 import type { Durability, LoggedTransfer, ShortPolicy, Transfer } from '@synod/ledger';
-import { seededRandom } from '@synod/simulator';
+import { drawIndex, seededRandom } from '@synod/simulator';
 import { drawOne } from '../nemesis/draw-fault.js';
 import { pause } from '../record/pause.js';
 
@@ -26,6 +26,8 @@ export interface TransferWorkloadOptions {
   readonly seed: number;
   /** The most transfers per second of all clients together. Default: no limit. */
   readonly perSecond?: number;
+  /** The clients also open this many accounts, use them, and give some transfers a memo. Default 0. */
+  readonly openings?: number;
 }
 
 /** Transfers by what became of them. */
@@ -45,11 +47,14 @@ const againMs = 20_000;
 const batch = 1000;
 /** The share of transfers with a small amount. */
 const smallShare = 0.8;
+/** The share of turns in which a client opens an account first. */
+const openingShare = 0.02;
 
 /** Clients that make one random transfer after the other, and remember the answers. */
 export class TransferWorkload {
   readonly #options: TransferWorkloadOptions;
-  readonly #homes: ReadonlyMap<string, NodeId>;
+  /** Of the configured accounts, and of those that a client has seen opened. */
+  readonly #homes: Map<string, NodeId>;
   readonly #clients: readonly SynodClient[];
   readonly #randoms: readonly Random[];
   readonly #requests: Request[] = [];
@@ -72,6 +77,10 @@ export class TransferWorkload {
 
   get made(): number {
     return this.#requests.length;
+  }
+
+  get homes(): ReadonlyMap<string, NodeId> {
+    return this.#homes;
   }
 
   /** The transfers that were answered as executed. */
@@ -161,7 +170,7 @@ export class TransferWorkload {
   }
 
   async #work(client: SynodClient, number: number): Promise<void> {
-    const { perSecond, clients } = this.#options;
+    const { perSecond, clients, openings } = this.#options;
     const { signal } = this.#over;
     const random = this.#randoms[number]!;
     const intervalMs = perSecond === undefined ? 0 : (1000 * clients) / perSecond;
@@ -170,6 +179,7 @@ export class TransferWorkload {
       if (due > performance.now()) await pause(due - performance.now(), signal);
       if (signal.aborted) return;
       due = Math.max(due + intervalMs, performance.now());
+      if (openings && random() < openingShare) await this.#open(client, `N${1 + drawIndex(random, openings)}`, random);
       const request = this.#invent(random);
       this.#requests.push(request);
       const attempt =
@@ -178,6 +188,20 @@ export class TransferWorkload {
           : undefined;
       await Promise.all([this.#ask(client, request, waitLimitMs), attempt?.catch(expectSynodError)]);
       if (random() < 0.1) await this.#ask(client, request, waitLimitMs);
+    }
+  }
+
+  /** Opens an account at a random server, with a random home. Only one home may ever succeed. */
+  async #open(client: SynodClient, id: string, random: Random): Promise<void> {
+    const { servers } = this.#options.cluster;
+    const [home, server] = [drawOne(random, servers).id, drawOne(random, servers).id];
+    try {
+      await client.ledger.openAccount({ id, home }, { server, timeoutMs: waitLimitMs });
+      const before = this.#homes.get(id) ?? home;
+      if (before !== home) this.contradictions.push(`${id} was opened at ${before}, then at ${home}`);
+      this.#homes.set(id, home);
+    } catch (error) {
+      expectSynodError(error);
     }
   }
 
@@ -196,6 +220,8 @@ export class TransferWorkload {
       request.answer = outcome;
     } catch (error) {
       expectSynodError(error);
+      if (error.code === 'unknown_account')
+        this.contradictions.push(`${transfer.id}: ${error.message}, but it was open`);
     }
   }
 
@@ -207,18 +233,20 @@ export class TransferWorkload {
 
   /** Mostly small amounts, which are local, and large ones, which are short; few are impossible. */
   #invent(random: Random): Request {
-    const { accounts, initial } = this.#options.cluster.ledger;
-    const from = drawOne(random, accounts).id;
+    const { initial } = this.#options.cluster.ledger;
+    const accounts = [...this.#homes.keys()];
+    const from = drawOne(random, accounts);
     const to = drawOne(
       random,
-      accounts.filter(({ id }) => id !== from),
-    ).id;
+      accounts.filter((id) => id !== from),
+    );
     const most = Number(initial) * (random() < smallShare ? 0.05 : 1.2);
     const amount = BigInt(1 + Math.floor(random() * most));
     // A large one that waits would keep the many small ones behind it from being executed.
     const short = amount <= initial / 10n && random() < 0.7 ? 'queue' : 'reject';
     const durability = random() < 0.3 ? 'committed' : 'local';
-    const transfer = { id: `t${this.#requests.length + 1}`, from, to, amount };
+    const memo = this.#options.openings && random() < 0.2 ? { memo: `für ${to}` } : {};
+    const transfer = { id: `t${this.#requests.length + 1}`, from, to, amount, ...memo };
     return { transfer, short, durability, asked: performance.now(), answered: Infinity, answer: undefined };
   }
 
@@ -235,6 +263,6 @@ function openEnd(): AbortController {
 }
 
 /** After a server was down or a round has failed, a repetition finds the outcome. */
-function expectSynodError(error: unknown): void {
+function expectSynodError(error: unknown): asserts error is SynodError {
   if (!(error instanceof SynodError)) throw error;
 }
