@@ -33,7 +33,15 @@ export class FakeLedger extends LedgerCluster {
   }
 
   override get ledger(): LedgerClient {
-    return this.answers as LedgerClient;
+    const balances = [...this.homes].map(([account, home]) => ({
+      account,
+      home,
+      committed: 100n,
+      spendable: 100n,
+      pending: 0,
+    }));
+    const balanceMap: LedgerClient['balanceMap'] = async (server = 'S1') => ({ server, height: 0, balances });
+    return { balanceMap, ...this.answers } as LedgerClient;
   }
 
   override async setLinks(allowed: (server: NodeId) => readonly NodeId[]): Promise<void> {

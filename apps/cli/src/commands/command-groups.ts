@@ -21,6 +21,7 @@ export const commandGroups: readonly {
   { names: ['simulate'], load: async () => (await import('./simulate.js')).addSimulate },
   { names: ['replay'], load: async () => (await import('./replay.js')).addReplay },
   { names: ['bench'], load: async () => (await import('./bench.js')).addBench },
+  { names: ['account', 'transfer'], load: async () => (await import('./account.js')).addAccount },
   { names: ['token'], load: async () => (await import('./token.js')).addToken },
   { names: ['get', 'put', 'delete'], load: async () => (await import('./register.js')).addRegister },
   { names: ['watch'], load: async () => (await import('./watch.js')).addWatch },

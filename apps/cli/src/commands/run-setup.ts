@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { defaultCluster, freeAddresses, loadCluster, maxServers, type Cluster } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
-import { homesIn, refuseTaken } from '@synod/lab/internal/cluster';
+import { homesIn, refuseTaken, storedHomesIn } from '@synod/lab/internal/cluster';
 import { exampleFor, readTransactions, type Transactions } from './transaction-source.js';
 
 /** The flags that describe the cluster which `synod up` and `synod run` start. */
@@ -32,8 +32,10 @@ const defaultServers = 5;
 export async function setUp(given: string | undefined, options: RunOptions): Promise<Setup> {
   const remembered = options.data && join(resolve(options.data), 'cluster.yaml');
   const cluster = await chooseCluster(options, remembered);
-  const names = { servers: cluster.servers.map(({ id }) => id), accounts: homesIn(cluster) };
   const source = given ?? (existsSync('test.csv') ? 'test.csv' : undefined);
+  const hasRun = source !== undefined && remembered && existsSync(remembered);
+  const accounts = hasRun ? await storedHomesIn(cluster, dirname(remembered)) : homesIn(cluster);
+  const names = { servers: cluster.servers.map(({ id }) => id), accounts };
   const transactions = source === undefined ? await exampleFor(names) : await readTransactions(source, names);
   return { cluster, transactions, data: options.data && resolve(options.data) };
 }

@@ -1,3 +1,4 @@
+import { isAccountName } from '../checks.js';
 import type { AccountId } from '../transfer.js';
 import type { NodeId } from '@synod/kernel';
 import type { CsvRecord } from './csv.js';
@@ -11,6 +12,8 @@ export interface MenuCommand {
   readonly argument: 'server' | 'account' | 'server or account';
   /** Takes `all` too; it is meant when the argument is left out. */
   readonly all: boolean;
+  /** The name of a new account comes before the argument. Later rows may use it. */
+  readonly opens?: boolean;
 }
 
 /** A command as written in a file, its names resolved. */
@@ -18,7 +21,7 @@ export interface FileCommand {
   readonly line: number;
   /** As in `MenuCommand.name`, or `all`, which has no argument. */
   readonly name: string;
-  /** One configured name, `all`, or `account:<name>` where a server has the same name. */
+  /** One configured name, `all`, or `account:<name>` where a server has the same name. A new account comes first. */
   readonly args: readonly string[];
 }
 
@@ -33,6 +36,7 @@ export const menuCommands: readonly MenuCommand[] = [
   { name: 'RestartServer', argument: 'server', all: false },
   { name: 'Disconnect', argument: 'server', all: false },
   { name: 'Connect', argument: 'server', all: false },
+  { name: 'OpenAccount', argument: 'server', all: false, opens: true },
 ];
 
 /** Recognises and checks the command rows of one file. */
@@ -89,8 +93,28 @@ export class CommandReader {
       problems.add(line, `unknown menu command ${quote(word)}: there are ${this.#known}`);
       return undefined;
     }
+    if (command.opens) return this.#opening(command, written, line, problems);
     const argument = this.#argument(command, written, line, problems);
     return argument === undefined ? undefined : { line, name: command.name, args: [argument] };
+  }
+
+  /** Reads `OpenAccount cy S2` or `OpenAccount,cy,S2`. */
+  #opening(
+    { name }: MenuCommand,
+    written: readonly string[],
+    line: number,
+    problems: Problems,
+  ): FileCommand | undefined {
+    const words = written.length === 1 ? written[0]!.split(/\s+(?=\S+$)/) : written;
+    const [account = '', server = ''] = words;
+    if (words.length !== 2 || !isAccountName(account) || /[,()[\]"]/.test(account)) {
+      problems.add(line, `${name} takes the name of a new account and its home, as in ${name} cy S2`);
+      return undefined;
+    }
+    this.#names.account.add(account);
+    this.#names['server or account'].add(account);
+    const home = this.#names.server.resolve(server, line, problems);
+    return home === undefined ? undefined : { line, name, args: [account, home] };
   }
 
   #argument(command: MenuCommand, written: readonly string[], line: number, problems: Problems): string | undefined {

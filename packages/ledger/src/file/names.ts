@@ -7,7 +7,7 @@ const listedAtMost = 10;
 /** The configured names of one kind, found as people write them: exactly, or else whatever the case and Unicode form. */
 export class Names {
   readonly #kind: string;
-  readonly #exact: ReadonlySet<string>;
+  readonly #exact = new Set<string>();
   readonly #folded = new Map<string, string[]>();
   readonly #hint: (written: string) => string;
   /** Sorted once: a file may name thousands of strangers. */
@@ -16,14 +16,18 @@ export class Names {
   /** `hint` may add to the refusal of an unknown name what was probably meant. */
   constructor(kind: string, names: Iterable<string>, hint: (written: string) => string = () => '') {
     this.#kind = kind;
-    this.#exact = new Set(names);
     this.#hint = hint;
-    for (const name of this.#exact) {
-      const folded = foldName(name);
-      const same = this.#folded.get(folded);
-      if (same) same.push(name);
-      else this.#folded.set(folded, [name]);
-    }
+    for (const name of names) this.add(name);
+  }
+
+  add(name: string): void {
+    if (this.#exact.has(name)) return;
+    this.#exact.add(name);
+    this.#known = undefined;
+    const folded = foldName(name);
+    const same = this.#folded.get(folded);
+    if (same) same.push(name);
+    else this.#folded.set(folded, [name]);
   }
 
   has(written: string): boolean {

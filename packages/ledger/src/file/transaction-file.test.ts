@@ -230,7 +230,7 @@ describe('refuses', () => {
   const range = 'is not a positive whole number: write 1 to 18446744073709551615';
   const quotes = 'a quote is unclosed or inside a cell: quote whole cells, as in 1,"(S1, S3, 45)","[S1, S2, S3]"';
   const menu =
-    'there are PrintBalance, PrintLog, PrintDB, Performance, BalanceMap, CrashServer, RestartServer, Disconnect, Connect';
+    'there are PrintBalance, PrintLog, PrintDB, Performance, BalanceMap, CrashServer, RestartServer, Disconnect, Connect, OpenAccount';
 
   test.each<[string, string, string[]]>([
     ['an unknown live server', '1,(S1,S3,45),"[S1, S9]"', [`line 1: unknown server "S9": ${known}`]],
@@ -484,4 +484,16 @@ test('whatever is written in any of its forms is read back', () => {
     }),
     { seed: 20, numRuns: 300 },
   );
+});
+
+test('rows after OpenAccount may name its account, and earlier ones may not', () => {
+  const opening = '1,,"[S1, S2, S3]"\nOpenAccount Cy s2\n';
+  expect(show(read(`${opening}2,"(S1, cy, 5)","[S1]"\nOpenAccount,Dee Dee,S1`))).toEqual([
+    '1 [S1 S2 S3]; OpenAccount Cy S2@2',
+    '2 [S1] 2-1 S1>Cy:5@3; OpenAccount Dee Dee S1@4',
+  ]);
+  expect(problems(`0,"(S1, Cy, 5)","[S1]"\n${opening}OpenAccount dee`)).toEqual([
+    expect.stringContaining('line 1: unknown account "Cy"'),
+    expect.stringContaining('line 4: OpenAccount takes the name of a new account and its home'),
+  ]);
 });

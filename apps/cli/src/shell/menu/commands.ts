@@ -1,8 +1,27 @@
 import { allCommand } from './all-command.js';
-import type { Command } from './command.js';
+import { command, type Command } from './command.js';
 import { numberedCommands } from './numbered-commands.js';
 import { outageCommands } from './outage-commands.js';
 import { tokenCommands } from './token-commands.js';
 
+const openAccount = command({
+  number: undefined,
+  name: 'OpenAccount',
+  of: 'ledger',
+  arguments: [
+    { kind: 'text', shown: '<name>' },
+    { kind: 'ledger server', shown: '<home>' },
+  ],
+  summary: 'open an account with a balance of 0',
+  forecast: (_operator, [name, home]) => `opens ${name} with home ${home}, by a block`,
+  run: ({ ledger }, [name, home]) => ledger.openAccount(name, home),
+});
+
 /** All menu commands, in the order of the menu. Every front end uses this table. */
-export const commands: readonly Command[] = [...numberedCommands, ...outageCommands, allCommand, ...tokenCommands];
+export const commands: readonly Command[] = [
+  ...numberedCommands,
+  ...outageCommands,
+  openAccount,
+  allCommand,
+  ...tokenCommands,
+];

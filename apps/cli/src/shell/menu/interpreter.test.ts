@@ -37,6 +37,7 @@ describe('what a line would do now', () => {
     ['Disconnect R1', '✓ cuts the links of R1 to R2 until Connect R1'],
     ['Connect S3', '✓ links S3 to S1, S2'],
     ['Connect R1', '✓ enables all links of R1'],
+    ['OpenAccount cy S2', '✓ opens cy with home S2, by a block'],
     ['Tokens', '✓ shows 1 token and the local state of each replica'],
     ['ReadToken 101', '✓ reads token 101 from a majority of R1, R2'],
     ['WriteToken 101 abc 1 5 25', '✓ writes "abc" [1, 5, 25) to token 101, at R1'],

@@ -58,6 +58,8 @@ export class Interpreter {
    */
   async take(line: string, print: PrintLines): Promise<Taken> {
     try {
+      const learning = this.#operator.learnAccounts();
+      if (learning) await learning;
       const parsed = parseLine(line, this.names);
       if (parsed.kind === 'nothing' || parsed.kind === 'quit') return parsed.kind;
       if (parsed.kind === 'help') print(helpLines(this.names));

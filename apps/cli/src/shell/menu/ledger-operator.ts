@@ -1,4 +1,4 @@
-import type { NodeId } from '@synod/kernel';
+import { SynodError, type NodeId } from '@synod/kernel';
 import type { AccountId, LedgerBlock } from '@synod/ledger';
 import type { TransactionSet } from '@synod/ledger/file';
 import { LedgerView, type LedgerCluster } from '@synod/lab';
@@ -25,12 +25,12 @@ export interface LedgerOperatorOptions {
 
 /** Runs the ledger commands on a running ledger and its transaction file. */
 export class LedgerOperator implements ServerCommands {
-  readonly accounts: readonly AccountId[];
   readonly forecast: LedgerPreview;
   readonly #cluster: LedgerCluster;
   readonly #processes: Processes | undefined;
   readonly #player: Player | undefined;
   readonly #view: LedgerView;
+  #accounts: readonly AccountId[] = [];
   /** Held by commands that change links. */
   readonly #turns = new OneAtATime();
   /** Held while the commands after a set run. Separate from `#turns`, because they may change links themselves. */
@@ -41,7 +41,6 @@ export class LedgerOperator implements ServerCommands {
     this.#processes = processes;
     this.#player = player;
     this.#view = new LedgerView(cluster);
-    this.accounts = [...cluster.homes.keys()];
     this.forecast = new LedgerPreview({
       cluster,
       player,
@@ -53,6 +52,31 @@ export class LedgerOperator implements ServerCommands {
 
   get servers(): readonly NodeId[] {
     return this.#cluster.servers;
+  }
+
+  /** In natural order. */
+  get accounts(): readonly AccountId[] {
+    const { homes } = this.#cluster;
+    if (this.#accounts.length !== homes.size) this.#accounts = [...homes.keys()];
+    return this.#accounts;
+  }
+
+  /** Learns of accounts that other clients have opened. Returns undefined if there can be none. */
+  learnAccounts(): Promise<void> | undefined {
+    return this.#cluster.mayLackAccounts ? this.#cluster.learnAccounts() : undefined;
+  }
+
+  /** Asks a server that is linked to a majority, so that no opening is left behind in the log of another. */
+  async openAccount(id: AccountId, home: NodeId): Promise<Facts> {
+    const cluster = this.#cluster;
+    const server = cluster.running().find((one) => cluster.linksOf(one).length + 1 >= cluster.majority);
+    if (server === undefined)
+      throw new SynodError('no_quorum', `${id} was not opened: no majority of the servers is connected`);
+    await cluster.ledger.openAccount({ id, home }, { server });
+    const { status } = await cluster.ledger.status(server);
+    await cluster.reached(status.height, [server, ...cluster.linksOf(server)]);
+    await cluster.learnAccounts();
+    return said(`${id} is open, with home ${home}.`);
   }
 
   get hasProcesses(): boolean {
@@ -71,16 +95,15 @@ export class LedgerOperator implements ServerCommands {
 
   async balances(accounts: readonly AccountId[]): Promise<Facts> {
     const homes = [...new Set(accounts.map((account) => this.#cluster.homes.get(account)!))];
+    const places = new Map(accounts.map((account, i) => [account, i]));
     const { answers, silent } = await this.#ask(homes, async (home) => {
       const { balances } = await this.#view.balanceMap(home);
-      const asked = balances.filter(
-        ({ account }) => this.#cluster.homes.get(account) === home && accounts.includes(account),
-      );
+      const asked = balances.filter(({ account }) => this.#cluster.homes.get(account) === home && places.has(account));
       return asked.map(({ account, spendable, pending }) => {
         return { account, home, spendable, pending, state: this.#view.state(home) };
       });
     });
-    const rows = answers.flat().sort((a, b) => accounts.indexOf(a.account) - accounts.indexOf(b.account));
+    const rows = answers.flat().sort((a, b) => places.get(a.account)! - places.get(b.account)!);
     return { kind: 'balances', rows, silent };
   }
 
@@ -192,13 +215,13 @@ export class LedgerOperator implements ServerCommands {
   async #accountMap(account: AccountId): Promise<Facts> {
     const { answers: views, silent } = await this.#ask(this.servers, async (server) => {
       const { balances } = await this.#view.balanceMap(server);
-      const { spendable } = balances.find((balance) => balance.account === account)!;
+      const spendable = balances.find((balance) => balance.account === account)?.spendable ?? 0n;
       return { server, state: this.#view.state(server), balance: spendable };
     });
     if (silent.length > 0) return { kind: 'account-map', account, views, aggregate: undefined, silent };
     const settlement = new Settlement(await this.#view.initialBalances());
     await settlement.update(this.#view);
-    return { kind: 'account-map', account, views, aggregate: settlement.balances.get(account), silent };
+    return { kind: 'account-map', account, views, aggregate: settlement.balances.get(account) ?? 0n, silent };
   }
 
   #ask<T>(servers: readonly NodeId[], ask: (server: NodeId) => Promise<T>): ReturnType<typeof askServers<T>> {

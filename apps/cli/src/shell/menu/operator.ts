@@ -52,6 +52,11 @@ export class Operator {
     return 'the servers were started elsewhere: kill and start their processes there';
   }
 
+  /** See `LedgerOperator.learnAccounts`. */
+  learnAccounts(): Promise<void> | undefined {
+    return this.#ledger?.learnAccounts();
+  }
+
   /** The operator of the system that this server belongs to. */
   of(server: NodeId): ServerCommands {
     return this.#ledger?.servers.includes(server) ? this.#ledger : this.registers;

@@ -109,26 +109,32 @@ export class Player {
     const maps = new Map<NodeId, BalanceMap>();
     for (const server of this.#view.servers) maps.set(server, await this.#view.balanceMap(server));
     const pending = await this.#pendingIds(maps);
+    for (const { balances } of maps.values()) this.#cluster.addAccounts(balances);
     this.#settlement ??= new Settlement(await this.#view.initialBalances());
     await this.#settlement.update(this.#view);
     const late = this.#leaveQueues(set, play, new Set(pending));
     const up = (server: NodeId) => this.#cluster.isRunning(server);
     const accounts = [...this.#cluster.homes];
+    const spendable = new Map(
+      [...maps].map(([server, { balances }]) => [
+        server,
+        new Map(balances.map((item) => [item.account, item.spendable])),
+      ]),
+    );
     return {
       set: set.set,
       live: play.live,
       status: Object.fromEntries(this.#inFileOrder(set).map(({ transfer, fate }) => [transfer.id, fate])),
       ...(Object.keys(late).length > 0 ? { late } : {}),
       own: Object.fromEntries(
-        accounts.map(([account, home]) => [account, up(home) ? spendable(maps.get(home)!, account) : null]),
+        accounts.map(([account, home]) => [account, up(home) ? (spendable.get(home)!.get(account) ?? 0n) : null]),
       ),
       map: Object.fromEntries(
-        [...maps].map(([server, map]) => [
-          server,
-          up(server) ? Object.fromEntries(map.balances.map((item) => [item.account, item.spendable])) : null,
-        ]),
+        [...spendable].map(([server, known]) => [server, up(server) ? Object.fromEntries(known) : null]),
       ),
-      settled: Object.fromEntries(this.#settlement.balances),
+      settled: Object.fromEntries(
+        accounts.map(([account]) => [account, this.#settlement!.balances.get(account) ?? 0n]),
+      ),
       pending,
       blocks: Object.fromEntries([...maps].map(([server, { height }]) => [server, up(server) ? height : null])),
     };
@@ -175,8 +181,4 @@ export class Player {
   #inFileOrder(set: TransactionSet): PlayedTransfer[] {
     return set.transfers.flatMap(({ id }) => this.#played.get(id) ?? []);
   }
-}
-
-function spendable(map: BalanceMap, account: string): bigint | null {
-  return map.balances.find((balance) => balance.account === account)?.spendable ?? null;
 }

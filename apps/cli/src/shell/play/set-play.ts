@@ -37,6 +37,8 @@ export class SetPlay {
   readonly reported: PlayedTransfer[] = [];
   /** The ids of the transfers that were pending on live servers when the set began. */
   readonly waited: string[] = [];
+  /** The accounts that the live servers know. */
+  #known: ReadonlySet<AccountId> = new Set();
   #sentAhead: Promise<PlayedTransfer>[] = [];
 
   constructor(cluster: LedgerCluster, set: TransactionSet, options: PlayOptions) {
@@ -52,11 +54,20 @@ export class SetPlay {
   async play(): Promise<void> {
     const listed = this.#set.live;
     await this.#cluster.setLinks((server) => (listed.includes(server) ? listed : []));
+    await this.#learnAccounts();
     await this.#attemptQueues();
     if (this.#options.concurrent) await this.#playConcurrently();
     else for (const transfer of this.#set.transfers) await this.#playInOrder(transfer);
     await this.#drain();
     if (this.#options.concurrent) await this.#cluster.settle(this.live);
+  }
+
+  /** The live servers hold the same chain by now, so one of them speaks for all. */
+  async #learnAccounts(): Promise<void> {
+    if (this.live.length === 0) return;
+    const { balances } = await this.#cluster.ledger.balanceMap(this.live[0], { timeoutMs: waitLimitMs });
+    this.#cluster.addAccounts(balances);
+    this.#known = new Set(balances.map(({ account }) => account));
   }
 
   async #attemptQueues(): Promise<void> {
@@ -83,7 +94,7 @@ export class SetPlay {
    * is certain without a round, so that later transfers cannot observe a difference.
    */
   async #playInOrder(transfer: FileTransfer): Promise<void> {
-    const skip = this.#skipIfHomeIsDown(transfer);
+    const skip = this.#skipIfUnplayable(transfer);
     if (skip) return this.#takeAhead(Promise.resolve(skip));
     if (!this.#funds.isKnown(transfer.from)) await this.#funds.look(transfer.from);
     if (this.#funds.covers(transfer)) {
@@ -105,7 +116,7 @@ export class SetPlay {
   async #playConcurrently(): Promise<void> {
     const byAccount = new Map<string, FileTransfer[]>();
     for (const transfer of this.#set.transfers) {
-      const skip = this.#skipIfHomeIsDown(transfer);
+      const skip = this.#skipIfUnplayable(transfer);
       if (skip) {
         this.played.push(skip);
         continue;
@@ -172,14 +183,18 @@ export class SetPlay {
   }
 
   /**
-   * Skips a transfer whose home is not live, unless an earlier attempt at the set decided it. Returns undefined if its
-   * home is live.
+   * Skips a transfer whose home is not live or does not know its accounts, unless an earlier attempt at the set decided
+   * it. Returns undefined if it can be sent.
    */
-  #skipIfHomeIsDown(transfer: FileTransfer): PlayedTransfer | undefined {
+  #skipIfUnplayable(transfer: FileTransfer): PlayedTransfer | undefined {
     const home = this.#cluster.homes.get(transfer.from);
-    if (home === undefined || this.live.includes(home)) return undefined;
+    const isDown = home !== undefined && !this.live.includes(home);
+    const unknown = [transfer.from, transfer.to].find((account) => !this.#known.has(account));
+    if (!isDown && unknown === undefined) return undefined;
     const before = this.#options.earlier.get(transfer.id);
     if (before) return this.#report(before);
+    if (!isDown)
+      return this.#report({ transfer, fate: 'skipped', reason: `no live server knows ${unknown}`, sequence: 0 });
     const why = this.crashed.includes(home) ? 'has crashed' : 'is not live in this set';
     return this.#report({ transfer, fate: 'skipped', reason: `${home}, its home, ${why}`, sequence: 0 });
   }

@@ -64,6 +64,7 @@ export class Settlement {
   #count({ owner, sequence, value: { from, to, amount } }: LoggedTransfer): void {
     if (sequence <= (this.#counted.get(owner) ?? 0)) return;
     this.#counted.set(owner, sequence);
+    if (from === to) return; // an opening
     this.#balances.set(from, (this.#balances.get(from) ?? 0n) - amount);
     this.#balances.set(to, (this.#balances.get(to) ?? 0n) + amount);
   }

@@ -1,0 +1,115 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { connect, SynodError } from '@synod/client';
+import { temporaryCluster, type TemporaryCluster } from '@synod/lab/internal/cluster';
+import { runMain } from '../../test/run-main.js';
+import { exitCodes } from '../exit-codes.js';
+import { csvRow } from './answers/account-answers.js';
+
+let bank: TemporaryCluster;
+let config: string;
+beforeAll(async () => {
+  bank = await temporaryCluster(3, { initial: 100 });
+  config = join(bank.directory, 'cluster.yaml');
+}, 60_000);
+afterAll(() => bank.close());
+
+const synod = (...args: string[]) => runMain(...args, '--config', config);
+const json = async (...args: string[]): Promise<unknown> => JSON.parse((await synod(...args, '--json')).stdout);
+
+test('of two servers that open one name at once with different homes, one succeeds', async () => {
+  const { ledger } = bank.local;
+  const results = await Promise.allSettled(
+    ['S1', 'S2'].map((server) => ledger.openAccount({ id: 'race', home: server }, { server })),
+  );
+  expect(results.filter(({ status }) => status === 'rejected')).toMatchObject([
+    { reason: { code: 'exists', definite: true } },
+  ]);
+});
+
+test('an account is opened, paid, looked up and stated from the shell, with its memo escaped', async () => {
+  expect(await json('account', 'open', 'cy', '--home', 'S2')).toEqual({ accounts: [{ id: 'cy', home: 'S2' }] });
+  expect(await synod('account', 'open', 'cy', '--home', 'S2')).toMatchObject({ code: exitCodes.done });
+  expect(await synod('account', 'open', 'cy', '--home', 'S3')).toMatchObject({ code: exitCodes.refused });
+  const memo = '=1+1\u001b[2J\n';
+  const paid = await synod('transfer', 'S2', 'cy', '45', '--id', 'gift', '--memo', memo, '--durability', 'committed');
+  expect(paid.stdout).toBe('gift  S2 → cy: 45 "=1+1\\u001b[2J\\n"  local, in a block\n');
+  expect(await json('account', 'lookup', 'S2', 'gift')).toMatchObject({
+    transfer: { to: 'cy', memo, committed: true },
+  });
+  expect(await json('account', 'lookup', 'S2', 'other')).toEqual({ transfer: null });
+  expect(await json('account', 'balance', 'cy')).toMatchObject({ home: 'S2', spendable: 45 });
+  expect(await json('account', 'statement', 'S2')).toMatchObject({ movements: [{ amount: -45, balance: 55, memo }] });
+  expect((await synod('account', 'statement', 'cy')).stdout).toContain('=1+1\\u001b[2J\\u000a\n');
+  expect((await synod('account', 'statement', 'cy', '--csv')).stdout).toMatch(/,"gift","S2",45,45,"'=1\+1.*"\r\n$/);
+  expect((await synod('account', 'list')).stdout).toMatch(/^ {2}cy +S2 +45$/m);
+});
+
+test.each([
+  [['transfer', 'S1', 'nobody', '1'], exitCodes.refused, 'there is no account "nobody"'],
+  [['account', 'statement', 'nobody'], exitCodes.refused, "there is no account 'nobody'"],
+  [['account', 'open', 'a/b', '--home', 'S1'], exitCodes.usage, 'is not a name for an account'],
+  [['account', 'open', 'dee', '--home', 'S9'], exitCodes.refused, 'there is no server "S9"'],
+  [['transfer', 'S1', 'S2', '1', '--memo', 'x'.repeat(257)], exitCodes.usage, 'longer than 256 bytes'],
+])('bad request %# gets one clear error', async (args, code, message) => {
+  expect(await synod(...args)).toEqual({ code, stdout: '', stderr: expect.stringContaining(message) });
+});
+
+test.each(['=1', '+1', '-1', '@a', '\t=1', '\r=1', ' =1', '007', '1-1'])('the text %j stays text in CSV', (text) => {
+  const row = csvRow({ number: 1, height: 1, id: text, other: text, amount: -1n, balance: 0n, memo: text });
+  expect(row).toMatch(/^1,1,"'[^"]+","'[^"]+",-1,0,"'[^"]+"\r\n$/);
+});
+
+test('accounts and statements come in pages, and a new client finds any home (large)', async () => {
+  const client = connect(bank.local.addresses[2]!.address);
+  try {
+    const many = Array.from({ length: 1100 }, (_, i) => ({ id: `c${i}`, home: 'S1' }));
+    expect(await bank.local.ledger.openAccounts(many)).toEqual(many);
+    const listed = [];
+    for await (const { account } of bank.local.ledger.accounts()) listed.push(account);
+    expect(listed.slice(-1100)).toEqual(many.map(({ id }) => id));
+    const [known, unknown] = await Promise.allSettled([client.ledger.balance('c1099'), client.ledger.balance('c1100')]);
+    expect([known, unknown]).toMatchObject([{ value: { home: 'S1' } }, { reason: { code: 'unknown_account' } }]);
+  } finally {
+    client.close();
+  }
+});
+
+test('a restored ledger has the opened accounts, and a transaction file can use them and open more (large)', async () => {
+  await synod('account', 'open', 'eve', '--home', 'S3');
+  await synod('transfer', 'S1', 'eve', '7', '--memo', 'in no block yet');
+  const [backup, data, file, dump] = ['bank.backup', 'restored', 'sets.csv', 'dump.json'].map((name) =>
+    join(bank.directory, name),
+  );
+  expect(await runMain('backup', '--connect', bank.local.addresses[0]!.address, '--out', backup!)).toMatchObject({
+    code: 0,
+  });
+  for (const id of bank.local.servers) {
+    expect(await runMain('restore', backup!, '--config', config, '--id', id, '--data', join(data!, id))).toMatchObject({
+      code: 0,
+    });
+  }
+  await writeFile(join(data!, 'cluster.yaml'), await readFile(config));
+  await writeFile(
+    file!,
+    '1,"(eve, S1, 2)","[S1, S2, S3]"\nOpenAccount fay S1\n2,"(eve, fay, 5); (fay, S2, 1)","[S1, S2, S3]"\n',
+  );
+  const run = await runMain('run', file!, '--data', data!, '--dump', dump!, '--json');
+  expect(JSON.parse(run.stdout)).toMatchObject({
+    sets: [{ own: { eve: 5 } }, { status: { '2-1': 'local', '2-2': 'consensus' }, own: { eve: 0, fay: 4 } }],
+  });
+  expect(await runMain('check', '--ledger', dump!)).toMatchObject({ code: 0 });
+}, 120_000);
+
+test('without a majority a covered transfer with a memo succeeds, and no account is called unknown (large)', async () => {
+  const { local } = bank;
+  await Promise.all([local.crash('S2'), local.crash('S3')]);
+  expect(await json('transfer', 'S1', 'S2', '1', '--memo', 'alone')).toMatchObject({ status: 'local' });
+  const noQuorum = (definite: boolean) => ({ reason: { name: SynodError.name, code: 'no_quorum', definite } });
+  const results = await Promise.allSettled([
+    local.ledger.balance('nobody'),
+    local.ledger.openAccount({ id: 'late', home: 'S1' }, { timeoutMs: 3000 }),
+  ]);
+  expect(results).toMatchObject([noQuorum(true), noQuorum(false)]);
+}, 60_000);

@@ -1,0 +1,190 @@
+import { randomUUID } from 'node:crypto';
+import { Option, type Command } from 'commander';
+import { connect, type LedgerClient, type TransferOptions } from '@synod/client';
+import { SynodError } from '@synod/kernel';
+import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
+import {
+  csvHeader,
+  csvRow,
+  renderAccounts,
+  renderBalances,
+  renderStatement,
+  renderTransfer,
+} from './answers/account-answers.js';
+import { amount, countOf, milliseconds, wholeNumber } from './arguments.js';
+import { request } from './request.js';
+import { namedIn, type ClusterChoices } from './target-options.js';
+import { writeFound, writeOut } from './write-out.js';
+
+type End = (code: ExitCode) => void;
+
+interface Choices extends ClusterChoices {
+  /** Seconds on the command line, milliseconds here. */
+  readonly timeout: number;
+  readonly json: boolean;
+}
+
+interface StatementChoices extends Choices {
+  readonly after?: number;
+  readonly last?: number;
+  readonly limit?: number;
+  readonly csv?: true;
+}
+
+interface TransferChoices extends Choices, Pick<TransferOptions, 'short' | 'durability'> {
+  readonly id?: string;
+  readonly memo?: string;
+}
+
+/** Characters of CSV per write. */
+const csvChunk = 1 << 16;
+
+/** `synod account …` and `synod transfer`: requests to a running ledger. */
+export function addAccount(program: Command, end: End): void {
+  const account = program.command('account').description('open, list and read the accounts of a ledger');
+  const opening = account
+    .command('open')
+    .description('open accounts with a balance of 0; repeating it is safe')
+    .argument('<account...>', 'names of the new accounts')
+    .requiredOption('--home <server>', 'the server that executes their outgoing transfers');
+  withLedger(opening, end, open);
+  withLedger(account.command('list').description('list all accounts with their committed balances'), end, list);
+  const reading = account.command('balance').description('show a balance as its home knows it');
+  withLedger(reading.argument('<account>', 'name of the account'), end, balance);
+  const stating = account
+    .command('statement')
+    .description('list the committed movements of an account')
+    .argument('<account>', 'name of the account')
+    .option('--after <number>', 'leave out the movements up to this number', wholeNumber)
+    .option('--last <n>', 'only the latest movements', countOf('movements'))
+    .option('--limit <n>', 'at most this many movements', countOf('movements'))
+    .addOption(new Option('--csv', 'print CSV for a spreadsheet').conflicts('json'));
+  withLedger(stating, end, statement);
+  const finding = account
+    .command('lookup')
+    .description('show what became of a transfer, without executing it')
+    .argument('<account>', 'the account that pays')
+    .argument('<id>', 'id of the transfer');
+  withLedger(finding, end, lookup);
+  const paying = program
+    .command('transfer')
+    .description('transfer money between two accounts of a ledger')
+    .argument('<from>', 'the account that pays')
+    .argument('<to>', 'the account that is paid')
+    .argument('<amount>', 'a whole number', amount)
+    .option('--id <id>', 'executed at most once for this id (default: a new one)')
+    .option('--memo <text>', 'a note of up to 256 bytes')
+    .addOption(
+      new Option('--short <policy>', 'what to do if funds are insufficient')
+        .choices(['queue', 'reject'])
+        .default('queue'),
+    )
+    .addOption(
+      new Option('--durability <level>', "wait for the home's disk, or for a block, which credits the receiver")
+        .choices(['local', 'committed'])
+        .default('local'),
+    );
+  withLedger(paying, end, transfer);
+}
+
+/** Adds the flags that name a ledger, and an action that calls `run` with a client, the flags and the arguments. */
+function withLedger<C extends Choices, Args extends unknown[]>(
+  command: Command,
+  end: End,
+  run: (ledger: LedgerClient, choices: C, ...args: Args) => Promise<void>,
+): void {
+  const act = async (choices: C): Promise<void> => {
+    const name = command.parent?.parent ? `account ${command.name()}` : command.name();
+    const { addresses, cluster } = await namedIn(choices, name);
+    const client = connect({ servers: addresses, cluster, timeoutMs: choices.timeout });
+    try {
+      await run(client.ledger, choices, ...(command.processedArgs as Args));
+    } finally {
+      client.close();
+    }
+  };
+  command
+    .option('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered')
+    .addOption(new Option('--config <file>', 'cluster.yaml').conflicts('connect'))
+    .addOption(
+      new Option('--timeout <seconds>', 'how long to wait for a response')
+        .argParser(milliseconds({ least: 0.001, most: 86_400 }))
+        .default(10_000, '10'),
+    )
+    .option('--json', 'print the result or the error as one JSON object', false)
+    .addHelpText('after', exitCodeHelp)
+    .action(() => request(() => act(command.opts<C>()), { json: command.opts<C>().json, end }));
+}
+
+async function open(
+  ledger: LedgerClient,
+  { home, json }: Choices & { readonly home: string },
+  ids: string[],
+): Promise<void> {
+  const accounts = ids.map((id) => ({ id, home }));
+  const taken = (await ledger.openAccounts(accounts)).filter((result) => result instanceof SynodError);
+  if (taken.length > 0) {
+    const others = taken.length < ids.length ? '; the others are open' : '';
+    throw new SynodError('exists', taken.map(({ message }) => message).join('; ') + others);
+  }
+  await writeFound({ accounts }, { json, render: () => ids.map((id) => `${id} is open, with home ${home}`) });
+}
+
+async function list(ledger: LedgerClient, { json }: Choices): Promise<void> {
+  const accounts = (await collect(ledger.accounts())).map(({ account, home, committed }) => ({
+    account,
+    home,
+    committed,
+  }));
+  await writeFound({ accounts }, { json, render: () => renderAccounts(accounts) });
+}
+
+async function balance(ledger: LedgerClient, { json }: Choices, account: string): Promise<void> {
+  await writeFound(await ledger.balance(account), { json, render: (found) => renderBalances([found]) });
+}
+
+async function statement(ledger: LedgerClient, choices: StatementChoices, account: string): Promise<void> {
+  const { after, last, limit, csv, json } = choices;
+  const stream = ledger.statement(account, { after, last, limit });
+  if (!csv) {
+    const movements = await collect(stream);
+    return writeFound({ account, movements }, { json, render: () => renderStatement(account, movements) });
+  }
+  // As bytes, because text output would escape the carriage returns that end the rows.
+  let text = csvHeader;
+  for await (const movement of stream) {
+    text += csvRow(movement);
+    if (text.length < csvChunk) continue;
+    await writeOut(Buffer.from(text));
+    text = '';
+  }
+  await writeOut(Buffer.from(text));
+}
+
+async function lookup(ledger: LedgerClient, { json }: Choices, account: string, id: string): Promise<void> {
+  const found = await ledger.lookup(account, id);
+  const render = (): string[] => (found ? renderTransfer(found) : [`${account} has no transfer ${JSON.stringify(id)}`]);
+  await writeFound({ transfer: found ?? null }, { json, render });
+}
+
+async function transfer(
+  ledger: LedgerClient,
+  choices: TransferChoices,
+  from: string,
+  to: string,
+  units: bigint,
+): Promise<void> {
+  const { id = randomUUID(), memo, short, durability, json } = choices;
+  const asked = { id, from, to, amount: units, memo };
+  const outcome = await ledger.transfer(asked, { short, durability }).catch((error: unknown) => {
+    if (!(error instanceof SynodError) || error.definite) throw error;
+    throw new SynodError(error.code, `${error.message}; repeat it with --id ${id}`, { definite: false, cause: error });
+  });
+  await writeFound({ ...asked, ...outcome }, { json, render: renderTransfer });
+}
+
+async function collect<T>(stream: AsyncIterable<T>): Promise<T[]> {
+  const items: T[] = [];
+  for await (const item of stream) items.push(item);
+  return items;
+}

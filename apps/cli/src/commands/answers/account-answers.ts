@@ -1,0 +1,55 @@
+import type { AccountBalance, FoundTransfer, Movement } from '@synod/client';
+import { escapeLine } from '@synod/kernel';
+import { table } from '@synod/lab/internal/text';
+
+const columns = ['number', 'height', 'id', 'other', 'amount', 'balance', 'memo'] as const;
+
+export function renderBalances(balances: readonly AccountBalance[]): string[] {
+  const rows = balances.map(({ account, home, committed, spendable, pending }) => {
+    return [escapeLine(account), home, String(committed), String(spendable), String(pending)];
+  });
+  return table(['account', 'home', 'committed', 'spendable', 'pending'], rows, [2, 3, 4]);
+}
+
+/** Leaves out what only an account's home knows. */
+export function renderAccounts(accounts: readonly Pick<AccountBalance, 'account' | 'home' | 'committed'>[]): string[] {
+  const rows = accounts.map(({ account, home, committed }) => [escapeLine(account), home, String(committed)]);
+  return table(['account', 'home', 'committed'], rows, [2]);
+}
+
+/** `rent  S1 → cy: 45 "May"  local, in a block` */
+export function renderTransfer({
+  id,
+  from,
+  to,
+  amount,
+  memo,
+  status,
+  committed,
+  reason,
+  sequence,
+}: FoundTransfer): string[] {
+  const note = memo ? ` ${JSON.stringify(memo)}` : '';
+  const place = sequence === 0 ? '' : committed ? ', in a block' : ', in no block yet';
+  return [escapeLine(`${id}  ${from} → ${to}: ${amount}${note}  ${status}${place}${reason && `: ${reason}`}`)];
+}
+
+export function renderStatement(account: string, movements: readonly Movement[]): string[] {
+  if (movements.length === 0) return [`${account} has no committed movements in this range`];
+  const rows = movements.map((movement) => columns.map((column) => escapeLine(String(movement[column] ?? ''))));
+  return table(columns, rows, [0, 1, 4, 5]);
+}
+
+/** The byte order mark makes spreadsheets read the file as UTF-8. */
+export const csvHeader = `\uFEFF${columns.join()}\r\n`;
+
+export function csvRow(movement: Movement): string {
+  const cells = columns.map((column) => movement[column] ?? '');
+  return `${cells.map((cell) => (typeof cell === 'string' ? csvText(cell) : cell)).join()}\r\n`;
+}
+
+/** An apostrophe keeps a spreadsheet from running the text as a formula, or from reading it as a number or date. */
+function csvText(text: string): string {
+  const isRisky = /^[\t\r\n]|^\s*[=+\-@＝＋－＠]|^\s*\.?\d[\d\s.,:/%eE+-]*$/u.test(text);
+  return `"${isRisky ? "'" : ''}${escapeLine(text).replaceAll('"', '""')}"`;
+}
