@@ -13,8 +13,10 @@ export interface Feed {
 }
 
 export type Want =
-  /** Balance maps of all servers. */
-  | { readonly type: 'balances' }
+  /** One page of the balance maps of all servers: the accounts after the first `after`, and the account `named`. */
+  | { readonly type: 'balances'; readonly after?: number; readonly named?: string }
+  /** The latest movements of an account. */
+  | { readonly type: 'statement'; readonly account: string; readonly home: NodeId }
   /** Local logs of all servers. */
   | { readonly type: 'logs' }
   /** Blocks in an inclusive range of heights. */
@@ -22,3 +24,6 @@ export type Want =
   | { readonly type: 'performance'; readonly server: NodeId }
   /** Layout, and what each node holds. */
   | { readonly type: 'cells' };
+
+/** How many accounts a feed delivers at once. */
+export const accountsPerPage = 10_000;

@@ -1,6 +1,6 @@
-import type { SynodClient } from '@synod/client';
+import { SynodError, type Movement, type SynodClient } from '@synod/client';
 import type { NodeId } from '@synod/kernel';
-import type { Want } from '../feed.js';
+import { accountsPerPage, type Want } from '../feed.js';
 import type { News } from '../model/input.js';
 import { BlockRange } from './block-range.js';
 import { EachServer } from './each-server.js';
@@ -10,6 +10,8 @@ import { shortenBlock, shortenLog, shortenReport, type ShortId } from './short-i
 
 /** How many of a server's requests are listed individually. */
 const recentRequests = 200;
+/** How many movements of a statement are shown. */
+const recentMovements = 1000;
 
 interface Surroundings {
   readonly client: SynodClient;
@@ -56,9 +58,14 @@ export class Wanted {
         return new EachServer({
           versionOf: ledgerVersion,
           fetch: async ({ address }, signal) => {
-            send({ type: 'balances', balances: await client.ledger.balanceMap(address, { signal }) });
+            const { after, named } = want;
+            const page = { after, limit: accountsPerPage, accounts: named === undefined ? [] : [named] };
+            const balances = await client.ledger.balanceMap(address, { signal }, page);
+            send({ type: 'balances', balances: after === undefined ? balances : { ...balances, after } });
           },
         });
+      case 'statement':
+        return this.#beginStatement(want);
       case 'logs':
         return new EachServer({
           versionOf: ledgerVersion,
@@ -84,6 +91,26 @@ export class Wanted {
       case 'cells':
         return this.#beginCells();
     }
+  }
+
+  #beginStatement({ account, home }: Extract<Want, { type: 'statement' }>): Fetching {
+    const { client, shortId, send } = this.#around;
+    return new EachServer({
+      versionOf: ({ id, ledger }) => (id === home && ledger ? String(ledger.status.height) : undefined),
+      fetch: async (_server, signal) => {
+        const movements: Movement[] = [];
+        try {
+          for await (const movement of client.ledger.statement(account, { last: recentMovements, signal })) {
+            movements.push({ ...movement, id: shortId(movement.id) });
+          }
+        } catch (error) {
+          if (error instanceof SynodError && !signal.aborted)
+            send({ type: 'statement', account, movements: [], problem: error.message });
+          throw error;
+        }
+        send({ type: 'statement', account, movements, problem: '' });
+      },
+    });
   }
 
   #beginCells(): Fetching {

@@ -13,6 +13,13 @@ export const viewKeys: readonly Binding[] = [
     description: 'open the selected block',
   },
   {
+    keys: ['s'],
+    places: ['ledger'],
+    action: { type: 'open' },
+    hint: 'statement',
+    description: 'show the statement of the selected account',
+  },
+  {
     keys: ['/'],
     places: filtered,
     action: { type: 'filter' },

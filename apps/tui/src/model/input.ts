@@ -1,8 +1,8 @@
 import type { NodeId, PerformanceReport, ServerEvent, TracedMessage } from '@synod/kernel';
-import type { BalanceMap, LedgerBlock, LocalLog, ServerReport } from '@synod/ledger';
+import type { LedgerBlock, LocalLog, Movement, ServerReport } from '@synod/ledger';
 import type { RegisterLayout, RegisterReport } from '@synod/client';
 import type { NodeCell } from './node-cell.js';
-import type { Reach } from './server-model.js';
+import type { BalancePage, Reach } from './server-model.js';
 import type { TransferRow } from './sets.js';
 
 /** News from a feed, with its time. Nothing else changes a model. */
@@ -25,7 +25,14 @@ export type News =
   /** From `WatchStatus` of the registers; the node answers. */
   | { readonly type: 'register-report'; readonly report: RegisterReport }
   | { readonly type: 'performance'; readonly report: PerformanceReport }
-  | { readonly type: 'balances'; readonly balances: BalanceMap }
+  | { readonly type: 'balances'; readonly balances: BalancePage }
+  /** The latest movements of an account. `problem` is why they could not be read; empty if they could. */
+  | {
+      readonly type: 'statement';
+      readonly account: string;
+      readonly movements: readonly Movement[];
+      readonly problem: string;
+    }
   | { readonly type: 'log'; readonly log: LocalLog }
   | { readonly type: 'blocks'; readonly server: NodeId; readonly blocks: readonly LedgerBlock[] }
   | { readonly type: 'layout'; readonly layout: RegisterLayout }

@@ -3,6 +3,7 @@ import type { RegisterLayout } from '@synod/client';
 import { emptyChain, type Chain } from './chain.js';
 import type { CommandRun } from './command-runs.js';
 import { emptyEventLog, type EventLog } from './event-log.js';
+import type { News } from './input.js';
 import type { Round } from './rounds.js';
 import type { ServerModel } from './server-model.js';
 import type { Plan, SetModel } from './sets.js';
@@ -29,6 +30,8 @@ export interface Model {
   /** The set that is played or was played last. */
   readonly set: SetModel | undefined;
   readonly runs: readonly CommandRun[];
+  /** The statement that was read last. */
+  readonly statement?: Extract<News, { readonly type: 'statement' }>;
 }
 
 export const emptyModel: Model = {

@@ -52,6 +52,8 @@ function apply(model: Model, timeMs: number, news: News): Model {
       return change(model, news.report.server, timeMs, () => ({ performance: news.report }));
     case 'balances':
       return change(model, news.balances.server, timeMs, () => ({ balances: news.balances }));
+    case 'statement':
+      return { ...model, statement: news };
     case 'log':
       return change(model, news.log.server, timeMs, () => ({ log: news.log }));
     case 'blocks':

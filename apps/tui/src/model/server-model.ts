@@ -16,6 +16,11 @@ export type Reach =
   /** The process that started it has seen it exit. */
   | 'down';
 
+/** A page of a server's accounts. `after`: how many come before it; default 0. */
+export interface BalancePage extends BalanceMap {
+  readonly after?: number;
+}
+
 /** All that is known of one server. Its last reports are kept when it goes down; its state marks them as stale. */
 export interface ServerModel {
   readonly id: NodeId;
@@ -29,7 +34,7 @@ export interface ServerModel {
   readonly ledger: ServerReport | undefined;
   readonly registers: RegisterReport | undefined;
   readonly performance: PerformanceReport | undefined;
-  readonly balances: BalanceMap | undefined;
+  readonly balances: BalancePage | undefined;
   readonly log: LocalLog | undefined;
   /** What this server itself holds, by key. */
   readonly cells: ReadonlyMap<string, NodeCell> | undefined;
@@ -79,6 +84,7 @@ function isAlone({ ledger, registers, id }: ServerModel): boolean {
 
 /** The committed and spendable totals of the accounts whose home is this server. */
 export function fundsOf({ ledger }: ServerModel): { readonly committed: bigint; readonly spendable: bigint } {
+  if (ledger?.totals) return ledger.totals;
   let committed = 0n;
   let spendable = 0n;
   for (const account of ledger?.own ?? []) {

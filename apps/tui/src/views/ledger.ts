@@ -1,13 +1,15 @@
 import type { AccountBalance, BalanceMap } from '@synod/ledger';
+import { accountsPerPage } from '../feed.js';
 import { inverse, line, textOf, type Line, type Size } from '../layout/line.js';
 import { table, type Column } from '../layout/table.js';
 import { count } from '../layout/text.js';
 import { clamp, showWindow, windowAround } from '../layout/window.js';
 import { latest } from '../model/latest.js';
 import type { Model } from '../model/model.js';
-import type { ServerModel } from '../model/server-model.js';
+import type { BalancePage, ServerModel } from '../model/server-model.js';
 import { showServer } from './server-sign.js';
-import { heading, matches, moveCursor, pointer, showFilter, type View } from './view.js';
+import { drawStatement, lastScroll } from './statement.js';
+import { heading, matches, moveCursor, pointer, showFilter, type View, type ViewState } from './view.js';
 
 /** Every account as every server knows it. What differs from the longest chain is marked. */
 export const ledgerView: View = {
@@ -16,13 +18,19 @@ export const ledgerView: View = {
   short: 'Ledger',
 
   draw({ model }, state, size: Size): Line[] {
-    const all = accountsOf(model);
-    const rows = filtered(all, state.filter);
-    const cursor = clamp(state.cursor ?? 0, 0, Math.max(0, rows.length - 1));
+    const { rows, after, cursor, length, total, isLoaded } = listOf(model, state);
+    if (state.isOpen && rows[cursor]) return drawStatement(model, rows[cursor], state.left, size);
     const window = windowAround(cursor, rows.length, size.rows - 3);
-    const about = `${count(all.length, 'account')} as each server knows them${showFilter(state)}`;
-    const head = heading('Ledger', about, showWindow(window, rows.length), size);
-    if (all.length === 0) return [head, line('  Loading balances …', 'quiet')];
+    const searched =
+      state.filter !== '' && total > accountsPerPage ? ` in the first ${accountsPerPage}, or a whole name` : '';
+    const about = `${count(total, 'account')} as each server knows them${showFilter(state)}${searched}`;
+    const head = heading(
+      'Ledger',
+      about,
+      showWindow({ from: after + window.from, to: after + window.to }, length),
+      size,
+    );
+    if (!isLoaded) return [head, line('  Loading balances …', 'quiet')];
     if (rows.length === 0) return [head, line('  No matching accounts. Esc clears the filter.', 'quiet')];
     // Columns that do not fit are dropped from the right. The arrow keys scroll to them.
     const servers = model.servers.slice(clamp(state.left, 0, model.servers.length - 1));
@@ -37,12 +45,20 @@ export const ledgerView: View = {
     ];
   },
 
-  move(model, state, motion) {
-    const { length } = filtered(accountsOf(model), state.filter);
-    return { ...state, cursor: moveCursor(state.cursor ?? 0, length, motion) };
+  move(model, state, motion, size) {
+    if (state.isOpen) return { ...state, left: moveCursor(state.left, lastScroll(model, size) + 1, motion) };
+    return { ...state, cursor: moveCursor(state.cursor ?? 0, listOf(model, state).length, motion) };
   },
 
-  want: () => ({ type: 'balances' }),
+  want(model, state) {
+    const { rows, after, cursor, total } = listOf(model, state);
+    const selected = state.isOpen ? rows[cursor] : undefined;
+    if (selected) return { type: 'statement', account: selected.account, home: selected.home };
+    if (after > 0) return { type: 'balances', after };
+    return state.filter !== '' && total > accountsPerPage
+      ? { type: 'balances', named: state.filter }
+      : { type: 'balances' };
+  },
 };
 
 function columnsFor(servers: readonly ServerModel[]): Column[] {
@@ -84,13 +100,41 @@ function drawCell(committed: bigint, known: bigint | undefined, isHome: boolean)
   return line(`${mark}${isHome ? `[${known}]` : known}`, mark === '' ? undefined : isHome ? 'accent' : 'warn');
 }
 
-/** The accounts as the server with the longest chain knows them. */
-function accountsOf({ servers }: Model): readonly AccountBalance[] {
-  let tallest: BalanceMap | undefined;
-  for (const { balances } of servers) {
-    if (balances && (!tallest || balances.height > tallest.height)) tallest = balances;
+/** The page of the list that holds the cursor. */
+interface AccountList {
+  readonly rows: readonly AccountBalance[];
+  /** How many rows come before the page. */
+  readonly after: number;
+  /** An index of `rows`. */
+  readonly cursor: number;
+  /** The rows of all pages together. */
+  readonly length: number;
+  /** All accounts, whatever the filter. */
+  readonly total: number;
+  readonly isLoaded: boolean;
+}
+
+/** The accounts as the server with the longest chain knows them. A filter applies to the first page. */
+function listOf({ servers }: Model, { cursor = 0, filter }: ViewState): AccountList {
+  const pages = servers.flatMap(({ balances }) => balances ?? []);
+  const total = Math.max(0, ...pages.map((page) => page.total ?? page.balances.length));
+  const isPaged = filter === '' && pages.some((page) => page.total !== undefined);
+  const position = clamp(cursor, 0, Math.max(0, total - 1));
+  const after = isPaged ? position - (position % accountsPerPage) : 0;
+  let tallest: BalancePage | undefined;
+  for (const page of pages) {
+    if ((page.after ?? 0) === after && (!tallest || page.height > tallest.height)) tallest = page;
   }
-  return tallest?.balances ?? [];
+  const rows = filtered(tallest?.balances ?? [], filter);
+  const length = isPaged ? total : rows.length;
+  return {
+    rows,
+    after,
+    cursor: clamp(position - after, 0, Math.max(0, rows.length - 1)),
+    length,
+    total,
+    isLoaded: tallest !== undefined,
+  };
 }
 
 const filtered = latest((accounts: readonly AccountBalance[], filter: string) => {

@@ -1,0 +1,55 @@
+import type { AccountBalance, Movement } from '@synod/ledger';
+import { line, type Line, type Size } from '../layout/line.js';
+import { table, type Column } from '../layout/table.js';
+import { count } from '../layout/text.js';
+import { clamp, showWindow } from '../layout/window.js';
+import { serverOf, type Model } from '../model/model.js';
+import { heading } from './view.js';
+
+const columns: readonly Column[] = [
+  { title: 'number', align: 'right', priority: 2 },
+  { title: 'block', align: 'right' },
+  { title: 'id', max: 20, priority: 1 },
+  { title: 'other', max: 24 },
+  { title: 'amount', align: 'right' },
+  { title: 'balance', align: 'right' },
+  { title: 'memo', max: 40, priority: 3 },
+];
+
+/** The latest movements of an account, newest first. `scrolled`: how many are above the screen. */
+export function drawStatement(model: Model, { account, home }: AccountBalance, scrolled: number, size: Size): Line[] {
+  const { movements, problem } =
+    model.statement?.account === account ? model.statement : { movements: undefined, problem: '' };
+  const head = (about: string, note = ''): Line =>
+    heading(`Statement of ${account}`, `${about}  Esc: back`, note, size);
+  if (problem !== '') return [head(`from ${home}`), line(`  ${problem}`, 'warn')];
+  if (!movements) {
+    const isUp = serverOf(model, home)?.reach === 'answers';
+    return [head(`from ${home}`), line(isUp ? '  Loading …' : `  Waiting for its home, ${home} …`, 'quiet')];
+  }
+  const total = movements.at(-1)?.number ?? 0;
+  if (total === 0) return [head(`from ${home}`), line('  No committed movements yet.', 'quiet')];
+  const from = clamp(scrolled, 0, lastScroll(model, size));
+  const shown = movements.toReversed().slice(from, from + size.rows - 2);
+  const about = `${movements.length < total ? `${movements.length} of ` : ''}${count(total, 'movement')}, newest first`;
+  const note = showWindow({ from, to: from + shown.length }, movements.length);
+  return [head(about, note), ...table(columns, shown.map(drawMovement), size.columns)];
+}
+
+/** How far the statement can be scrolled. */
+export function lastScroll({ statement }: Model, { rows }: Size): number {
+  return Math.max(0, (statement?.movements.length ?? 0) - (rows - 2));
+}
+
+function drawMovement({ number, height, id, other, amount, balance, memo = '' }: Movement): Line[] {
+  const signed = amount < 0n ? line(String(amount)) : line(`+${amount}`, 'good');
+  return [
+    line(String(number), 'quiet'),
+    line(String(height)),
+    line(id),
+    line(other),
+    signed,
+    line(String(balance)),
+    line(memo),
+  ];
+}
