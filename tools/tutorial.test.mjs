@@ -69,6 +69,23 @@ test('the programs of the page on locks and keys print what it shows', async () 
   }
 });
 
+test("the ledger's tutorial opens an account, pays it and prints its statement", async () => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-tutorial-'));
+  const page = readFileSync(join(root, 'docs/start/ledger-and-tokens.md'), 'utf8');
+  const section = await onFreePorts(page.split(/^## /m).find((text) => text.startsWith('Open an account')));
+  writeFileSync(join(folder, 'bank.yaml'), blocks(section, 'yaml')[0]);
+  const args = [join(root, 'apps/cli/bin/synod.js'), .../`npx synod (up .*?)`/.exec(section)[1].split(' ')];
+  const child = spawn(process.execPath, args, { cwd: folder, stdio: ['pipe', 'pipe', 'inherit'] });
+  servers.set('bank', { child, closed: once(child, 'close'), signal: 'SIGTERM' });
+  for await (const line of createInterface({ input: child.stdout })) if (line.includes('PrintBalance')) break;
+  child.stdout.resume();
+
+  const [session] = blocks(section, 'console');
+  let transcript = '';
+  for (const [line, command] of session.matchAll(/^\$ (.*)\n/gm)) transcript += line + (await run(command));
+  expect(transcript).toBe(session);
+});
+
 /** Runs `synod up --kv` on free ports, and returns the endpoints that it prints. */
 async function startStore() {
   const args = [join(root, 'apps/cli/bin/synod.js'), 'up', '--kv', '--plain', '--client-port', '0'];
