@@ -27,6 +27,14 @@ const continueWith = {
       ...local,
       'S3 3 new',
     ]);
+    // A statement covers the blocks that the release wrote.
+    const stated = [];
+    for await (const { id } of ledger.statement('alice')) stated.push(id);
+    const written = blocks
+      .flatMap(({ entries }) => entries)
+      .filter(({ value }) => [value.from, value.to].includes('alice'));
+    expect(written).not.toEqual([]);
+    expect(stated.slice(0, written.length)).toEqual(written.map(({ value }) => value.id));
   },
   async registers({ client }, { registers }) {
     for (const key of ['owned/first-deleted', 'owned/second-text', 'shared']) {
