@@ -330,8 +330,48 @@ export const differences = {
         'names 0: refused',
       ],
     },
+    {
+      file: 'packages/ledger/src/records.test.ts',
+      reason: 'Added: the record kind that this test takes for an unknown one.',
+      tests: ['the ledger record codec refuses an unknown kind of the ledger'],
+    },
   ],
   df7de959: [
+    {
+      file: 'apps/cli/src/shell/play/player.test.ts',
+      reason: 'Added: a set begins by asking for the accounts, and the partial fake of this test lacks that call.',
+      tests: ['a set that fails is the next one again, with the same ids, and its error speaks of those in the file'],
+    },
+    {
+      file: 'packages/ledger/src/encoding/records.test.ts',
+      reason: 'Added: the record kind that this test takes for an unknown one.',
+      tests: ['the ledger record codec refuses an unknown kind of the ledger'],
+    },
+    {
+      file: 'packages/ledger/src/file/transaction-file.test.ts',
+      reason: 'Added: the menu command `OpenAccount`.',
+      tests: ['refuses an unknown menu command'],
+    },
+    {
+      file: 'apps/cli/src/shell/menu/interpreter.test.ts',
+      reason: 'Added: the menu command `OpenAccount`.',
+      tests: ['what a line would do now is said of every command'],
+    },
+    {
+      file: 'apps/cli/src/shell/menu/parse.test.ts',
+      reason: 'Added: the menu command `OpenAccount`.',
+      tests: ['what can not be understood is answered with what would have been right Print S1'],
+    },
+    {
+      file: 'packages/cluster/src/check-access.test.ts',
+      reason: 'Accepted now: a rule may name an account that is opened later.',
+      tests: ['access: { clients: { a: { debit: [S1, B] } } } is refused'],
+    },
+    {
+      file: 'packages/cluster/src/check-access.test.ts',
+      reason: 'Corrected: only register servers refuse it, because a key-value store may use such keys.',
+      tests: ['access: { clients: { a: { write: [token/1] } } } is refused'],
+    },
     {
       file: 'packages/replica/src/replay.test.ts',
       reason:
