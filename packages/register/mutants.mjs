@@ -708,7 +708,7 @@ export const mutants = [
     name: 'an acceptor that ignores its promise',
     rule: 'only one layout is chosen for each number',
     file: 'src/layout/vote.ts',
-    find: 'proposal && ballot === state.promised',
+    find: 'proposal && ballot === promised',
     replace: 'proposal',
     killedBy: { file: layouts, test: 'goes to one of two commands' },
   },

@@ -1,14 +1,7 @@
 // What a node makes of its stored records, other than the cells, when it starts.
 import type { LayoutKeeper } from './layout/layout-keeper.js';
-import type { Vote } from './layout/vote.js';
 import type { Membership } from './membership/membership.js';
-import {
-  nameInKey,
-  type LayoutRecord,
-  type MemberState,
-  type NodeRecord,
-  type RegisterRecord,
-} from './replica/records.js';
+import { nameInKey, type MemberState, type NodeRecord, type RegisterRecord } from './replica/records.js';
 import type { Registers } from './replica/registers.js';
 
 export type StoredRecord = readonly [key: string, record: RegisterRecord];
@@ -17,15 +10,11 @@ interface Parts {
   readonly registers: Registers;
   readonly membership: Membership;
   readonly keeper: LayoutKeeper;
-  readonly vote: Vote;
 }
 
-export function recoverParts(records: readonly StoredRecord[], { registers, membership, keeper, vote }: Parts): void {
-  let layout: LayoutRecord | undefined;
+export function recoverParts(records: readonly StoredRecord[], { registers, membership, keeper }: Parts): void {
   for (const [key, record] of records) {
-    if (record.kind === 'layout') layout = record;
-    else if (record.kind === 'vote') vote.recover(record.number, record.state);
-    else if (record.kind === 'set') registers.recoverSet(Number(nameInKey(key)), record);
+    if (record.kind === 'set') registers.recoverSet(Number(nameInKey(key)), record);
     else if (record.kind === 'peer') membership.registration.recoverPeer(key, record.identity);
     else if (record.kind === 'known') membership.registration.recoverKnown(nameInKey(key));
     else if (record.kind === 'healed') membership.recoverHealed();
@@ -34,7 +23,7 @@ export function recoverParts(records: readonly StoredRecord[], { registers, memb
       membership.recoverReplacement({ node: nameInKey(key), version, disk, address, done });
     }
   }
-  if (!keeper.recover(layout, records.length === 0)) registers.recovered();
+  if (!keeper.recover(recordOfNode(records)?.layouts, records.length === 0)) registers.recovered();
   membership.recovered();
 }
 
@@ -47,7 +36,7 @@ export function recordOfNode(records: readonly StoredRecord[]): NodeRecord | und
 export function stateAtStart(records: readonly StoredRecord[], hasCells: boolean, isReplacement = false): MemberState {
   const stored = recordOfNode(records)?.standing;
   if (stored && records.some(([, { kind }]) => kind === 'known' || kind === 'replacement')) return stored;
-  if (stored && stored !== 'waiting' && records.some(([, { kind }]) => kind === 'layout')) return stored;
+  if (stored && stored !== 'waiting' && recordOfNode(records)?.layouts?.layout) return stored;
   if (stored === undefined || stored === 'waiting') return isReplacement ? 'waiting' : 'member';
   return isReplacement && !hasCells ? 'waiting' : stored;
 }

@@ -1,8 +1,8 @@
 import { SynodError, type Effects, type NodeId, type Time } from '@synod/kernel';
+import type { StoredLayouts } from '../membership/configuration.js';
 import type { ConfigurationMessage, Page } from '../messages.js';
 import type { RegisterOptions } from '../options.js';
 import type { LayoutCommand, LayoutReport, RegisterProtocol, RegisterResult } from '../protocol.js';
-import { registerKeys, type LayoutRecord } from '../replica/records.js';
 import { Handover, type HandoverParts } from './handover.js';
 import { numberOf, stageOf, validateLayout, type Layout } from './layout.js';
 import type { Vote } from './vote.js';
@@ -29,10 +29,11 @@ export class LayoutKeeper {
   }
 
   /** Takes the stored layout, or the later one that the node has fetched before its start. Returns whether there is one. */
-  recover(stored: LayoutRecord | undefined, isNewDisk: boolean): boolean {
-    const { layouts, membership } = this.#parts;
+  recover(stored: StoredLayouts | undefined, isNewDisk: boolean): boolean {
+    const { layouts, membership, vote } = this.#parts;
+    vote.stored = stored?.vote;
     const layout = stageOf(layouts?.fetched) > stageOf(stored?.layout) ? layouts!.fetched : stored?.layout;
-    if (layout) this.#use(layout, stored?.isInHistory ?? (!isNewDisk && membership.hasHistory));
+    if (layout) this.#use(layout, stored?.layout ? stored.isInHistory : !isNewDisk && membership.hasHistory);
     return layout !== undefined;
   }
 
@@ -88,7 +89,10 @@ export class LayoutKeeper {
     }
     const own = this.#layout;
     const isCurrent = learn?.fingerprints.join() === own.fingerprints.join() && !own.previous;
-    if (ballot && isCurrent && membership.isReady) vote.cast(numberOf(own), ballot, proposal, effects);
+    if (ballot && isCurrent && membership.isReady) {
+      vote.cast(numberOf(own), ballot, proposal);
+      membership.save(effects);
+    }
     return { type: 'layout', report: this.#report };
   }
 
@@ -140,8 +144,8 @@ export class LayoutKeeper {
   }
 
   #store(effects: Effects<RegisterProtocol>): void {
-    const { configuration, membership } = this.#parts;
-    effects.put(registerKeys.layout, { kind: 'layout', layout: this.#layout, isInHistory: configuration.isInHistory });
+    const { membership } = this.#parts;
+    membership.save(effects);
     membership.meetLayout(this.#layout, this.#linked, effects);
   }
 }

@@ -1,6 +1,3 @@
-import type { Effects } from '@synod/kernel';
-import type { RegisterProtocol } from '../protocol.js';
-import { registerKeys } from '../replica/records.js';
 import type { Layout } from './layout.js';
 
 /** What one disk has said in the Paxos instance that chooses the next layout. Ballots compare as text. */
@@ -12,27 +9,29 @@ export interface VoteState {
   readonly mayHaveForgotten: boolean;
 }
 
+/** The state in the instance after the layout with this number. */
+export interface StoredVote {
+  readonly number: number;
+  readonly state: VoteState;
+}
+
 /** The acceptor for layouts. It remembers only the instance after the node's own layout. */
 export class Vote {
-  #number = -1;
-  #state: VoteState | undefined;
-
-  recover(number: number, state: VoteState): void {
-    [this.#number, this.#state] = [number, state];
-  }
+  /** Its owner stores this after each change. */
+  stored: StoredVote | undefined;
 
   /** The state in the instance after this layout. */
   after(number: number): VoteState {
-    return (number === this.#number && this.#state) || { promised: '', accepted: undefined, mayHaveForgotten: false };
+    return this.stored?.number === number
+      ? this.stored.state
+      : { promised: '', accepted: undefined, mayHaveForgotten: false };
   }
 
   /** Promises a ballot, or accepts a proposal. Only a disk that has itself promised a ballot accepts under it. */
-  cast(number: number, ballot: string, proposal: Layout | undefined, effects: Effects<RegisterProtocol>): void {
-    const state = this.after(number);
-    if (!proposal && ballot > state.promised) this.#save(number, { ...state, promised: ballot }, effects);
-    if (proposal && ballot === state.promised) {
-      this.#save(number, { ...state, accepted: { ballot, layout: proposal } }, effects);
-    }
+  cast(number: number, ballot: string, proposal: Layout | undefined): void {
+    const { promised } = this.after(number);
+    if (!proposal && ballot > promised) this.#change(number, { promised: ballot });
+    if (proposal && ballot === promised) this.#change(number, { accepted: { ballot, layout: proposal } });
   }
 
   /** Whether a new disk that copies from this one must assume that the instance has begun. */
@@ -41,12 +40,11 @@ export class Vote {
     return promised !== '' || mayHaveForgotten;
   }
 
-  forget(number: number, effects: Effects<RegisterProtocol>): void {
-    this.#save(number, { ...this.after(number), mayHaveForgotten: true }, effects);
+  forget(number: number): void {
+    this.#change(number, { mayHaveForgotten: true });
   }
 
-  #save(number: number, state: VoteState, effects: Effects<RegisterProtocol>): void {
-    this.recover(number, state);
-    effects.put(registerKeys.vote, { kind: 'vote', number, state });
+  #change(number: number, change: Partial<VoteState>): void {
+    this.stored = { number, state: { ...this.after(number), ...change } };
   }
 }

@@ -1,6 +1,7 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import { numberOf, stageOf, type Layout } from '../layout/layout.js';
 import type { ConfigurationMessage } from '../messages.js';
+import type { StoredVote } from '../layout/vote.js';
 import type { Incarnation } from './incarnation.js';
 
 /** By the operator's decision a node has another disk, elsewhere. The former one is nobody's. */
@@ -14,6 +15,15 @@ export interface Replacement {
   readonly address: string;
   /** Whether the new disk has copied all that it must, so that the node is ready again. */
   readonly done: boolean;
+}
+
+/** What a node stores about layouts. */
+export interface StoredLayouts {
+  /** The latest layout. Absent before the first change. */
+  readonly layout: Layout | undefined;
+  /** False for a new disk until a peer has sent it the layout, and so the name of the cluster's history. */
+  readonly isInHistory: boolean;
+  readonly vote: StoredVote | undefined;
 }
 
 /** Names what quorums consist of: two configurations have the same mark only with the same disks and stage of layout. */
@@ -31,12 +41,18 @@ export class Configuration {
   #mark: ConfigId = initialConfigId;
   /** Undefined before the first change of layout. */
   layout: Layout | undefined;
-  /** See `LayoutRecord.isInHistory`. */
+  /** See `StoredLayouts.isInHistory`. */
   isInHistory = false;
 
   setLayout(layout: Layout, isInHistory: boolean): void {
     [this.layout, this.isInHistory] = [layout, isInHistory];
     this.#mark = configIdOf(this.#latest.values(), stageOf(layout));
+  }
+
+  /** Nothing without a layout or a vote, so that earlier releases still read the node's record. */
+  storedWith(vote: StoredVote | undefined): { layouts?: StoredLayouts } {
+    const { layout, isInHistory } = this;
+    return layout || vote ? { layouts: { layout, isInHistory, vote } } : {};
   }
 
   get layoutNumber(): number {

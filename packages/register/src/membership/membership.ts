@@ -117,7 +117,7 @@ export class Membership {
 
   /** The first effects of an incarnation: nothing is sent before its incarnation is durable. */
   begin(effects: Effects<RegisterProtocol>): void {
-    this.#save(effects);
+    this.save(effects);
     this.registration.renew(this.#configuration.replacements, this.#otherReplicas, effects);
   }
 
@@ -342,7 +342,7 @@ export class Membership {
     this.#state = standing;
     this.#reportDisk();
     this.#recovery.begin();
-    this.#save(effects);
+    this.save(effects);
   }
 
   #reportDisk(): void {
@@ -351,9 +351,11 @@ export class Membership {
     this.#options.onDisk?.({ identity: this.#identity, since, waits: this.#state === 'waiting' });
   }
 
-  #save(effects: Effects<RegisterProtocol>): void {
-    const [identity, incarnation, standing] = [this.#identity, this.#options.incarnation, this.#state];
-    effects.put(registerKeys.node, { kind: 'node', identity, incarnation, standing });
+  /** Stores the node's own record. */
+  save(effects: Effects<RegisterProtocol>): void {
+    const { identity, incarnation, vote } = this.#options;
+    const layouts = this.#configuration.storedWith(vote.stored);
+    effects.put(registerKeys.node, { kind: 'node', identity, incarnation, standing: this.#state, ...layouts });
   }
 
   #endIfComplete(effects: Effects<RegisterProtocol>): void {
@@ -376,7 +378,7 @@ export class Membership {
     const { layouts, vote } = this.#options;
     const nodes = (this.#configuration.layout ?? layouts?.first)?.nodes.map(({ id }) => id);
     const isSure = !nodes || (this.#hasCopied(nodes, copiesNeeded(nodes.length)) && !this.#recovery.isVoting);
-    if (!isSure) vote.forget(this.#configuration.layoutNumber, effects);
+    if (!isSure) vote.forget(this.#configuration.layoutNumber);
     this.#enter('member', effects);
   }
 

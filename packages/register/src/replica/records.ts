@@ -1,8 +1,6 @@
 import { ByteReader, ByteWriter, keyPart, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import type { Cell } from './cell.js';
-import type { Layout } from '../layout/layout.js';
-import type { VoteState } from '../layout/vote.js';
-import type { Replacement } from '../membership/configuration.js';
+import type { Replacement, StoredLayouts } from '../membership/configuration.js';
 import type { Incarnation } from '../membership/incarnation.js';
 import type { Timestamp } from '../timestamp.js';
 
@@ -18,9 +16,6 @@ export type RegisterRecord =
   /** The writer and replicas of the registers whose cells name this set. */
   | { readonly kind: 'set'; readonly writer: NodeId; readonly replicas: readonly NodeId[] }
   | CellRecord
-  | LayoutRecord
-  /** The vote on the successor of the layout with this number. */
-  | { readonly kind: 'vote'; readonly number: number; readonly state: VoteState }
   /** The latest replacement of the node that the key names. */
   | ({ readonly kind: 'replacement' } & Omit<Replacement, 'node'>);
 
@@ -40,14 +35,8 @@ export interface NodeRecord {
   /** Written again at every start, before anything is sent. */
   readonly incarnation: Incarnation;
   readonly standing: MemberState;
-}
-
-/** The latest layout. Absent before the first change. */
-export interface LayoutRecord {
-  readonly kind: 'layout';
-  readonly layout: Layout;
-  /** False for a new disk until a peer has sent it the layout, and so the name of the cluster's history. */
-  readonly isInHistory: boolean;
+  /** Absent until the node has to do with a change of layout. */
+  readonly layouts?: StoredLayouts | undefined;
 }
 
 /** A register's cell. */
@@ -61,8 +50,6 @@ export interface CellRecord extends Cell {
 export const registerKeys = {
   node: 'state/register/node',
   healed: 'state/register/healed',
-  layout: 'state/register/layout',
-  vote: 'state/register/vote',
   peer: (peer: NodeId) => `state/register/peer/${keyPart(peer)}`,
   superseded: (identity: Incarnation) => `state/register/superseded/${keyPart(identity)}`,
   known: (peer: NodeId) => `state/register/known/${keyPart(peer)}`,
@@ -93,7 +80,7 @@ export function nameInKey(key: string): string {
 /** The range of keys a node reads at start. */
 export const liveKeys = { from: 'state/register/', to: 'state/register0' } as const;
 
-const kinds = ['node', 'peer', 'known', 'set', 'cell', 'replacement', 'healed', 'layout', 'vote'] as const;
+const kinds = ['node', 'peer', 'known', 'set', 'cell', 'replacement', 'healed'] as const;
 
 /** A record is a kind number and its fields. */
 export const registerRecordCodec: RecordCodec<RegisterRecord> = {
@@ -102,6 +89,7 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
     switch (record.kind) {
       case 'node':
         writer.text(record.identity).text(record.incarnation).number(memberStates.indexOf(record.standing));
+        if (record.layouts) writer.text(JSON.stringify(record.layouts));
         break;
       case 'peer':
         writer.text(record.identity);
@@ -120,12 +108,6 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
         break;
       case 'replacement':
         writer.number(record.version).text(record.disk).text(record.address).boolean(record.done);
-        break;
-      case 'layout':
-        writer.text(JSON.stringify(record.layout)).boolean(record.isInHistory);
-        break;
-      case 'vote':
-        writer.number(record.number).text(JSON.stringify(record.state));
         break;
     }
   },
@@ -149,8 +131,10 @@ function bytesOfIncarnation({ writer, incarnation }: Timestamp): Uint8Array {
 function readRecord(reader: ByteReader): RegisterRecord {
   const kind = kinds[reader.number()];
   switch (kind) {
-    case 'node':
-      return { kind, identity: reader.text(), incarnation: reader.text(), standing: readMemberState(reader) };
+    case 'node': {
+      const node = { kind, identity: reader.text(), incarnation: reader.text(), standing: readMemberState(reader) };
+      return reader.hasMore ? { ...node, layouts: readJson(reader) as StoredLayouts } : node;
+    }
     case 'peer':
       return { kind, identity: reader.text() };
     case 'known':
@@ -175,10 +159,6 @@ function readRecord(reader: ByteReader): RegisterRecord {
         address: reader.text(),
         done: reader.boolean(),
       };
-    case 'layout':
-      return { kind, layout: readJson(reader) as Layout, isInHistory: reader.boolean() };
-    case 'vote':
-      return { kind, number: reader.number(), state: readJson(reader) as VoteState };
     default:
       throw new SynodError('corrupt', 'stored record is damaged: unknown kind');
   }

@@ -95,12 +95,12 @@ export class DiskKeeper {
     const place = this.#cluster.placeOf(node);
     const { damaged, swapped } = this.#cluster.simulation.disk(place);
     if (damaged || swapped || this.isToBeGivenUp(place)) return true;
-    const stored = this.#record(place, registerKeys.layout);
-    const { layout, isInHistory = true } = stored?.kind === 'layout' ? stored : {};
+    const stored = this.#record(place, registerKeys.node);
+    const { layout, isInHistory } = (stored?.kind === 'node' && stored.layouts) || {};
     const sets = layout ? setsIn(layout, layout.previous).map(({ replicas }) => replicas) : [this.#founders];
     const nodes = sets.filter((replicas) => replicas.includes(node)).flat();
     if (!nodes.includes(node)) return this.#cluster.isSettled(node) && !this.#isMember(place);
-    if (!this.#isMember(place) || !isInHistory) return true;
+    if (!this.#isMember(place) || (layout && !isInHistory)) return true;
     const disk = this.#cluster.simulation.durable(place);
     const isKnown = nodes.every((other) => other === node || disk.has(registerKeys.known(other)));
     return !isKnown && !this.#cluster.wasReplaced(node);

@@ -25,6 +25,7 @@ export class LayoutOperator {
   #open: Layout;
   /** The targets that may still be chosen, and the layout that each follows, once its command has found that. */
   #proposed: { readonly target: Placement; after: number }[] = [];
+  readonly #stages = new Map<Place, number>();
   #commands = 0;
   #running = 0;
 
@@ -56,11 +57,14 @@ export class LayoutOperator {
     };
   }
 
-  /** Checks a layout that a node stores. */
-  stored(layout: Layout): void {
+  /** Checks a layout that a node stores. Returns whether it is another one than before. */
+  stored(place: Place, layout: Layout): boolean {
     const first = (this.#chosen[numberOf(layout)] ??= layout);
     const [a, b] = [first, layout].map((one) => JSON.stringify({ ...one, previous: undefined }));
     invariant(a === b, `only one layout ${numberOf(layout)} is chosen`);
+    const isOther = this.#stages.get(place) !== stageOf(layout);
+    this.#stages.set(place, stageOf(layout));
+    return isOther;
   }
 
   /** The replicas and the writer that a client believes in. Some clients are one layout behind. */

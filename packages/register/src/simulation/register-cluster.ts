@@ -192,8 +192,8 @@ export class RegisterCluster {
       stepped: (_input, { persist }) => {
         for (const { key, value } of persist) {
           this.#disks.stored(place, key, value);
-          if (value?.kind !== 'layout') continue;
-          this.#layouts!.stored(value.layout);
+          const layout = value?.kind === 'node' ? value.layouts?.layout : undefined;
+          if (!layout || !this.#layouts!.stored(place, layout)) continue;
           // A node that leaves a set, loses its disk and comes back holds less than it once acknowledged.
           this.#checker.forget(place);
         }

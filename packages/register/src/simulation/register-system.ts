@@ -277,8 +277,8 @@ function describe(disk: ReadonlyMap<string, Uint8Array>): string[] {
       );
     } else if (key === registerKeys.node && record.kind === 'node' && record.standing !== 'member')
       lines.push(record.standing === 'waiting' ? 'waits to be accepted' : 'copies what it must hold');
-    else if (record.kind === 'layout')
-      lines.push(`layout ${numberOf(record.layout)}${record.layout.previous ? ', sealed' : ''}`);
+    const layout = record.kind === 'node' && record.layouts?.layout;
+    if (layout) lines.push(`layout ${numberOf(layout)}${layout.previous ? ', sealed' : ''}`);
   }
   return lines;
 }
