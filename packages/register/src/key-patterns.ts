@@ -1,4 +1,4 @@
-import type { Replication } from './options.js';
+import type { Replication } from './replica-set.js';
 
 /** The registers of one key, or of all keys that begin alike. */
 export interface KeyPattern extends Replication {

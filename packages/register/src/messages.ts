@@ -1,8 +1,9 @@
 import type { NodeId } from '@synod/kernel';
-import type { Layout } from './layout/layout.js';
 import type { Cell, KeyedCell } from './replica/cell.js';
-import type { ConfigId, Replacement } from './membership/configuration.js';
+import type { ConfigId, ConfigurationMessage } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
+
+export type { ConfigurationMessage };
 
 /**
  * The messages between nodes. The first four are those of the algorithm (Cachin, Guerraoui, Rodrigues, algorithms 4.6
@@ -120,14 +121,6 @@ export interface Page {
   readonly next: number | undefined;
   /** The sender knows that the vote on the next layout may have begun. */
   readonly isVoting?: boolean | undefined;
-}
-
-/** All replacements that the sender knows. Sent when nodes connect, when the list grows, and when two lists differ. */
-export interface ConfigurationMessage {
-  readonly type: 'configuration';
-  readonly replacements: readonly Replacement[];
-  /** Absent before the first change of layout, and while the sender's disk has no history. */
-  readonly layout?: Layout | undefined;
 }
 
 /** The phase of a register operation that a message belongs to; undefined for those about disks. For fault emulation. */

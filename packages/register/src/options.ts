@@ -3,6 +3,9 @@ import type { Layout } from './layout/layout.js';
 import type { Cell } from './replica/cell.js';
 import type { Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
+import type { Replication } from './replica-set.js';
+
+export type { Replication };
 
 /** All in milliseconds. */
 export interface Timing {
@@ -31,14 +34,6 @@ export interface Limits {
 }
 
 export const defaultLimits: Limits = { valueBytes: 1_048_576, pageCells: 1000, pageBytes: 262_144 };
-
-/** The replicas and the writer of a register. */
-export interface Replication {
-  /** The only node that may write, or `any` if every replica may. */
-  readonly writer: NodeId;
-  /** Distinct; with the writer, if it is one, they are the replica set. */
-  readonly replicas: readonly NodeId[];
-}
 
 export interface RegisterOptions {
   readonly self: NodeId;

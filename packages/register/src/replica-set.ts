@@ -1,5 +1,12 @@
 import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
-import type { Replication } from './options.js';
+
+/** The replicas and the writer of a register. */
+export interface Replication {
+  /** The only node that may write, or `any` if every replica may. */
+  readonly writer: NodeId;
+  /** Distinct; with the writer, if it is one, they are the replica set. */
+  readonly replicas: readonly NodeId[];
+}
 
 /** The distinct nodes among writer and readers of a register. Quorums are majorities of all of them. */
 export interface ReplicaSet {

@@ -1,8 +1,7 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { replicationByPattern, type KeyPattern } from '../key-patterns.js';
 import type { Incarnation } from '../membership/incarnation.js';
-import type { Replication } from '../options.js';
-import { replicasOf } from '../replica-set.js';
+import { replicasOf, type Replication } from '../replica-set.js';
 
 /** Only tokens have keys with this prefix. */
 export const tokenPrefix = 'token/';

@@ -1,6 +1,5 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
 import { numberOf, stageOf, type Layout } from '../layout/layout.js';
-import type { ConfigurationMessage } from '../messages.js';
 import type { StoredVote } from '../layout/vote.js';
 import type { Incarnation } from './incarnation.js';
 
@@ -15,6 +14,14 @@ export interface Replacement {
   readonly address: string;
   /** Whether the new disk has copied all that it must, so that the node is ready again. */
   readonly done: boolean;
+}
+
+/** All replacements that the sender knows. Sent when nodes connect, when the list grows, and when two lists differ. */
+export interface ConfigurationMessage {
+  readonly type: 'configuration';
+  readonly replacements: readonly Replacement[];
+  /** Absent before the first change of layout, and while the sender's disk has no history. */
+  readonly layout?: Layout | undefined;
 }
 
 /** What a node stores about layouts. */
