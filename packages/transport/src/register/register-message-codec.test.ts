@@ -149,7 +149,10 @@ describe('nonsense is refused by the name of its field', () => {
   const configuration = (change: object): Message => ({
     content: {
       $case: 'configuration',
-      value: { replacements: [{ node: 'S1', version: 1, disk: 1n, address: 'h:1', done: false, ...change }] },
+      value: {
+        layout: undefined,
+        replacements: [{ node: 'S1', version: 1, disk: 1n, address: 'h:1', done: false, ...change }],
+      },
     },
   });
 
