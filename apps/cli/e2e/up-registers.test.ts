@@ -177,7 +177,7 @@ describe('with a ledger', () => {
   });
 });
 
-describe('what can not be started is reported in one line', () => {
+describe('a failed start is reported in one line', () => {
   let logs: number;
   beforeEach(() => {
     logs = bench.logs().length;

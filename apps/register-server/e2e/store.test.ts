@@ -122,7 +122,7 @@ test.each<[string, (config: RegisterConfig) => Partial<RegisterServerOptions>]>(
   expect((await workspace.at('S1').registers.status()).peers.map(({ linked }) => linked)).toEqual([false, false]);
 });
 
-test('a directory without a store but with peers that remember it is copied anew, and that is logged', async () => {
+test('a node that has lost its store recovers it from its peers, and logs the recovery', async () => {
   const servers = await Promise.all(workspace.ids.map((id) => workspace.start(id)));
   await workspace.untilUp(...workspace.ids);
   await workspace.at('S1').registers.write('config/colour', Buffer.from('blue'));

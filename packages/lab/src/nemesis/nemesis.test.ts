@@ -114,7 +114,7 @@ test('a replica set that has no minority is left alone', async () => {
   expect([...touched].sort()).toEqual(['S3', 'S4', 'S5']);
 });
 
-test('a fault that can not be made ends it, the others are healed, and it is reported', async () => {
+test('a failed injection stops the nemesis, which heals the other faults and reports the error', async () => {
   const patients = new Patients([five]);
   const log: string[] = [];
   const make = (fault: Fault) => {

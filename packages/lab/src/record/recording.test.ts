@@ -47,7 +47,7 @@ test('keys that may hold something are written before anything else', async () =
   expect(registers.asked[0]).toBe('write y first y');
 });
 
-test('a key that can not be written first is reported, and nothing else is done', async () => {
+test('a failed initial write is reported, and the recording does not start', async () => {
   const asked: string[] = [];
   const refusing = {
     read: async (key: string) => ({ value: String(asked.push(key)) }),

@@ -48,7 +48,7 @@ test('an answer of any length is shown, and the menu goes on', async () => {
   expect(lines[200_003]).toMatch(/^S2 was killed/);
 });
 
-test('what can not be rendered is reported with its stack trace, and the menu goes on', async () => {
+test('a rendering error is reported with its stack trace, and the menu continues', async () => {
   const lines = await shown({ entries: [undefined], pending: [] } as unknown as LocalLog);
   expect(lines[1]).toMatch(/^TypeError: /);
   expect(lines[2]).toContain('render.ts');
