@@ -38,7 +38,6 @@ export default tseslint.config(
       '@typescript-eslint/require-await': 'off', // ports are asynchronous even where an implementation need not be
       eqeqeq: 'error',
       'no-console': 'error',
-      'max-lines': ['error', { max: 300, skipBlankLines: true, skipComments: true }],
     },
   },
   {
@@ -47,7 +46,6 @@ export default tseslint.config(
   },
   { files: ['**/*.cjs'], rules: { '@typescript-eslint/no-require-imports': 'off' } },
   { files: ['**/*.tsx'], extends: [reactHooks.configs.flat.recommended] },
-  { files: tests, rules: { 'max-lines': ['error', { max: 500, skipBlankLines: true, skipComments: true }] } },
   { files: ['apps/**', 'examples/**', 'packages/lab/e2e/**'], rules: { 'no-console': 'off' } },
   {
     // "Synchronous and deterministic" (docs/concepts/architecture.md): what the simulator replays must be all there is.

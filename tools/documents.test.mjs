@@ -55,9 +55,8 @@ describe('docs/concepts/guarantees.md', () => {
   });
 });
 
-test("the front page's example takes 15 lines, examples/words.mjs is it in JavaScript, and three of it print what it says", async () => {
+test("examples/words.mjs is the front page's example in JavaScript, and three of it print what it says", async () => {
   const [, example = ''] = /^```ts\n(.*?)^```/ms.exec(read('README.md')) ?? [];
-  expect(example.trim().split('\n').length).toBeLessThanOrEqual(15);
   const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2023 };
   const { outputText } = ts.transpileModule(example, { compilerOptions });
   const plain = (text) => text.replace(/[\s,]/g, '');

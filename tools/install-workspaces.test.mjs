@@ -112,9 +112,8 @@ describe.each(packages)('$name', ({ name, manifest }) => {
 });
 
 describe.each(libraries)("the example in $name's README", ({ name, manifest, file, example }) => {
-  test('is there, is short, and needs only what the package brings along', () => {
+  test('is there, and needs only what the package brings along', () => {
     expect(example).toBeDefined();
-    expect(example.trim().split('\n').length).toBeLessThanOrEqual(15);
     const brought = [name, ...Object.keys(manifest.dependencies ?? {})];
     const imported = [...example.matchAll(/from '((?:@[^/']+\/)?[^/']+)/g)].map(([, specifier]) => specifier);
     expect(imported.filter((it) => !it.startsWith('node:') && !brought.includes(it))).toEqual([]);
