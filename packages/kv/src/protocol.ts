@@ -43,7 +43,7 @@ export interface Backend {
    * `refused` if the store has gone back. `seen`: a revision that the store is known to have had.
    */
   watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen?: number): AsyncIterable<pb.Event[]>;
-  /** True if the store is known to end the lease of a `ttl` with its last key. */
+  /** True if the store is known to end the lease of a `ttl` by itself once that has lost its keys. */
   endsTtlLeases?(): boolean;
   close(): Promise<void>;
 }
@@ -77,7 +77,7 @@ export function newLeaseId(random = systemRandom, isForTtl = false): bigint {
   return (BigInt(Math.floor(random() * 2 ** 30) + 2 ** 30) << 32n) | BigInt(low);
 }
 
-/** Nobody renews such a lease, so it is useless once it has lost its keys. */
+/** Nobody renews such a lease, and its client forgets it after the write. */
 export function isTtlLease(id: bigint): boolean {
   return BigInt.asUintN(32, id) === BigInt(ttlMark);
 }

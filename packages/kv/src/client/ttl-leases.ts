@@ -1,8 +1,10 @@
 import type { Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { PutOptions } from '../api.js';
+import { every } from '../clock.js';
 import { ignoring } from '../errors.js';
 import { isTtlLease, newLeaseId, type KeyValue } from '../protocol.js';
+import { emptiedLimits } from '../store/emptied-leases.js';
 import type { ClientContext } from './cleanups.js';
 import { checkTtl } from './lease.js';
 import { invalid, rangeOf, type Keys } from './requests.js';
@@ -10,16 +12,22 @@ import { scan } from './scans.js';
 
 /** After a delete, only the leases of this many keys are revoked. The rest expire. */
 const maxSweptKeys = 10_000n;
+/** Beyond this number, the oldest leases are revoked early. A client that closes has time for about so many. */
+const maxLeftLeases = 1_024;
+const checkEveryMs = 5_000;
 
 /**
- * The leases behind the option `ttl`, one for each write. Synod ends such a lease with its last key. On etcd and on
- * earlier releases, the client that replaces or deletes the key revokes it.
+ * The leases behind the option `ttl`, one for each write. Synod ends such a lease some time after its last key. On etcd and
+ * on release 0.2.0, the client that replaces or deletes the key revokes it as late, or when it closes.
  */
 export class TtlLeases {
   readonly #context: ClientContext;
   readonly #random: Random | undefined;
   /** A client that has never used `ttl` does not pay for the search. */
   #isUsed = false;
+  /** The leases that have lost a key, and when, oldest first. */
+  readonly #left = new Map<bigint, number>();
+  #stopChecks: (() => void) | undefined;
 
   constructor(context: ClientContext, random: Random | undefined) {
     this.#context = context;
@@ -58,22 +66,48 @@ export class TtlLeases {
     const { backend, cleanups } = this.#context;
     if (!this.#isUsed || backend.endsTtlLeases?.()) return;
     const request = rangeOf(keys, { revision: BigInt(revision - 1), keysOnly: true, limit: maxSweptKeys });
-    void cleanups.run(async (options) => this.#revokeEmpty((await scan(backend, request, options)).kvs, options));
+    void cleanups.run(async (options) => this.sweep((await scan(backend, request, options)).kvs));
   }
 
-  /** A transaction has replaced or deleted these keys. */
+  /** A write has replaced or deleted these keys. */
   sweep(kvs: readonly KeyValue[]): void {
-    const { backend, cleanups } = this.#context;
-    if (!kvs.some(({ lease }) => isTtlLease(lease)) || backend.endsTtlLeases?.()) return;
-    void cleanups.run((options) => this.#revokeEmpty(kvs, options));
+    const { backend, clock, closing } = this.#context;
+    const ids = kvs.map(({ lease }) => lease).filter(isTtlLease);
+    if (ids.length === 0 || backend.endsTtlLeases?.()) return;
+    for (const id of ids) {
+      this.#left.delete(id); // moves it to the end
+      this.#left.set(id, clock.now());
+    }
+    this.#stopChecks ??= this.#startChecks();
+    if (closing.aborted || this.#left.size > maxLeftLeases) this.#revokeDue();
   }
 
-  async #revokeEmpty(kvs: readonly KeyValue[], options: CallOptions): Promise<void> {
-    const { backend, cleanups } = this.#context;
-    for (const ID of new Set(kvs.map(({ lease }) => lease).filter(isTtlLease))) {
-      const { keys, grantedTTL } = await backend.call('leaseTimeToLive', { ID, keys: true }, options);
-      if (grantedTTL <= 0n) return; // the server ends them itself
-      if (keys.length === 0) void cleanups.revoke(ID);
+  /** Returns the function that stops them. */
+  #startChecks(): () => void {
+    const { clock, closing } = this.#context;
+    const stopTimer = every(clock, checkEveryMs, this.#revokeDue, { background: true });
+    closing.addEventListener('abort', this.#revokeDue);
+    return () => {
+      stopTimer();
+      closing.removeEventListener('abort', this.#revokeDue);
+    };
+  }
+
+  readonly #revokeDue = (): void => {
+    const { clock, cleanups, closing } = this.#context;
+    for (const [id, leftAt] of this.#left) {
+      const isDue = closing.aborted || this.#left.size > maxLeftLeases || clock.now() - leftAt >= emptiedLimits.ms;
+      if (!isDue) return;
+      this.#left.delete(id);
+      void cleanups.run((options) => this.#revokeIfEmpty(id, options));
     }
+    this.#stopChecks?.();
+    this.#stopChecks = undefined;
+  };
+
+  async #revokeIfEmpty(ID: bigint, options: CallOptions): Promise<void> {
+    const { backend, cleanups } = this.#context;
+    const { keys, grantedTTL } = await backend.call('leaseTimeToLive', { ID, keys: true }, options);
+    if (grantedTTL > 0n && keys.length === 0) void cleanups.revoke(ID);
   }
 }

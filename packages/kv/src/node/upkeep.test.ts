@@ -2,8 +2,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { startCluster } from '../../test/cluster.js';
 import { startStore } from '../../test/store.js';
-import type { Kv } from '../api.js';
-import { KvClient } from '../client/kv-client.js';
 import { commandCodec, type Command } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
 import { LevelPoll } from './level-poll.js';
@@ -80,47 +78,9 @@ describe('a level', () => {
     await clock.advance(6_000);
     expect([a.node.endsTtlLeases(), c.node.endsTtlLeases()]).toEqual([true, true]);
     await a.delete('k');
+    await clock.advance(80_000);
     expect(await a.leases()).toEqual([]);
     const plain = commandCodec.encode(advertise('S1'));
     expect(commandCodec.encode(advertise('S1', 7)).subarray(0, plain.length)).toEqual(plain);
-  });
-});
-
-describe.each([
-  ['the server', 2],
-  ['the client, on a store that does not do it', 1],
-])("the lease of a write's TTL is ended by %s", (_, level) => {
-  const long = { ttl: 600 };
-  async function leasesAfter(write: (kv: Kv) => Promise<unknown>) {
-    const { clock, a } = await startCluster({ level });
-    await clock.advance(500);
-    const kv = new KvClient(a.backend, undefined, clock);
-    await kv.put('k', '', long);
-    await write(kv);
-    await clock.advanceUntil(kv.close());
-    return [await a.leases(), [...new Set((await a.list('')).flatMap(({ lease }) => lease ?? []))]];
-  }
-
-  test.each<[string, (kv: Kv) => Promise<unknown>]>([
-    ['a put', (kv) => kv.put('k', '', long)],
-    ['a compareAndSet', (kv) => kv.compareAndSet('k', '', 'new', long)],
-    ['a delete', (kv) => kv.delete('', { prefix: true })],
-    ['a transaction', (kv) => kv.transaction({ then: [{ put: 'k', value: '' }] })],
-    ['a write that is refused', (kv) => kv.put('k', Buffer.alloc(2 << 20), long).catch(() => {})],
-  ])('after %s', async (_, write) => {
-    const [all, used] = await leasesAfter(write);
-    expect(all).toEqual(used);
-  });
-
-  test('but not while another key has it, nor if the program made the lease itself', async () => {
-    const [all, used] = await leasesAfter(async (kv) => {
-      const lease = (await kv.get('k'))!.lease!;
-      await kv.transaction({ then: [{ delete: 'k' }, { put: 'moved', value: '', lease }] });
-      const own = await kv.lease(long);
-      await kv.put('k', '', { lease: own });
-      await kv.delete('k');
-      await kv.put('k', '', { lease: own });
-    });
-    expect([all!.length, used]).toEqual([1, all]);
   });
 });

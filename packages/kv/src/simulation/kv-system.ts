@@ -6,7 +6,7 @@ import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simul
 import { KvClient } from '../client/kv-client.js';
 import { sleep } from '../clock.js';
 import { KvNode } from '../node/kv-node.js';
-import { commandCodec, knownLevel, type Command } from '../store/commands.js';
+import { commandCodec, importLevel, knownLevel, type Command } from '../store/commands.js';
 import type { Lease } from '../store/state.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
@@ -27,7 +27,19 @@ export const kvSystem: System = {
   isAsync: true,
   operations: [...operationTypes, 'join', 'remove', 'replace', 'stop'],
   answers: [
-    ...['read', 'write', 'cas', 'mismatch', 'watched', 'compacted', 'expired', 'failed', 'restored', 'enabled'],
+    ...[
+      'read',
+      'write',
+      'cas',
+      'mismatch',
+      'watched',
+      'compacted',
+      'expired',
+      'moved',
+      'failed',
+      'restored',
+      'enabled',
+    ],
     ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced'],
   ],
   plan(seed, options = {}) {
@@ -49,7 +61,7 @@ class Run implements RunningSystem<Operation> {
   readonly #remote: Client[];
   /** The clients that have lived to the end. */
   readonly #closed = new Set<Client>();
-  /** The index of the command that enabled level 2. */
+  /** The index of the first command that enabled a level. */
   #enabledAt = Infinity;
 
   constructor(schedule: Schedule<Operation>, probe?: Probe) {
@@ -136,7 +148,9 @@ class Run implements RunningSystem<Operation> {
     await this.#untilNone('no key is left over', keys(/^(lock|ttl|service)/), janitor);
     const leases = (): Lease[] => machines.flatMap(({ state }) => [...state.leases.values()]);
     await this.#untilNone('no lease is left over', () => leases().filter((lease) => !this.#mayStay(lease)));
-    const sizes = (): Set<string> => new Set(machines.map(({ state, bytes }) => `${state.store.revision} ${bytes}`));
+    const sizeOf = ({ state, bytes }: KvNode['machine']): string =>
+      `${state.store.revision} ${bytes} ${state.leases.size}`;
+    const sizes = (): Set<string> => new Set(machines.map(sizeOf));
     await this.#until('all states are equal', () => sizes().size === 1);
     workload.checkLinearizable();
   }
@@ -188,10 +202,11 @@ class Run implements RunningSystem<Operation> {
     return { process, kv: memoryClient(process, ports, { random: this.#random }) };
   }
 
-  /** In one run of four the founders first run the earlier release, until they restart. */
+  /** In one run of four some founders first run an earlier release, until they restart. */
   readonly #machine: Machine = (address, clock, random) => {
     const { seed, now } = this.simulation;
-    const level = seed % 4 === 0 && now === 0 && random() < 0.5 ? 1 : knownLevel;
+    const earlierLevel = seed % 8 === 0 ? 1 : importLevel;
+    const level = seed % 4 === 0 && now === 0 && random() < 0.5 ? earlierLevel : knownLevel;
     const options = {
       cluster: 'kv',
       id: address.replace("'", ''),
@@ -205,9 +220,11 @@ class Run implements RunningSystem<Operation> {
       codec: commandCodec,
       snapshot: node.snapshot,
       apply: (command, position) => {
+        const { truth } = this.#workload;
         const result = node.apply(command, position);
-        this.#workload.truth.applied(node.machine.state);
-        if (command.type === 'enable' && position.index < this.#enabledAt) this.#enabled(node, position.index);
+        if (command.type === 'enable' && command.level > truth.level)
+          this.#enabled(node, command.level, position.index);
+        truth.applied(node.machine.state);
         return result;
       },
       restore: (chunks, done) => {
@@ -241,11 +258,11 @@ class Run implements RunningSystem<Operation> {
     void replica.ended.then(() => process.crash());
   };
 
-  #enabled(by: KvNode, index: number): void {
-    this.#enabledAt = index;
+  #enabled(by: KvNode, level: number, index: number): void {
+    this.#enabledAt = Math.min(this.#enabledAt, index);
     this.#workload.count('enabled');
     for (const { address } of by.replica?.status().members ?? []) {
-      const isOld = this.#servers.get(address)?.level === 1 && this.simulation.isUp(address);
+      const isOld = (this.#servers.get(address)?.level ?? level) < level && this.simulation.isUp(address);
       if (isOld) this.simulation.violation(`a level is enabled that the member ${address} does not know`);
     }
   }

@@ -9,6 +9,7 @@ export const longTtl = 3_600;
 export type KvOperation = { readonly client: number } & (
   | { readonly type: 'get' | 'put' | 'swap'; readonly key: string; readonly id: string }
   | { readonly type: 'put-ttl' | 'register'; readonly key: string; readonly id: string; readonly ttl: number }
+  | { readonly type: 'move-ttl'; readonly key: string; readonly id: string; readonly ttl: number }
   | { readonly type: 'watch' }
   /** `permits` 0 is shared, and `waitMs` -1 is no limit. */
   | (Record<'ttl' | 'permits' | 'waitMs' | 'holdMs', number> &
@@ -25,7 +26,7 @@ export type KvOperation = { readonly client: number } & (
 const troubles = ['cut', 'cut', 'delay', 'delay', 'repeat', 'repeat', 'stall', 'reset', 'crash'] as const;
 const intrusions = ['rewrite', 'rewrite', 'delete', 'revoke'] as const;
 export const operationTypes: readonly KvOperation['type'][] = [
-  ...(['get', 'put', 'swap', 'put-ttl', 'register', 'watch', 'lock', 'elect'] as const),
+  ...(['get', 'put', 'swap', 'put-ttl', 'move-ttl', 'register', 'watch', 'lock', 'elect'] as const),
   ...new Set([...intrusions, ...troubles]),
 ];
 
@@ -46,6 +47,7 @@ export function drawOperations({ random, scaled, moment }: OperationDraw): Timed
       key: `data/${oneOf(1, 2, 3, 4)}`,
     })),
     ...many(12, (client, id) => ({ client, id, type: 'put-ttl', key: `ttl/${oneOf(1, 2, 3)}`, ttl: ttl() })),
+    ...many(4, (client, id) => ({ client, id, type: 'move-ttl', key: `ttl/${id}`, ttl: ttl() })),
     ...many(2, (client, id) => ({ client, id, type: 'register', key: `service/${id}`, ttl: ttl() })),
     ...many(4, (client) => ({ client, type: 'watch' })),
     ...many(30, (client, id) => {

@@ -9,6 +9,7 @@ export class Truth {
   readonly usedAfter = new Map<bigint, number | undefined>();
   compacted = -1;
   revision = 1;
+  level = 1;
   readonly #onDelete: (previous: Change) => void;
 
   constructor(onDelete: (previous: Change) => void) {
@@ -16,7 +17,8 @@ export class Truth {
   }
 
   /** A server has applied a command. */
-  applied({ store, leases }: State): void {
+  applied({ store, leases, level = 1 }: State): void {
+    this.level = Math.max(this.level, level);
     this.compacted = Math.max(this.compacted, store.compacted);
     if (store.revision <= this.revision) return;
     for (const change of store.log.slice(store.placeOf(this.revision + 1))) {

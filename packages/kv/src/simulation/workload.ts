@@ -4,6 +4,8 @@ import type { SimulationControls } from '@synod/simulator';
 import type { Holding, FullKv } from '../api.js';
 import { sleep } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
+import { emptiedLevel } from '../store/commands.js';
+import { emptiedLimits } from '../store/emptied-leases.js';
 import type { Change } from '../store/revisions.js';
 import type { ClientProcess } from '../testing/client-process.js';
 import type { KvOperation } from './operations.js';
@@ -71,6 +73,7 @@ export class Workload {
         this.#owners.set(operation.id, { client, ttl: operation.ttl, askedAt: this.#simulation.now });
       if (type === 'get' || type === 'put' || type === 'swap') await this.#access(client, operation);
       else if (type === 'put-ttl') await client.kv.put(operation.key, operation.id, { ttl: operation.ttl });
+      else if (type === 'move-ttl') await this.#move(client, operation);
       else if (type === 'lock' || type === 'elect') await this.#lock(client, operation);
       else if (type === 'watch') await this.#watch(client, (isDone) => (call.isDone = isDone));
       else if (type === 'register') {
@@ -127,6 +130,27 @@ export class Workload {
       this.count(isDone ? f : 'mismatch');
     } catch (error) {
       if (error instanceof SynodError && error.definite) end({ outcome: 'fail' });
+      throw error;
+    }
+  }
+
+  /** Renames an expiring key, which leaves its lease without a key in between. */
+  async #move({ kv }: Client, { key, id, ttl }: Of<'move-ttl'>): Promise<void> {
+    const owner = this.#owners.get(id)!;
+    const source = `${key}/before`;
+    await kv.put(source, id, { ttl });
+    const entry = await kv.get(source);
+    if (!entry) return;
+    const staysEmptied = this.truth.level >= emptiedLevel;
+    this.giveUp(source);
+    await kv.delete(source);
+    try {
+      await kv.put(key, id, { lease: entry.lease! });
+      this.count('moved');
+    } catch (error) {
+      const isDue = this.#simulation.now - owner.askedAt >= Math.min(ttl * 1000, emptiedLimits.ms);
+      const mayHaveEnded = !staysEmptied || isDue || this.#isSkewed(owner);
+      invariant(mayHaveEnded || !hasCode(error, 'unknown_lease'), 'an emptied lease stays usable for a while');
       throw error;
     }
   }

@@ -9,9 +9,11 @@ export const format = 'kv-1';
  * The commands that this release knows. The first release of `kv-1` has level 1. The commands of a higher level are
  * logged only after an `enable` of it, so the format keeps its name, and servers are upgraded one at a time.
  */
-export const knownLevel = 3;
+export const knownLevel = 4;
 /** The level of the command `import`. */
 export const importLevel = 3;
+/** From this level on, a bound lease outlives its last key for a while. */
+export const emptiedLevel = 4;
 
 /** The requests that are logged as Protobuf. A request's place here is its type in the log. */
 const requests = [
@@ -44,7 +46,7 @@ export type Command =
   | { readonly type: 'advertise'; readonly server: string; readonly url: string; readonly poll?: Poll | undefined }
   /** Permits the commands of a level, which all members know, and binds the leases of earlier writes with `ttl`. */
   | { readonly type: 'enable'; readonly level: number }
-  /** Level 2: the lease ends when its last key leaves it. */
+  /** Level 2: the lease ends when its last key leaves it, and from level 4 on some time after that. */
   | { readonly type: 'bind'; readonly id: bigint }
   /** Level 2: so much time has passed since the `age` command with the index `since`, if that is still the last one. */
   | { readonly type: 'age'; readonly since: number; readonly ms: number };

@@ -3,6 +3,7 @@ import type { FullPosition } from '@synod/replica';
 import type { Refusal } from '../errors.js';
 import { headerAt, isTtlLease, spanOf, type KeyValue, type pb, type Response } from '../protocol.js';
 import type { Command, LoggedMethod } from './commands.js';
+import { ageEmptied, markEmptied } from './emptied-leases.js';
 import { deletionOf } from './history.js';
 import { importStep } from './import-steps.js';
 import { holds, maxScannedKeys, range, refuseRange, refuseRanges } from './reads.js';
@@ -29,15 +30,17 @@ export class KvMachine {
   /** The bound leases that have lost a key in the current command. A later step of it may give them another. */
   readonly #left = new Set<Lease>();
 
-  /** The size that the quota limits. */
+  /** The size that the quota limits. Emptied leases have a bound of their own, and never cause a refusal. */
   get bytes(): number {
-    return this.state.store.bytes + this.state.leases.size * overheadBytes;
+    const { store, leases, emptied } = this.state;
+    return store.bytes + (leases.size - (emptied?.size ?? 0)) * overheadBytes;
   }
 
   apply(command: Command, { index }: Pick<FullPosition, 'index'>): Response<LoggedMethod> | Refusal | undefined {
     const result = this.#apply(command, index);
     if (this.#left.size === 0) return result;
-    for (const { id, keys } of this.#left) if (keys.size === 0) this.state.leases.delete(id);
+    const emptied = [...this.#left].filter(({ id, keys }) => keys.size === 0 && this.state.leases.has(id));
+    markEmptied(this.state, emptied, index);
     this.#left.clear();
     return result;
   }
@@ -112,6 +115,7 @@ export class KvMachine {
         if (command.since !== this.state.agedAt) return undefined;
         // A lease that was renewed in this interval is skipped, because the time of its renewal is unknown.
         for (const lease of leases.values()) if (lease.renewal < command.since) lease.ageMs! += command.ms;
+        ageEmptied(this.state, command.since, command.ms);
         this.state.agedAt = index;
         return undefined;
       default:
@@ -214,6 +218,7 @@ export class KvMachine {
     const { store, leases } = this.state;
     for (const key of [...lease.keys].sort()) this.#delete(store.get(key)!, revision);
     leases.delete(lease.id);
+    this.state.emptied?.delete(lease.id);
     return { header: headerAt(store.revision) };
   }
 
@@ -223,6 +228,7 @@ export class KvMachine {
 
   #record(change: Change, previous: Change | undefined): void {
     this.#leaseLeftBy(previous);
+    if (change.lease) this.state.emptied?.delete(change.lease);
     record(this.state, change, previous);
   }
 

@@ -12,8 +12,16 @@ export interface Lease {
   readonly keys: Set<string>;
   /** At least so many milliseconds had passed since that command when the last `age` command was submitted. */
   ageMs?: number;
-  /** It ends when its last key leaves it. */
+  /** It ends with its last key, or some time after that. */
   isBound?: boolean;
+}
+
+/** A bound lease that has lost its last key. */
+export interface Emptied {
+  /** The index of the command that took the key. */
+  readonly index: number;
+  /** At least so many milliseconds had passed since then when the last `age` command was submitted. */
+  ms: number;
 }
 
 export interface State {
@@ -25,6 +33,8 @@ export interface State {
   level?: number;
   /** The index of the last `age` command, or of the `enable` before the first. */
   agedAt?: number;
+  /** From level 4 on: the bound leases without a key, by id, in the order in which they lost it. */
+  emptied?: Map<bigint, Emptied>;
   /** The last import. It is kept after its end, because its last step may be repeated. */
   import?: Import;
 }
@@ -43,7 +53,7 @@ export interface Import {
 }
 
 const frameBytes = 256 << 10;
-const records = { start: 0, lease: 1, clientUrl: 2, change: 3, end: 4, level: 5, agedLease: 6, import: 7 };
+const records = { start: 0, lease: 1, clientUrl: 2, change: 3, end: 4, level: 5, agedLease: 6, import: 7, emptied: 8 };
 
 export function emptyState(): State {
   return { store: new Revisions(), leases: new Map(), clientUrls: new Map() };
@@ -74,6 +84,9 @@ export function writeSnapshot(state: State): AsyncIterable<Uint8Array> {
     writer.number(level > 1 ? records.agedLease : records.lease);
     writer.uint64(BigInt.asUintN(64, id)).number(ttl).number(renewal);
     if (level > 1) writer.number(ageMs).boolean(isBound);
+  }
+  for (const [id, { index, ms }] of state.emptied ?? []) {
+    writer.number(records.emptied).uint64(BigInt.asUintN(64, id)).number(index).number(ms);
   }
   for (const [server, url] of clientUrls) writer.number(records.clientUrl).text(server).text(url);
   function* frame(): Generator<Uint8Array> {
@@ -161,6 +174,9 @@ function readRecord(reader: ByteReader, state: State): number {
     const lease = { id, ttl: reader.number(), renewal: reader.number(), keys: new Set<string>() };
     const [ageMs, isBound] = type === records.agedLease ? [reader.number(), reader.boolean()] : [0, false];
     leases.set(id, { ...lease, ageMs, isBound });
+  } else if (type === records.emptied) {
+    state.emptied ??= new Map();
+    state.emptied.set(BigInt.asIntN(64, reader.uint64()), { index: reader.number(), ms: reader.number() });
   } else if (type === records.level) {
     [state.level, state.agedAt] = [reader.number(), reader.number()];
     if (state.level > knownLevel) throw new SynodError('config', 'it is a snapshot of a later release of Synod');
