@@ -14,7 +14,7 @@ export const batchedMethods: readonly Method[] = [
   'leaseTimeToLive',
 ];
 
-/** The most in one message, and the open calls above which a server stops reading a stream. */
+/** The most in a message with several calls, and the open calls above which a server stops reading a stream. */
 export const batchLimits = { calls: 256, bytes: 128 << 10, openCalls: 4_096 };
 
 type Writer = ReturnType<typeof pb.PutRequest.encode>;

@@ -1,70 +1,53 @@
-import { batchedMethods, batchLimits, wireOf } from '../wire.js';
 import type { KvClock } from '../clock.js';
-import { isRead, type Method, type pb, type Request, type Response } from '../protocol.js';
-import { BatchStream, RenewalStream, type Offer, type StreamedCall } from './call-streams.js';
+import type { Method, pb, Request, Response } from '../protocol.js';
+import { BatchOffer } from './batch-stream.js';
+import { CallQueue, type CallKind } from './call-queue.js';
+import type { StreamContext } from './client-stream.js';
+import { PendingCall, type Attempt } from './pending-call.js';
 import type { Transport } from './transport.js';
-import { WatcherStream, type WatchCall } from './watcher-stream.js';
+import { Watcher, type WatchCall } from './watcher.js';
+import { WatcherStream } from './watcher-stream.js';
 
-/** A larger request, or a range with a higher limit, gets a call of its own, so that others do not wait behind it. */
-const small = { requestBytes: batchLimits.bytes / 4, keys: 512 };
-
-/** One attempt of a call. */
-export interface Attempt {
-  /** By the client's clock. */
-  readonly deadline: number;
-  /** The request does no harm if it arrives twice. */
-  readonly mayRepeat: boolean;
-  /** Set by the channel: the first bytes of a long response have arrived. */
-  hasBegun: boolean;
-  /** Set by the channel: ends the attempt with `cancelled`. It costs much less than an `AbortSignal`. */
-  cancel: (() => void) | undefined;
-}
-
-/**
- * The calls and watchers at one endpoint. Small calls travel in batches if the server takes them, and renewals have a
- * stream of their own. It repeats nothing that may have run, and rejects with `SynodError`.
- */
+/** The calls and watchers at one endpoint. It repeats nothing that may have run, and rejects with `SynodError`. */
 export class Channel {
   readonly #transport: Transport;
-  readonly #clock: KvClock;
-  readonly #offer: Offer = { isConfirmed: false, absentUntil: -Infinity };
-  readonly #batches: Record<'calls' | 'renewals', BatchStream>;
-  readonly #renewals: RenewalStream;
-  readonly #watchers: WatcherStream;
+  readonly #context: StreamContext;
+  readonly #offer: BatchOffer;
+  readonly #queues: Record<CallKind, CallQueue>;
+  /** The stream that has taken the last watcher. */
+  #watchers: WatcherStream | undefined;
   #users = 0;
 
   constructor(transport: Transport, clock: KvClock) {
-    const batches = (): BatchStream => new BatchStream(transport, clock, this.#offer);
     this.#transport = transport;
-    this.#clock = clock;
-    this.#batches = { calls: batches(), renewals: batches() };
-    this.#renewals = new RenewalStream(transport, clock);
-    this.#watchers = new WatcherStream(transport, clock);
+    this.#context = { transport, clock };
+    this.#offer = new BatchOffer(clock);
+    const queue = (kind: CallKind): CallQueue => new CallQueue(kind, this.#context, this.#offer);
+    this.#queues = { reads: queue('reads'), writes: queue('writes'), renewals: queue('renewals') };
+  }
+
+  /** Whether the server has shown itself to be Synod 0.3.0 or later. */
+  get hasBatches(): boolean {
+    return this.#offer.isConfirmed;
   }
 
   call<M extends Method>(method: M, request: Request<M>, attempt: Attempt): Promise<Response<M>> {
     this.#use();
     const response = new Promise<Response<M>>((resolve, reject) => {
-      const isRenewal = method === 'leaseKeepAlive';
-      const redirect = (): void => {
-        if (isRenewal) attempt.cancel = this.#renewals.add(call);
-        else this.#unary(method, request, attempt).then(resolve, reject);
-      };
-      const isOffered = this.#offer.isConfirmed || this.#clock.now() >= this.#offer.absentUntil;
-      const isLong = method === 'range' && (request as pb.RangeRequest).limit > small.keys;
-      if (!isRenewal && (!isOffered || isLong || !batchedMethods.includes(method))) return redirect();
-      const [encoded, readOnly] = [wireOf(method).requestSerialize(request), isRead(method, request)];
-      const call: StreamedCall = { method, encoded, readOnly, deadline: attempt.deadline, resolve, reject, redirect };
-      if (!isOffered || encoded.length > small.requestBytes) return redirect();
-      attempt.cancel = this.#batches[isRenewal ? 'renewals' : 'calls'].add(call);
+      const call = new PendingCall(method, request, attempt, { resolve, reject });
+      this.#queueFor(call).add(call);
     });
     response.then(this.#release, this.#release);
     return response;
   }
 
+  /** The caller must read the responses. */
   watch(request: pb.WatchCreateRequest, signal: AbortSignal): WatchCall {
     this.#use();
-    return this.#watchers.watch(request, signal, this.#release);
+    const watcher = new Watcher(request, signal, this.#release);
+    if (!this.#watchers?.takesMore) this.#watchers = new WatcherStream(this.#context);
+    this.#watchers.add(watcher);
+    return watcher;
   }
 
   /** The addresses at which the members serve clients. */
@@ -77,14 +60,12 @@ export class Channel {
     this.#transport.close();
   }
 
-  #unary<M extends Method>(method: M, request: Request<M>, attempt: Attempt): Promise<Response<M>> {
-    const controller = new AbortController();
-    attempt.cancel = () => controller.abort();
-    return this.#transport.unary(method, request, {
-      signal: controller.signal,
-      timeoutMs: Math.max(1, attempt.deadline - this.#clock.now()),
-      onBegin: () => (attempt.hasBegun = true),
-    });
+  #queueFor(call: PendingCall): CallQueue {
+    const { reads, writes, renewals } = this.#queues;
+    if (call.method === 'leaseKeepAlive') return renewals;
+    if (!call.readOnly) return writes;
+    // A small read joins the writes that were begun just before it, so that it does not arrive ahead of them.
+    return writes.isGathering && this.#offer.covers(call) ? writes : reads;
   }
 
   #use(): void {

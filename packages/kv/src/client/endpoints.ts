@@ -66,6 +66,11 @@ export class Endpoints {
     return this.#current;
   }
 
+  /** Whether the current server is known to take batches. */
+  get hasBatches(): boolean {
+    return this.#current.channel.hasBatches;
+  }
+
   /** Ends a use that began with `link.users++`. */
   release(link: Link): void {
     link.users--;

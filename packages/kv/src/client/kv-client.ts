@@ -3,7 +3,8 @@ import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
 import { realClock, type KvClock } from '../clock.js';
 import { ignoring } from '../errors.js';
-import { pb, type Backend, type Method } from '../protocol.js';
+import { pb, type Backend, type BackendOptions, type Method, type Request, type Response } from '../protocol.js';
+import { WriteOrder, type Place } from '../write-order.js';
 import { Cleanups, type ClientContext } from './cleanups.js';
 import { RenewedLease } from './lease.js';
 import { elect, lock } from './lock.js';
@@ -45,26 +46,29 @@ const check = {
 
 /** Implements {@link api.FullKv} on any backend. */
 export class KvClient implements api.FullKv {
+  /** The backend as it was given, and with this client's time limit and order of writes. */
+  readonly #store: Backend;
   readonly #backend: Backend;
+  readonly #defaultTimeoutMs: number | undefined;
   readonly #context: ClientContext;
   readonly #closing = new AbortController();
-  readonly #watches = new Watches(this.#closing.signal);
+  readonly #order = new WriteOrder();
+  readonly #watches = new Watches(this.#closing.signal, this.#order);
   readonly #ttls: TtlLeases;
   #closed: Promise<void> | undefined;
 
   /** `defaultTimeoutMs` applies to calls that have no limit of their own. */
   constructor(backend: Backend, defaultTimeoutMs: number | undefined, clock: KvClock = realClock, random?: Random) {
+    this.#store = backend;
+    this.#defaultTimeoutMs = defaultTimeoutMs;
     this.#backend = {
       watch: (...given) => backend.watch(...given),
       endsTtlLeases: () => backend.endsTtlLeases?.() === true,
       close: () => backend.close(),
-      call: (method, request, given) => {
-        const options = { ...given, signal: given.signal, timeoutMs: given.timeoutMs ?? defaultTimeoutMs };
-        const { started } = this.#watches;
-        if (!started || !changesKeys.includes(method)) return backend.call(method, request, options);
-        return waitWithin(clock, started, options).then((rest) =>
-          backend.call(method, request, { ...options, ...rest }),
-        );
+      call: (method, request, options) => {
+        if (this.#order.isFree || !changesKeys.includes(method))
+          return backend.call(method, request, this.#withTimeout(options));
+        return this.#callAt(this.#order.take(), method, request, options);
       },
     };
     const cleanups = new Cleanups(this.#backend, clock);
@@ -97,8 +101,8 @@ export class KvClient implements api.FullKv {
     check.put(options);
     const request = putOf(key, value, options.lease);
     if (options.ttl === undefined) return revisionOf(await this.#backend.call('put', request, options));
-    const write = (lease: bigint): Promise<pb.PutResponse> => this.#backend.call('put', { ...request, lease }, options);
-    const revision = revisionOf(await this.#ttls.with(options, write, () => true));
+    const withLease = (lease: bigint): pb.PutRequest => ({ ...request, lease });
+    const revision = revisionOf(await this.#writeWithTtl('put', withLease, options, () => true));
     this.#ttls.sweepBefore(keysOf(key), revision);
     return revision;
   }
@@ -124,12 +128,14 @@ export class KvClient implements api.FullKv {
     const request = txnOf({ if: [condition], then: [operation] });
     const step = request.success[0]!.request!.value as pb.PutRequest;
     step.prevKv = false;
-    const write = (lease = step.lease): Promise<pb.TxnResponse> => {
-      if (value !== undefined) step.lease = lease;
-      return this.#backend.call('txn', request, options);
+    const withLease = (lease: bigint): pb.TxnRequest => {
+      step.lease = lease;
+      return request;
     };
     const hasOwnLease = options.ttl !== undefined && value !== undefined;
-    const response = await (hasOwnLease ? this.#ttls.with(options, write, ({ succeeded }) => succeeded) : write());
+    const response = hasOwnLease
+      ? await this.#writeWithTtl('txn', withLease, options, ({ succeeded }) => succeeded)
+      : await this.#backend.call('txn', request, options);
     const hasReplaced = response.succeeded && expected !== undefined && (hasOwnLease || value === undefined);
     if (hasReplaced) this.#ttls.sweepBefore(keysOf(key), revisionOf(response));
     return response.succeeded;
@@ -278,6 +284,42 @@ export class KvClient implements api.FullKv {
       new SynodError(code, cause ? `the server has ended: ${cause.message}` : 'the client is closed', { cause }),
     );
     if (cause) this.#context.cleanups.stop();
+  }
+
+  /** The write takes its place before the grant of its lease, so that later writes do not overtake it. */
+  async #writeWithTtl<M extends 'put' | 'txn'>(
+    method: M,
+    withLease: (lease: bigint) => Request<M>,
+    options: api.PutOptions,
+    hasWritten: (response: Response<M>) => boolean,
+  ): Promise<Response<M>> {
+    const place = this.#order.take();
+    const write = (lease: bigint): Promise<Response<M>> => this.#callAt(place, method, withLease(lease), options);
+    try {
+      return await this.#ttls.with(options, write, hasWritten);
+    } finally {
+      place.leave();
+    }
+  }
+
+  /** Waits for the earlier writes, and leaves the place as soon as the request is on its way. */
+  async #callAt<M extends Method>(
+    { turn, leave }: Place,
+    method: M,
+    request: Request<M>,
+    given: BackendOptions<M>,
+  ): Promise<Response<M>> {
+    const options = this.#withTimeout(given);
+    try {
+      const rest = turn && (await waitWithin(this.#context.clock, turn, options));
+      return this.#store.call(method, request, { ...options, ...rest });
+    } finally {
+      leave();
+    }
+  }
+
+  #withTimeout<M extends Method>(options: BackendOptions<M>): BackendOptions<M> {
+    return { ...options, signal: options.signal, timeoutMs: options.timeoutMs ?? this.#defaultTimeoutMs };
   }
 }
 

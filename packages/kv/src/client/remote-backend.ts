@@ -53,6 +53,11 @@ export class RemoteBackend implements Backend {
     );
   }
 
+  /** Every server with batches does, once its cluster has no member of 0.2.0. */
+  endsTtlLeases(): boolean {
+    return this.#endpoints.hasBatches;
+  }
+
   async close(): Promise<void> {
     this.#endpoints.close();
   }

@@ -2,8 +2,8 @@ import { SynodError } from '@synod/kernel';
 import { after, every, type KvClock } from '../clock.js';
 import { EtcdError, hasCode, isTransient } from '../errors.js';
 import { isLocal, isRead, type BackendOptions, type Method, type Request, type Response } from '../protocol.js';
-import type { Attempt } from './channel.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
+import type { Attempt } from './pending-call.js';
 import { follow } from './signals.js';
 
 const timing = {

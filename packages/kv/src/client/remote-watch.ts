@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { SynodError } from '@synod/kernel';
 import { every, type KvClock } from '../clock.js';
-import { errorIn, EtcdError, isTransient, WentBack } from '../errors.js';
+import { errorIn, EtcdError, hasCode, isTransient, WentBack } from '../errors.js';
 import { EventType, noBytes, type Backend, type Event, type KeyValue, type pb } from '../protocol.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
 import { rangeOf, revisionOf, type Keys } from './requests.js';
@@ -13,6 +13,8 @@ const limits = {
   quietPeriods: 2,
   quietPeriodsIfReporting: 5,
   streams: 3,
+  /** A stream that breaks after so long may only have met a proxy's limit, so its server gets another one. */
+  lastingMs: 5_000,
 };
 
 interface WatchContext extends Pick<Backend, 'call'> {
@@ -84,8 +86,9 @@ export class RemoteWatch {
   }
 
   async #follow(link: Link): Promise<void> {
-    const { endpoints } = this.#context;
+    const { clock, endpoints } = this.#context;
     const controller = new AbortController();
+    const openedAt = clock.now();
     link.users++;
     this.#streams.set(link, controller);
     this.#keepOnly(limits.streams);
@@ -95,8 +98,10 @@ export class RemoteWatch {
       if (controller.signal.aborted) return;
       if (error instanceof EtcdError) endpoints.responded(link);
       const isOfEndpoint = !(error instanceof WentBack) && this.#refusals.leavesOthers(error, link, endpoints);
-      if (isTransient(error) || isOfEndpoint) endpoints.leave(link);
-      else this.#failure ??= { error };
+      const isReset = hasCode(error, 'unavailable') && !(error instanceof EtcdError);
+      const mayBeByProxy = isReset && clock.now() - openedAt >= limits.lastingMs;
+      if (!isTransient(error) && !isOfEndpoint) this.#failure ??= { error };
+      else if (!mayBeByProxy) endpoints.leave(link);
     } finally {
       endpoints.release(link);
     }
@@ -134,7 +139,9 @@ export class RemoteWatch {
         if (created) await this.#checkHistory(revision, signal);
         else if (watchId === -1n) [this.#reported, report] = [max(this.#reported, report), revision + 1n];
         else if ((events = events.concat(response.events)).length === 0) isReporting = true;
-        if (revision > this.#seen) this.#seen = revision;
+        // etcd's gRPC proxy may confirm a watcher with its start, which the store need not have reached.
+        const isOnlyStart = created && revision === request.startRevision;
+        if (revision > this.#seen && !isOnlyStart) this.#seen = revision;
         if (!created && !fragment && watchId !== -1n) await this.#deliver(link, events.splice(0), revision);
       }
     } finally {

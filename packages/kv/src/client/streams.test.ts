@@ -28,18 +28,47 @@ async function setUp({ foreign, ...options }: Partial<GrpcHostOptions> & { forei
   );
   const host = await GrpcHost.listen({ address: '127.0.0.1:0', services, ...options });
   const transport = new GrpcTransport(host.address, undefined);
-  const [unary, open] = [jest.spyOn(transport, 'unary'), jest.spyOn(transport, 'open')];
+  const streams = recordStreams(transport);
+  const unary = jest.spyOn(transport, 'unary');
   const backend = new RemoteBackend({ endpoints: host.address }, clock, () => new Channel(transport, clock));
   opened({ close: () => backend.close().then(() => host.close(0)) });
-  const used = () => [...open.mock.calls, ...unary.mock.calls].map(([name]) => name.replace(/.*\//, ''));
-  return { a, clock, etcd, host, transport, used, kv: new KvClient(backend, 600_000, clock) };
+  const used = () => [...streams.map(({ name }) => name), ...unary.mock.calls.map(([method]) => method)];
+  return { a, clock, etcd, host, transport, streams, used, kv: new KvClient(backend, 600_000, clock) };
+}
+
+function recordStreams(transport: GrpcTransport) {
+  const streams: { name: string; bytes: number; isHalfClosed: boolean; hasEnded: boolean }[] = [];
+  const open = transport.open.bind(transport);
+  transport.open = async (path, listener) => {
+    const record = { name: path.replace(/.*\//, ''), bytes: 0, isHalfClosed: false, hasEnded: false };
+    streams.push(record);
+    const stream = await open(path, {
+      received: (message) => listener.received(message),
+      ended(error) {
+        record.hasEnded = true;
+        listener.ended(error);
+      },
+    });
+    return {
+      write(message) {
+        record.bytes += message.length + 5; // with gRPC's frame
+        stream.write(message);
+      },
+      end() {
+        record.isHalfClosed = true;
+        stream.end();
+      },
+      cancel: () => stream.cancel(),
+    };
+  };
+  return streams;
 }
 
 test('more calls than the window holds travel on one stream, run in their order, and get their own results', async () => {
   const { kv, used } = await setUp();
   expect(await Promise.all(many(4_500, (i) => kv.put(`k${i}`, i)))).toEqual(many(4_500, (i) => i + 2));
-  const results = await Promise.allSettled([kv.get('k7'), kv.put('k', '', { lease: 5n }), kv.delete('k8')]);
-  expect(results).toMatchObject([{ value: { value: '7' } }, { reason: { code: 'unknown_lease' } }, { value: 1 }]);
+  const results = await Promise.allSettled([kv.put('k', '', { lease: 5n }), kv.get('k7'), kv.delete('k8')]);
+  expect(results).toMatchObject([{ reason: { code: 'unknown_lease' } }, { value: { value: '7' } }, { value: 1 }]);
   expect(used()).toEqual(['Batch']);
 });
 
@@ -52,12 +81,46 @@ test.each([status.UNIMPLEMENTED, status.UNAVAILABLE])(
   },
 );
 
-test('a large request or response gets a call of its own, and runs once', async () => {
+test('a large read gets a call of its own, and so does a write that no stream has room for', async () => {
   const { kv, used } = await setUp();
   await kv.put('k', 'x'.repeat(100_000));
   expect((await kv.get('k'))!.value).toHaveLength(100_000);
   expect((await kv.transaction({ then: [{ put: 'k', value: '' }] })).revision).toBe(3);
-  expect(used()).toEqual(['Batch', 'put', 'range', 'txn']);
+  expect(await kv.put('k', 'x'.repeat(1_100_000))).toBe(4);
+  expect(used()).toEqual(['Batch', 'Batch', 'range', 'put']);
+});
+
+test('no stream carries 1 MiB, and writes keep their order from one stream to the next', async () => {
+  const { kv, streams } = await setUp();
+  const revisions = await Promise.all(many(700, (i) => kv.put('k', 'x'.repeat(i % 100 ? 4_000 : 300_000))));
+  expect(revisions).toEqual(many(700, (i) => i + 2));
+  expect(streams.length).toBeGreaterThan(4);
+  expect(Math.max(...streams.map(({ bytes }) => bytes))).toBeLessThan(1 << 20);
+});
+
+test('a stream of calls is half-closed after two seconds, however busy it is, and the server then ends it', async () => {
+  const { clock, kv, streams } = await setUp();
+  for (let i = 0; i < 5; i++) {
+    await kv.put('k', '');
+    await clock.advance(500);
+  }
+  await until(() => streams[0]!.hasEnded);
+  expect(streams).toMatchObject([{ isHalfClosed: true }, { isHalfClosed: false }]);
+});
+
+test('a read that is begun just after a write travels behind it', async () => {
+  const { a, kv } = await setUp();
+  const calls = jest.spyOn(a.node, 'call');
+  await Promise.all([kv.put('k', ''), kv.get('k')]);
+  expect(calls.mock.calls.map(([method]) => method)).toEqual(['put', 'range']);
+});
+
+test('a write that waits for the check of its lease is not overtaken', async () => {
+  const roleOf = () => ({ type: 'client', allows: (_: string, key: string) => key === 'own' }) as const;
+  const { kv } = await setUp({ access: { roleOf, audit: { denied() {}, adminCall() {} } } });
+  const lease = await kv.lease({ ttl: 600 });
+  const revisions = await Promise.all(many(6, (i) => kv.put('own', '', i % 2 ? {} : { lease })));
+  expect(revisions).toEqual([2, 3, 4, 5, 6, 7]);
 });
 
 test('a range that is encoded in slices arrives whole', async () => {
@@ -116,6 +179,10 @@ test('a server that stops answers the calls that it has begun, and the others ar
 test.each([
   ['is no batch', Buffer.of(0x0a, 9)],
   [
+    'is large and has several calls',
+    pb.BatchService.batch.requestSerialize({ calls: many(2, (id) => ({ id, method: 1, request: Buffer.alloc(1e5) })) }),
+  ],
+  [
     'has too many calls',
     pb.BatchService.batch.requestSerialize({ calls: many(257, (id) => ({ id, method: 0, request: noBytes })) }),
   ],
@@ -126,17 +193,17 @@ test.each([
 });
 
 test.each([
-  ['Batch', undefined],
-  ['LeaseKeepAlive', status.UNIMPLEMENTED],
-])('renewals share one %s stream, and each lease gets its own answer', async (stream, foreign) => {
-  const { a, clock, kv, used } = await setUp({ foreign });
+  ['share a batch', undefined, ['Batch']],
+  ['have a stream each without batches', status.UNIMPLEMENTED, many(5, () => 'LeaseKeepAlive')],
+])('renewals %s, and each lease gets its own answer', async (_, foreign, names) => {
+  const { a, clock, kv, streams } = await setUp({ foreign });
   const leases = await Promise.all(many(5, () => kv.lease({ ttl: 3 })));
   await a.revoke(leases[4]!.id);
   await clock.advance(1_000);
   await until(() => leases[4]!.signal.aborted);
+  expect(streams.slice(1).map(({ name }) => name)).toEqual(names);
   await clock.advance(1_900);
   expect(leases.map(({ signal }) => signal.aborted)).toEqual([false, false, false, false, true]);
-  expect(used().filter((name) => /^[A-Z]/.test(name))).toEqual(['Batch', stream]);
 });
 
 test('watchers share one stream, each gets only its own events, and one that ends is cancelled at the server', async () => {

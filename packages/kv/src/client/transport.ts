@@ -27,6 +27,8 @@ export interface UnaryOptions {
 /** The client's end of a stream of encoded messages. */
 export interface Stream {
   write(message: Buffer): void;
+  /** No message follows. */
+  end(): void;
   cancel(): void;
 }
 

@@ -1,154 +1,166 @@
 import type { SynodError } from '@synod/kernel';
-import type { KvClock } from '../clock.js';
 import { pb } from '../protocol.js';
-import { SharedStream } from './shared-stream.js';
-import { follow } from './signals.js';
-import type { Stream, Transport } from './transport.js';
+import { ClientStream, type StreamContext } from './client-stream.js';
+import type { Watcher, WatcherCarrier } from './watcher.js';
 
 const wire = pb.WatchService.watch;
-/** A watcher with so much unread is cancelled at the server, because pausing the stream would stop the others too. */
-const maxUnreadBytes = 4 << 20;
+/** The id of a report that was asked for, and of a refusal. */
+const noId = -1n;
+/** A server that picks the ids itself begins at 0, so it cannot repeat this one by chance. */
+const firstId = 1_000_000n;
 /** The bytes that are counted for a decoded response or event, in addition to its encoding. */
 const overheadBytes = 256;
+/** A stream takes new watchers until their requests have this size. nginx resets one whose requests pass 1 MiB. */
+const maxRequestBytes = 512 << 10;
+/** The most that the requests to create and to cancel a watcher take beside its keys. */
+const requestOverheadBytes = 64;
 
-/** One watcher on one server. */
-export interface WatchCall {
-  /** Throws `SynodError`. Ends by the signal, or because the reader has fallen behind and must watch again. */
-  readonly responses: AsyncIterable<pb.WatchResponse>;
-  requestProgress(): void;
-}
-
-interface Watcher {
-  id: bigint | undefined;
-  unread: pb.WatchResponse[];
-  unreadBytes: number;
-  isCancelled: boolean;
-  /** What follows the unread responses. */
-  end: SynodError | 'done' | undefined;
-  wake(): void;
-}
-
-/** All watchers of one connection, on one stream of etcd's protocol. */
-export class WatcherStream extends SharedStream {
-  /** Those that the server has not confirmed. It does so in their order. */
-  readonly #creating: Watcher[] = [];
-  readonly #created = new Map<bigint, Watcher>();
+/**
+ * A stream of etcd's watch protocol. The client names its watchers, and the first confirmation shows whether the server
+ * keeps these ids. etcd and Synod do, so their watchers share the stream. etcd's gRPC proxy picks its own ids and confirms
+ * them in any order, so there nothing says whose events arrive, and each watcher gets a stream of its own.
+ */
+export class WatcherStream extends ClientStream implements WatcherCarrier {
+  readonly #context: StreamContext;
+  #use: 'unknown' | 'shared' | 'single' = 'unknown';
+  readonly #unsent = new Set<Watcher>();
+  /** By the client's id, from the request to create it until the server has ended it. */
+  readonly #sent = new Map<bigint, Watcher>();
+  /** Those of them that the server has not confirmed, oldest first. */
+  readonly #unconfirmed = new Set<Watcher>();
   readonly #wantingProgress = new Set<Watcher>();
+  /** Requests to cancel, and for progress. */
   #requests: NonNullable<pb.WatchRequest['requestUnion']>[] = [];
+  #nextId = firstId;
+  #requestBytes = 0;
+  #isFlushDue = false;
 
-  constructor(transport: Transport, clock: KvClock) {
-    super(transport, clock, wire.path);
+  constructor(context: StreamContext) {
+    super(context, wire.path);
+    this.#context = context;
   }
 
-  /** The caller must read the responses. `onEnd` is called when it has stopped. */
-  watch(value: pb.WatchCreateRequest, signal: AbortSignal, onEnd: () => void): WatchCall {
-    const watcher: Watcher = {
-      id: undefined,
-      unread: [],
-      unreadBytes: 0,
-      isCancelled: false,
-      end: undefined,
-      wake() {},
-    };
-    this.#creating.push(watcher);
-    this.#send({ $case: 'createRequest', value });
-    const requestProgress = (): void => {
-      if (watcher.id === undefined || watcher.isCancelled) return;
-      this.#wantingProgress.add(watcher);
-      if (this.#requests.at(-1)?.$case !== 'progressRequest') this.#send({ $case: 'progressRequest', value: {} });
-    };
-    return { responses: this.#responses(watcher, signal, onEnd), requestProgress };
+  get takesMore(): boolean {
+    const isAlive = this.isConnecting || this.isWritable;
+    return isAlive && this.#use !== 'single' && this.#requestBytes < maxRequestBytes;
+  }
+
+  add(watcher: Watcher): void {
+    const { key, rangeEnd } = watcher.request;
+    watcher.carrier = this;
+    watcher.id = this.#nextId++;
+    this.#unsent.add(watcher);
+    this.#requestBytes += key.length + rangeEnd.length + requestOverheadBytes;
+    this.#flushSoon();
+  }
+
+  cancelWatcher(watcher: Watcher): void {
+    this.#unsent.delete(watcher);
+    this.#wantingProgress.delete(watcher);
+    if (this.#use === 'single') this.cancel();
+    else if (this.#isConfirmed(watcher)) this.#send({ $case: 'cancelRequest', value: { watchId: watcher.id } });
+  }
+
+  /** A server that does not keep ids is not asked: the gRPC proxy of etcd 3.4 crashes on this request. */
+  requestProgress(watcher: Watcher): void {
+    if (this.#use !== 'shared' || !this.#isConfirmed(watcher)) return;
+    this.#wantingProgress.add(watcher);
+    if (this.#requests.at(-1)?.$case !== 'progressRequest') this.#send({ $case: 'progressRequest', value: {} });
   }
 
   protected get isNeeded(): boolean {
-    return this.#creating.length + this.#created.size > 0;
+    return this.#unsent.size > 0 || [...this.#sent.values()].some(({ isCancelled }) => !isCancelled);
   }
 
-  protected flush(stream: Stream): void {
-    for (const requestUnion of this.#requests.splice(0)) stream.write(wire.requestSerialize({ requestUnion }));
+  protected opened(): void {
+    this.#flush();
   }
 
   protected received(message: Buffer): void {
     const response = wire.responseDeserialize(message);
     const { watchId, created, canceled, events } = response;
     const bytes = message.length + (events.length + 1) * overheadBytes;
-    if (watchId === -1n && !created) {
-      for (const watcher of this.#wantingProgress) this.#pass(watcher, response, bytes);
+    if (watchId === noId && !created) {
+      for (const watcher of this.#wantingProgress) watcher.take(response, bytes);
       return this.#wantingProgress.clear();
     }
     // On a busy stream, a report of etcd 3.4 can overtake the events of a watcher that only seems quiet.
     if (events.length > 0 && this.#wantingProgress.size > 0) this.#wantingProgress.clear();
-    const watcher = created ? this.#creating.shift() : this.#created.get(watchId);
+    const watcher = this.#watcherWith(watchId);
     if (!watcher) return;
-    if (created && !canceled) {
-      this.#created.set((watcher.id = watchId), watcher);
-      if (watcher.isCancelled) this.#send({ $case: 'cancelRequest', value: { watchId } });
-    }
-    if (!(canceled && watcher.isCancelled)) this.#pass(watcher, response, bytes);
-    if (!canceled) return;
-    this.#cancel(watcher); // the server keeps a compacted watcher until then
-    if (!created) this.#created.delete(watchId);
-    finish(watcher, 'done');
+    if (created && !canceled) this.#confirmed(watcher, watchId);
+    watcher.take(response, bytes);
+    if (canceled) this.#endedByServer(watcher);
   }
 
   protected ended(error: SynodError): void {
-    for (const watcher of [...this.#creating.splice(0), ...this.#created.values()]) {
-      watcher.isCancelled = true; // its id means another watcher on the next stream
-      finish(watcher, error);
-    }
-    this.#created.clear();
-    this.#wantingProgress.clear();
-    this.#requests = [];
-  }
-
-  async *#responses(watcher: Watcher, signal: AbortSignal, onEnd: () => void): AsyncGenerator<pb.WatchResponse> {
-    const abort = (): void => {
-      this.#cancel(watcher);
-      watcher.unread = [];
-      finish(watcher, 'done');
-    };
-    const unfollow = follow({ abort }, signal);
-    try {
-      while (watcher.unread.length > 0 || !watcher.end) {
-        if (watcher.unread.length === 0) await new Promise<void>((resolve) => (watcher.wake = resolve));
-        watcher.unreadBytes = 0;
-        for (const response of watcher.unread.splice(0)) yield response;
-      }
-      if (watcher.end !== 'done') throw watcher.end;
-    } finally {
-      unfollow();
-      abort();
-      onEnd();
+    for (const watcher of [...this.#sent.values(), ...this.#unsent]) {
+      watcher.carrier = undefined;
+      watcher.finish(error);
     }
   }
 
-  #pass(watcher: Watcher, response: pb.WatchResponse, bytes: number): void {
-    if (watcher.end) return;
-    const last = watcher.unread.at(-1);
-    // A reader that is behind gets the events of several responses at once.
-    if (last?.events.length && response.events.length > 0 && !response.fragment && !response.canceled) {
-      for (const event of response.events) last.events.push(event);
-      [last.header, last.fragment] = [response.header, false];
-    } else watcher.unread.push(response);
-    watcher.unreadBytes += bytes;
-    if (watcher.unreadBytes > maxUnreadBytes && !response.fragment) this.#cancel(watcher);
-    watcher.wake();
+  #watcherWith(watchId: bigint): Watcher | undefined {
+    // Until the stream is shared, it carries one watcher at a time.
+    if (this.#use !== 'shared') return firstOf(this.#sent.values());
+    // A refusal has no id. The servers that keep ids answer their requests in order.
+    return watchId === noId ? firstOf(this.#unconfirmed) : this.#sent.get(watchId);
   }
 
-  #cancel(watcher: Watcher): void {
-    if (watcher.isCancelled) return;
-    watcher.isCancelled = true;
-    this.#wantingProgress.delete(watcher);
-    if (watcher.id !== undefined) this.#send({ $case: 'cancelRequest', value: { watchId: watcher.id } });
+  #isConfirmed(watcher: Watcher): boolean {
+    return this.#sent.has(watcher.id) && !this.#unconfirmed.has(watcher);
+  }
+
+  #confirmed(watcher: Watcher, watchId: bigint): void {
+    this.#unconfirmed.delete(watcher);
+    if (this.#use === 'unknown' && watchId === watcher.id) {
+      this.#use = 'shared';
+      this.#flush();
+    } else if (this.#use === 'unknown') {
+      this.#use = 'single';
+      for (const other of this.#unsent) new WatcherStream(this.#context).add(other);
+      this.#unsent.clear();
+    }
+    if (watcher.isCancelled) this.cancelWatcher(watcher);
+  }
+
+  #endedByServer(watcher: Watcher): void {
+    watcher.cancel(); // the server keeps a compacted watcher until then
+    this.#sent.delete(watcher.id);
+    this.#unconfirmed.delete(watcher);
+    if (this.#use === 'unknown') this.#flush();
   }
 
   #send(request: NonNullable<pb.WatchRequest['requestUnion']>): void {
     this.#requests.push(request);
-    this.flushSoon();
+    this.#flushSoon();
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    this.clock.soon(() => {
+      this.#isFlushDue = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    if (!this.isWritable) return;
+    for (const requestUnion of this.#requests) this.write(wire.requestSerialize({ requestUnion }));
+    this.#requests = [];
+    for (const watcher of this.#unsent) {
+      if (this.#use !== 'shared' && this.#sent.size > 0) return;
+      this.#unsent.delete(watcher);
+      this.#sent.set(watcher.id, watcher);
+      this.#unconfirmed.add(watcher);
+      const value = { ...watcher.request, watchId: watcher.id };
+      this.write(wire.requestSerialize({ requestUnion: { $case: 'createRequest', value } }));
+    }
   }
 }
 
-function finish(watcher: Watcher, end: Watcher['end']): void {
-  watcher.end ??= end;
-  watcher.wake();
+function firstOf(watchers: Iterable<Watcher>): Watcher | undefined {
+  const [first] = watchers;
+  return first;
 }

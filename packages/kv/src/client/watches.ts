@@ -1,15 +1,16 @@
 import type { SynodError } from '@synod/kernel';
+import type { WriteOrder } from '../write-order.js';
 import type { Listing } from './scans.js';
 import { follow } from './signals.js';
 
 /** Turns a client's watches into iterators that end by their signal, by `return`, and when the client closes. */
 export class Watches {
-  /** Resolves when the new watches have found their first revision. Writes wait for it. */
-  started: Promise<void> | undefined;
   readonly #closing: AbortSignal;
+  readonly #order: WriteOrder;
 
-  constructor(closing: AbortSignal) {
+  constructor(closing: AbortSignal, order: WriteOrder) {
     this.#closing = closing;
+    this.#order = order;
   }
 
   /** `begin` is called at once, and `source` with its result when the loop begins. */
@@ -22,10 +23,9 @@ export class Watches {
     const { signal } = controller;
     const unfollow = follow(controller, given, closing);
     const start = begin(signal);
-    const started: Promise<void> = Promise.allSettled([this.started, start]).then(() => {
-      if (this.started === started) this.started = undefined;
-    });
-    this.started = started;
+    // Later writes wait until the watch has found its first revision.
+    const { leave } = this.#order.take();
+    start.then(leave, leave);
     const items = (async function* () {
       try {
         for await (const item of source(await start, signal)) {

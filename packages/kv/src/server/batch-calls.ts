@@ -1,27 +1,38 @@
 import { status, type ServerDuplexStream } from '@grpc/grpc-js';
+import { ByteReader } from '@synod/kernel';
 import { rightsOf } from '@synod/rpc/server';
 import { batchedMethods, batchLimits, wireOf } from '../wire.js';
 import { EtcdError, StatusError, statusOf } from '../errors.js';
-import { isLocal, noBytes, pb } from '../protocol.js';
+import { isLocal, noBytes, pb, type Method } from '../protocol.js';
+import { WriteOrder } from '../write-order.js';
 import { decode, serveRequest, type Caller, type Port } from './serve-request.js';
 import { EncodedTxn } from './sizes.js';
 import { smallBytes, tinyBytes, type Account } from './turns.js';
+import { memoryOf } from './unary-call.js';
 
 /** The open calls of all streams of a port, as many as it takes of etcd's own. */
 const maxCalls = 65_536;
 /** A response is sent at this size, so that a slow link keeps delivering answers. */
 const responseBytes = 32 << 10;
+/** The first byte of a `BatchRequest` that has a call. */
+const callsTag = 0x0a;
+/** Beside transactions. A renewal is left out, because it must not wait and its order does not matter. */
+const writes: readonly Method[] = ['put', 'deleteRange', 'leaseGrant', 'leaseRevoke'];
 const notInBatch = new StatusError(status.UNIMPLEMENTED, 'make this call by itself');
 const nothingReserved = Promise.resolve(() => {});
 
 type Answer = pb.BatchResponse['answers'][number];
 
-/** Serves one batched stream. A call that is large, or would have to wait for memory, is sent back to etcd's method. */
-export class BatchCalls implements Caller {
-  readonly rights: Caller['rights'];
+/**
+ * Serves one batched stream. Its writes take effect in their order, so one that is large waits here for its memory. A read
+ * that is large, or would have to wait, is sent back to etcd's method.
+ */
+export class BatchCalls {
   readonly #port: Port;
   readonly #call: ServerDuplexStream<Buffer, pb.BatchResponse>;
   readonly #account: Account;
+  readonly #reader: Caller;
+  readonly #writer: Caller;
   #answers: Answer[] = [];
   #answerBytes = 0;
   /** The calls that have no answer yet, and those whose answer the client has not read. */
@@ -31,15 +42,17 @@ export class BatchCalls implements Caller {
   #end = (): void => void this.#call.end();
 
   constructor(port: Port, call: ServerDuplexStream<Buffer, pb.BatchResponse>) {
+    const memory = memoryOf(port, call);
+    const rights = rightsOf(call);
     this.#port = port;
     this.#call = call;
-    this.#account = port.turns.open(call, 'unary');
-    this.rights = rightsOf(call);
+    this.#account = memory.account();
+    this.#reader = { rights, reserve: this.#reserveAtOnce };
+    this.#writer = { rights, reserve: memory.reserve, order: new WriteOrder() };
     call.on('data', (message: Buffer) => this.#received(message));
     call.on('end', () => this.close());
     call.once('cancelled', () => {
       this.#state = 'ended';
-      this.#account.close();
       this.#count(0, -this.#unread);
     });
   }
@@ -50,7 +63,7 @@ export class BatchCalls implements Caller {
     this.#flush();
   }
 
-  readonly reserve: Caller['reserve'] = (measure, lane) => {
+  readonly #reserveAtOnce: Caller['reserve'] = (measure, lane) => {
     const bytes = measure();
     if (bytes <= tinyBytes) return nothingReserved;
     if (lane === 'request' || bytes > smallBytes || this.#account.isPressed()) return Promise.reject(notInBatch);
@@ -66,7 +79,8 @@ export class BatchCalls implements Caller {
     if (this.#state !== 'open') return;
     const calls = callsIn(message);
     if (!calls) {
-      const details = `a batch must be a BatchRequest of at most ${batchLimits.calls} calls and ${batchLimits.bytes} bytes`;
+      const limits = `${batchLimits.calls} calls and ${batchLimits.bytes} bytes`;
+      const details = `a batch must be a BatchRequest with one call, or with at most ${limits}`;
       this.#end = () => void this.#call.emit('error', { code: status.INVALID_ARGUMENT, details });
       return this.close();
     }
@@ -83,7 +97,8 @@ export class BatchCalls implements Caller {
       if (!method || port.batchedCalls > maxCalls) throw notInBatch;
       const request = method === 'txn' ? new EncodedTxn(bytes) : decode(method, bytes);
       if (!port.hasMajority && !isLocal(method, request)) throw new EtcdError('noLeader');
-      serveRequest(port, this, method, request, (response) =>
+      const isWrite = request instanceof EncodedTxn ? request.hasWrite : writes.includes(method);
+      serveRequest(port, isWrite ? this.#writer : this.#reader, method, request, (response) =>
         this.#answer({ id, response: wireOf(method).responseSerialize(response), code: status.OK, details: '' }),
       ).catch(fail);
     } catch (error) {
@@ -108,7 +123,9 @@ export class BatchCalls implements Caller {
   };
 
   #write(answers: Answer[], bytes: number): void {
-    const [count, release] = [Math.max(answers.length, 1), this.#account.hold(bytes, 'small')];
+    const count = Math.max(answers.length, 1);
+    // Only the result of a write can be larger than the small answers of one message.
+    const release = this.#account.hold(bytes, bytes > responseBytes + smallBytes ? 'large' : 'small');
     this.#count(0, count);
     this.#call.write({ answers }, () => {
       if (this.#call.cancelled) return;
@@ -127,11 +144,19 @@ export class BatchCalls implements Caller {
 
 /** Undefined if the message is no batch within the limits. */
 function callsIn(message: Buffer): pb.BatchRequest['calls'] | undefined {
-  if (message.length > batchLimits.bytes) return undefined;
   try {
+    // A large message is looked at before it is decoded, because it could hold a million empty calls.
+    if (message.length > batchLimits.bytes && !isOneCall(message)) return undefined;
     const { calls } = pb.BatchService.batch.requestDeserialize(message);
     return calls.length > batchLimits.calls ? undefined : calls;
   } catch {
     return undefined;
   }
+}
+
+function isOneCall(message: Buffer): boolean {
+  const reader = new ByteReader(message);
+  if (reader.number() !== callsTag) return false;
+  const length = reader.number();
+  return reader.at + length === message.length;
 }

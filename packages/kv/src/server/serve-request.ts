@@ -6,6 +6,7 @@ import { EtcdError, StatusError } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import { isRead, type Method, type Request, type Response } from '../protocol.js';
 import { weightOf } from '../store/validate.js';
+import type { Place, WriteOrder } from '../write-order.js';
 import { demandKeys, demandRequest } from './rights.js';
 import { EncodedTxn, responseBytes } from './sizes.js';
 import { smallBytes, tinyBytes, type Lane, type Turns } from './turns.js';
@@ -29,6 +30,8 @@ export interface Port {
 /** How a request has arrived. */
 export interface Caller {
   readonly rights: Rights;
+  /** If given, the node gets the caller's requests in the order of their arrival. */
+  readonly order?: WriteOrder;
   /** Resolves once there is room for so many bytes, to the function that frees them. */
   reserve(measure: () => number, lane?: Lane): Promise<() => void>;
 }
@@ -42,25 +45,45 @@ export async function serveRequest<M extends Method>(
   respond: (response: Response<M>) => void | Promise<void>,
 ): Promise<void> {
   const releases: (() => void)[] = [];
+  let place: Place | undefined;
+  /** Comes before each wait. Most requests never wait, and need no place. */
+  const keepPlace = (): void => {
+    place ??= caller.order?.take();
+  };
   try {
+    if (caller.order?.isFree === false) keepPlace();
     const isEncoded = given instanceof EncodedTxn;
     const weight = isEncoded ? given.measure() : weightOf(given);
     const waits = weight > smallBytes || (isEncoded && !turns.backlog.hasRoomFor(weight + reservedBytes));
     releases.push(keep(turns, isEncoded && waits ? given.bytes.length : weight));
-    if (waits) releases.push(await caller.reserve(() => weight, 'request'));
+    if (waits) {
+      keepPlace();
+      releases.push(await caller.reserve(() => weight, 'request'));
+    }
     const request = isEncoded ? decode(method, given.bytes) : given;
     const { rights } = caller;
     const leases = rights.allows('write', '*') ? undefined : demandRequest(rights, method, request);
-    if (leases?.some((id) => id !== 0n)) await demandLeases(node, rights, method, leases);
+    if (leases?.some((id) => id !== 0n)) {
+      keepPlace();
+      await demandLeases(node, rights, method, leases);
+    }
+    // The room for the response is reserved afterwards, or it could be held against an earlier write that needs it.
+    if (place?.turn) await place.turn;
     const measure = (): number => responseBytes(node.machine.state, method, request);
     const beforeRead = async (): Promise<void> => {
       releases.push(await caller.reserve(measure));
     };
     // A read is measured once the state is current, and a write before it is submitted.
     const waitsInNode = method === 'range' || (method === 'txn' && isRead(method, request));
-    if (!waitsInNode && measure() > tinyBytes) await beforeRead();
-    await respond(await node.call(method, request, { timeoutMs: callOptions.timeoutMs, beforeRead }));
+    if (!waitsInNode && measure() > tinyBytes) {
+      keepPlace();
+      await beforeRead();
+    }
+    const response = node.call(method, request, { timeoutMs: callOptions.timeoutMs, beforeRead });
+    place?.leave();
+    await respond(await response);
   } finally {
+    place?.leave();
     for (const release of releases) release();
   }
 }

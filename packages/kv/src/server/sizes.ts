@@ -18,13 +18,22 @@ const operationBytes = 512;
 /** A transaction as it has arrived. Decoded, it can take a hundred times as much memory, so that waits for its turn. */
 export class EncodedTxn {
   readonly bytes: Buffer;
+  #size: number | undefined;
+  #hasWrite = false;
 
   constructor(bytes: Buffer) {
     this.bytes = bytes;
   }
 
+  /** Whether it may put or delete. Throws as `measure` does. */
+  get hasWrite(): boolean {
+    this.measure();
+    return this.#hasWrite;
+  }
+
   /** About its size when decoded. Throws `EtcdError` if it is too large or too deep, or has too many operations. */
   measure(): number {
+    if (this.#size !== undefined) return this.#size;
     let [operations, hasWrite] = [0, false];
     let refusal: EtcdError | undefined;
     const visit = (txn: Uint8Array, depth: number): void => {
@@ -52,7 +61,9 @@ export class EncodedTxn {
     }
     if (hasWrite && this.bytes.length > maxWriteBytes) throw new EtcdError('tooLarge');
     if (refusal) throw refusal;
-    return this.bytes.length + operations * operationBytes;
+    this.#hasWrite = hasWrite;
+    this.#size = this.bytes.length + operations * operationBytes;
+    return this.#size;
   }
 }
 

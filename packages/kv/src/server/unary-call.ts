@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import type { handleUnaryCall, Metadata, ServerUnaryCall } from '@grpc/grpc-js';
 import { rightsOf } from '@synod/rpc/server';
 import { EtcdError, statusOf } from '../errors.js';
@@ -16,7 +17,10 @@ export function lacksLeader({ hasMajority }: Port, { metadata }: { readonly meta
 export type Call = Omit<ServerUnaryCall<unknown, unknown>, 'request'>;
 
 /** Counts the memory of a call that has one request. */
-export function memoryOf(port: Port, call: Call): { account: () => Account; reserve: Caller['reserve'] } {
+export function memoryOf(
+  port: Port,
+  call: EventEmitter & Pick<Call, 'cancelled'>,
+): { account: () => Account; reserve: Caller['reserve'] } {
   let opened: Account | undefined;
   // Most calls are tiny, and need none.
   const account = (): Account => {

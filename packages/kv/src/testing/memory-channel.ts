@@ -2,8 +2,9 @@ import { EventEmitter } from 'node:events';
 import { Metadata, status, type MethodDefinition, type StatusObject } from '@grpc/grpc-js';
 import { SynodError, type Random } from '@synod/kernel';
 import { wireOf } from '../wire.js';
-import { Channel, type Attempt } from '../client/channel.js';
+import { Channel } from '../client/channel.js';
 import { KvClient } from '../client/kv-client.js';
+import type { Attempt } from '../client/pending-call.js';
 import { RemoteBackend } from '../client/remote-backend.js';
 import { follow } from '../client/signals.js';
 import { connectMs, errorOf, needsLeader } from '../client/transport.js';
@@ -15,6 +16,8 @@ import { EtcdServices } from '../server/etcd-services.js';
 import { callOptions } from '../server/serve-request.js';
 import type { ClientProcess } from './client-process.js';
 
+/** A message from the client, or how it ends its side of the call. */
+type Sent = Buffer | 'end' | 'cancel';
 /** A message from the server, or the status that ends its call. */
 type Reply = Buffer | Pick<StatusObject, 'code' | 'details'>;
 type Handler = (call: EventEmitter, respond?: (error: StatusObject | null, response: object) => void) => void;
@@ -68,7 +71,7 @@ export class MemoryPort {
       else
         handle!(Object.assign(call, { request }), (error, response) => end(error ?? wire.responseSerialize(response)));
     };
-    return { write: take, cancel };
+    return { write: take, end: () => void call.emit('end'), cancel };
   }
 }
 
@@ -135,7 +138,7 @@ class MemoryTransport implements Transport {
         if ('code' in reply) listener.ended(reply.code === status.OK ? undefined : errorOf(reply, false));
         else listener.received(reply);
       });
-      resolve({ write: (message) => stream.write(message), cancel: () => end(() => stream.cancel()) });
+      resolve({ ...stream, cancel: () => end(() => stream.cancel()) });
     });
   }
 
@@ -150,7 +153,8 @@ class MemoryTransport implements Transport {
   /** Carries the messages of one call. Whichever lands first brings the oldest, so each direction keeps its order. */
   #connect(port: MemoryPort, path: string, metadata: Metadata, take: (reply: Reply) => void): Stream {
     const process = this.#process;
-    const [requests, replies]: [(Buffer | undefined)[], Reply[]] = [[], []];
+    const requests: Sent[] = [];
+    const replies: Reply[] = [];
     let server: Stream | undefined;
     const reply = (message: Reply): void => {
       if (!port.isOpen) return;
@@ -158,15 +162,17 @@ class MemoryTransport implements Transport {
       process.carry(() => process.run(() => take(replies.shift()!)));
     };
     const arrive = (): void => {
-      const message = requests.shift();
-      if (message) (server ??= port.accept(path, metadata, reply)).write(message);
-      else server?.cancel();
+      const message = requests.shift()!;
+      if (message === 'cancel') return server?.cancel();
+      server ??= port.accept(path, metadata, reply);
+      if (message === 'end') server.end();
+      else server.write(message);
     };
-    const send = (message?: Buffer): void => {
+    const send = (message: Sent): void => {
       requests.push(message);
       process.carry(() => port.node.clock.soon(arrive));
     };
-    return { write: send, cancel: send };
+    return { write: send, end: () => send('end'), cancel: () => send('cancel') };
   }
 
   /** Connects, and calls `fail` if the call is cancelled, times out or loses its connection before `end`. */

@@ -1,0 +1,209 @@
+// The client's end of Synod's batches (proto/synod/kv/v1/batch_service.proto).
+import { status } from '@grpc/grpc-js';
+import { ChurnMap, type SynodError } from '@synod/kernel';
+import { after, type KvClock } from '../clock.js';
+import { pb } from '../protocol.js';
+import { batchedMethods, batchLimits, wireOf } from '../wire.js';
+import { ClientStream, type StreamContext } from './client-stream.js';
+import type { PendingCall } from './pending-call.js';
+import { errorOf } from './transport.js';
+
+/**
+ * To a proxy a stream is one request, and it resets one that is too large or too long: nginx at 1 MiB or a quiet minute,
+ * others after some seconds. The writes in flight would then have an unknown outcome, so a stream stays below both.
+ */
+const streamLimits = { bytes: 1_000_000, ms: 2_000 };
+/** The most that a call adds to its request on the wire. */
+const callOverheadBytes = 32;
+/** A larger request gets a message of its own, and a larger read a gRPC call of its own. */
+const smallRequestBytes = batchLimits.bytes / 4;
+/** A range with a higher limit gets a gRPC call of its own, so that others do not wait behind its response. */
+const maxRangeKeys = 512;
+/** When a server is asked again. One that has refused may be upgraded, and one that has failed may be back soon. */
+const askAgainMs = { afterRefusal: 60_000, afterFailure: 5_000 };
+
+/** What one connection knows about its server's batches. */
+export class BatchOffer {
+  readonly #clock: KvClock;
+  #isConfirmed = false;
+  #absentUntil = -Infinity;
+  #smallOnlyUntil = -Infinity;
+
+  constructor(clock: KvClock) {
+    this.#clock = clock;
+  }
+
+  /** Whether the server has answered a batch. */
+  get isConfirmed(): boolean {
+    return this.#isConfirmed;
+  }
+
+  /** Whether the server has batches, or is to be asked. */
+  get mayExist(): boolean {
+    return this.#isConfirmed || this.#clock.now() >= this.#absentUntil;
+  }
+
+  /** Whether the call can travel in a batch, if the server has them. */
+  covers(call: PendingCall): boolean {
+    const { method, request, readOnly } = call;
+    if (!batchedMethods.includes(method)) return false;
+    if (method === 'range' && (request as pb.RangeRequest).limit > maxRangeKeys) return false;
+    if (!isLarge(call)) return true;
+    return !readOnly && wireBytesOf(call) <= streamLimits.bytes && this.#clock.now() >= this.#smallOnlyUntil;
+  }
+
+  confirm(): void {
+    this.#isConfirmed = true;
+  }
+
+  withdraw(forMs: number): void {
+    this.#isConfirmed = false;
+    this.#absentUntil = this.#clock.now() + forMs;
+  }
+
+  /** Release 0.3.0 takes only small calls. */
+  withdrawLargeCalls(): void {
+    this.#smallOnlyUntil = this.#clock.now() + askAgainMs.afterRefusal;
+  }
+}
+
+export interface BatchListener {
+  /** The stream, or the next one, may take calls that had to wait. */
+  wake(): void;
+  /** The server has not run this call, and takes it only by etcd's own method. */
+  redirected(call: PendingCall): void;
+  /** The server has run none of these calls, and the offer now says how it takes them. */
+  returned(calls: readonly PendingCall[]): void;
+  /** The stream has failed, and so have its calls. */
+  failed(error: SynodError): void;
+}
+
+/** Sends no write before the server has answered a batch, so whatever else it answers leaves no outcome unknown. */
+export class BatchStream extends ClientStream {
+  readonly #offer: BatchOffer;
+  readonly #listener: BatchListener;
+  /** By id. A call that was given up stays, because it still takes room at the server. */
+  readonly #unanswered = new ChurnMap<number, PendingCall>();
+  #lastId = 0;
+  /** The next message, and the bytes of its requests. */
+  #gathered: pb.BatchRequest['calls'] = [];
+  #gatheredBytes = 0;
+  #writtenBytes = 0;
+  #retiresAt = Infinity;
+  #cancelRetirement = (): void => {};
+  #isAsking = false;
+  #isRetired = false;
+
+  constructor(context: StreamContext, offer: BatchOffer, listener: BatchListener) {
+    super(context, pb.BatchService.batch.path);
+    this.#offer = offer;
+    this.#listener = listener;
+  }
+
+  /** Whether the call needs a new stream. */
+  isSpentFor(call: PendingCall): boolean {
+    const isFull = this.#writtenBytes + wireBytesOf(call) > streamLimits.bytes;
+    return this.#isRetired || isFull || this.clock.now() >= this.#retiresAt;
+  }
+
+  /** Whether the call can be sent now. Calls wait in the client, so those that fail meanwhile have had no effect. */
+  isReadyFor(call: PendingCall): boolean {
+    const isHarmless = call.readOnly || call.method === 'leaseKeepAlive';
+    const hasRoom = this.#unanswered.size < batchLimits.openCalls;
+    return this.isWritable && hasRoom && (isHarmless || !this.#isAsking);
+  }
+
+  /** Adds the call to the next message. `flush` sends what is left. */
+  add(call: PendingCall): void {
+    if (isLarge(call)) this.flush();
+    const id = ++this.#lastId;
+    call.state = 'streamed';
+    this.#unanswered.set(id, call);
+    this.#gathered.push({ id, method: batchedMethods.indexOf(call.method), request: call.encoded });
+    this.#gatheredBytes += call.encoded.length;
+    this.#writtenBytes += wireBytesOf(call);
+    const isFull = this.#gathered.length === batchLimits.calls || this.#gatheredBytes >= batchLimits.bytes / 2;
+    if (isFull || isLarge(call)) this.flush();
+  }
+
+  flush(): void {
+    if (this.#gathered.length === 0) return;
+    this.write(pb.BatchService.batch.requestSerialize({ calls: this.#gathered }));
+    this.#gathered = [];
+    this.#gatheredBytes = 0;
+  }
+
+  /** Takes no more calls. The server answers those that it has, and ends the stream. */
+  retire(): void {
+    this.flush();
+    this.#isRetired = true;
+    this.#cancelRetirement();
+    this.halfClose();
+  }
+
+  protected get isNeeded(): boolean {
+    return !this.#isRetired || [...this.#unanswered.values()].some((call) => !call.hasEnded);
+  }
+
+  protected opened(): void {
+    const expire = (): void => {
+      this.retire();
+      this.#listener.wake();
+    };
+    this.#retiresAt = this.clock.now() + streamLimits.ms;
+    this.#cancelRetirement = after(this.clock, streamLimits.ms, expire, { background: true });
+    this.#isAsking = !this.#offer.isConfirmed;
+    if (this.#isAsking) this.write(pb.BatchService.batch.requestSerialize({ calls: [] }));
+    this.#listener.wake();
+  }
+
+  protected received(message: Buffer): void {
+    const { answers } = pb.BatchService.batch.responseDeserialize(message);
+    this.#isAsking = false;
+    this.#offer.confirm();
+    for (const answer of answers) this.#answered(answer);
+    this.#listener.wake();
+  }
+
+  protected ended(error: SynodError): void {
+    const calls = [...this.#unanswered.values()];
+    const isRefused = error.code === 'refused' && error.definite;
+    // Release 0.3.0 answers all calls before a large one, and then ends the stream without looking at any further.
+    const isTooLarge = error.code === 'invalid_argument' && calls.length > 0 && isLarge(calls[0]!);
+    const wasInUse = !this.#isRetired || calls.some((call) => !call.hasEnded);
+    const wasOpened = this.#retiresAt < Infinity;
+    this.#isRetired = true;
+    this.#cancelRetirement();
+    if (this.#isAsking || (wasOpened && isRefused)) {
+      this.#offer.withdraw(isRefused ? askAgainMs.afterRefusal : askAgainMs.afterFailure);
+      this.#listener.returned(calls);
+    } else if (isTooLarge) {
+      this.#offer.withdrawLargeCalls();
+      this.#listener.returned(calls);
+    } else if (wasInUse) {
+      for (const call of calls) call.fail(error);
+      this.#listener.failed(error);
+    }
+  }
+
+  #answered({ id, response, code, details }: pb.BatchResponse['answers'][number]): void {
+    const call = this.#unanswered.get(id);
+    if (call && !call.hasEnded) this.#settle(call, response, code, details);
+    this.#unanswered.delete(id);
+  }
+
+  #settle(call: PendingCall, response: Buffer, code: status, details: string): void {
+    if (code === status.OK) return call.succeed(wireOf(call.method).responseDeserialize(response));
+    if (code !== status.UNIMPLEMENTED) return call.fail(errorOf({ code, details }, call.readOnly));
+    if (isLarge(call)) this.#offer.withdrawLargeCalls();
+    this.#listener.redirected(call);
+  }
+}
+
+function isLarge({ encoded }: PendingCall): boolean {
+  return encoded.length > smallRequestBytes;
+}
+
+function wireBytesOf({ encoded }: PendingCall): number {
+  return encoded.length + callOverheadBytes;
+}

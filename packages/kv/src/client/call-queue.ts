@@ -1,0 +1,142 @@
+import { SynodError } from '@synod/kernel';
+import { batchLimits } from '../wire.js';
+import { BatchStream, type BatchListener, type BatchOffer } from './batch-stream.js';
+import type { StreamContext } from './client-stream.js';
+import { Deadlines, type PendingCall } from './pending-call.js';
+import { renewSingly } from './renewal-stream.js';
+
+/** Each kind has a queue and streams of its own, so that reads and renewals do not wait behind a backlog of writes. */
+export type CallKind = 'reads' | 'writes' | 'renewals';
+
+/**
+ * How calls travel: on one stream, alone beside the streams, or by etcd's methods to a server without batches. Calls that
+ * take different ways can overtake each other.
+ */
+type Way = BatchStream | PendingCall | 'etcd';
+
+/**
+ * Sends the calls of one kind to one endpoint, oldest first. To keep writes in their order, a write that takes another way
+ * than those in flight waits until they have ended.
+ */
+export class CallQueue {
+  readonly #kind: CallKind;
+  readonly #context: StreamContext;
+  readonly #offer: BatchOffer;
+  readonly #deadlines: Deadlines;
+  #waiting = new Set<PendingCall>();
+  #waitingBytes = 0;
+  /** The writes that were sent and have not ended, and the way that they took. */
+  readonly #inFlight = new Set<PendingCall>();
+  #way: Way | undefined;
+  #stream: BatchStream | undefined;
+  #isFlushDue = false;
+
+  constructor(kind: CallKind, context: StreamContext, offer: BatchOffer) {
+    this.#kind = kind;
+    this.#context = context;
+    this.#offer = offer;
+    this.#deadlines = new Deadlines(context.clock, (call) => this.#expire(call));
+  }
+
+  /** Whether calls are waiting, but no more than fit into one message. */
+  get isGathering(): boolean {
+    return this.#waiting.size > 0 && this.#waitingBytes <= batchLimits.bytes;
+  }
+
+  add(call: PendingCall): void {
+    call.onEnd = this.#ended;
+    this.#waiting.add(call);
+    this.#waitingBytes += call.encoded.length;
+    this.#deadlines.add(call);
+    const mayShareStream = this.#offer.mayExist || this.#kind === 'renewals';
+    if (mayShareStream) this.#flushSoon();
+    else this.#flush();
+  }
+
+  /** The calls of one turn travel together. */
+  #flushSoon(): void {
+    if (this.#isFlushDue || this.#waiting.size === 0) return;
+    this.#isFlushDue = true;
+    this.#context.clock.soon(() => {
+      this.#isFlushDue = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    const hasBatches = this.#offer.mayExist;
+    if (!hasBatches && this.#kind === 'renewals') {
+      const calls = [...this.#waiting];
+      for (const call of calls) this.#stopWaiting(call);
+      return renewSingly(this.#context, calls);
+    }
+    for (const call of this.#waiting) {
+      const way = hasBatches ? this.#wayFor(call) : 'etcd';
+      if (this.#inFlight.size > 0 && way !== this.#way) break;
+      if (way instanceof BatchStream && !way.isReadyFor(call)) break;
+      this.#send(call, way);
+    }
+    this.#stream?.flush();
+  }
+
+  /** Opens the next stream if the call needs one. That connects while the last one is still answering. */
+  #wayFor(call: PendingCall): Way {
+    if (!this.#offer.covers(call)) return call;
+    if (!this.#stream || this.#stream.isSpentFor(call)) {
+      this.#stream?.retire();
+      this.#stream = new BatchStream(this.#context, this.#offer, this.#listener);
+    }
+    return this.#stream;
+  }
+
+  #send(call: PendingCall, way: Way): void {
+    this.#stopWaiting(call);
+    if (this.#kind === 'writes' && !call.readOnly) {
+      this.#inFlight.add(call);
+      this.#way = way;
+    }
+    if (way instanceof BatchStream) way.add(call);
+    else this.#sendAsUnary(call);
+  }
+
+  #stopWaiting(call: PendingCall): void {
+    if (this.#waiting.delete(call)) this.#waitingBytes -= call.encoded.length;
+  }
+
+  #sendAsUnary(call: PendingCall): void {
+    this.#deadlines.delete(call);
+    call.sendAsUnary(this.#context.transport, this.#context.clock);
+  }
+
+  #expire(call: PendingCall): void {
+    const isUnconnected = call.state === 'waiting' && this.#stream?.isConnecting;
+    if (isUnconnected) call.fail(new SynodError('unavailable', 'the server did not connect in time'));
+    else call.fail(new SynodError('deadline', 'no answer in time', { definite: false }));
+  }
+
+  readonly #ended = (call: PendingCall): void => {
+    this.#deadlines.delete(call);
+    this.#stopWaiting(call);
+    this.#inFlight.delete(call);
+    if (this.#inFlight.size === 0) this.#flushSoon();
+  };
+
+  readonly #listener: BatchListener = {
+    wake: () => this.#flush(),
+    redirected: (call) => this.#sendAsUnary(call),
+    returned: (calls) => {
+      const open = calls.filter((call) => !call.hasEnded);
+      for (const call of open) {
+        call.state = 'waiting';
+        this.#waitingBytes += call.encoded.length;
+        this.#inFlight.delete(call);
+      }
+      this.#waiting = new Set([...open, ...this.#waiting]);
+      this.#flush();
+    },
+    // Those that wait follow the others to the next endpoint.
+    failed: (error) => {
+      for (const call of [...this.#waiting]) call.fail(error);
+    },
+  };
+}
