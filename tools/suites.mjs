@@ -13,6 +13,7 @@ const toolSuites = [
   'network',
   'kubernetes',
   'programs',
+  'proxies',
   'workflow',
 ];
 
