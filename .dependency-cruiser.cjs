@@ -79,7 +79,10 @@ const mayInTesting = { server: ['transport'], replica: ['simulator'], kv: [] };
 const secrets = [
   { owners: ['transport', 'rpc', 'kv'], path: 'node_modules/(@bufbuild|@grpc|grpc-health-check|protobufjs)/' },
   { owners: ['storage'], path: 'node_modules/(classic-level|fs-native-extensions)/' },
-  { owners: ['rpc', 'transport'], path: '/rpc/src/(?!(index|client|etcd|server|testing/index)\\.ts$)' },
+  {
+    owners: ['rpc', 'transport'],
+    path: '/rpc/src/(?!(index|client|etcd|server|testing/index|host/fault-barrier)\\.ts$)',
+  },
 ];
 
 // No application below the replica: whoever embeds a replicated log installs none of these.

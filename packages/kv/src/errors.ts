@@ -1,5 +1,5 @@
 import { status } from '@grpc/grpc-js';
-import { SynodError, type ErrorCode } from '@synod/kernel';
+import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
 
 type Row = readonly [status: status, text: string, code: ErrorCode, advice?: string];
 
@@ -89,8 +89,9 @@ export class WentBack extends SynodError {
   }
 }
 
-/** The gRPC status that etcd would send for an error. */
+/** The gRPC status that etcd would send for an error. Rethrows an `InvariantError`, which must stop the server. */
 export function statusOf(error: unknown): { code: status; details: string } {
+  if (error instanceof InvariantError) throw error;
   if (error instanceof StatusError) return { code: error.code, details: error.message };
   const refusal = error instanceof SynodError ? refusalOf(error) : undefined;
   if (!refusal) return { code: status.INTERNAL, details: String(error) };

@@ -12,7 +12,7 @@ export interface ClientPortOptions
     Pick<GrpcHostOptions, 'address' | 'services' | 'limits' | 'backlog' | 'acceptsUrlAuthority' | 'etcdVersion'> {
   /** Overrides the setting of `tls` for this port. */
   readonly clientCertificate?: ServerCertificates['clientCertificate'];
-  /** Receives refused connections, denials and admin calls. */
+  /** Receives refused connections, failures, denials and admin calls. */
   readonly events: Pick<EventLog, 'add'>;
 }
 
@@ -33,9 +33,10 @@ export async function openClientPort(options: ClientPortOptions): Promise<Client
   // The server's own port has checked whom the certificate names, and logs renewals and expiry.
   const tls = given && new ServerTls(certificates, id, () => {}, {});
   const audit = new AuditLog(events);
-  const refusals = new RefusalLog((...event) => events.add(...event));
+  const report: GrpcHostOptions['report'] = (...event) => events.add(...event);
+  const refusals = new RefusalLog(report);
   try {
-    const host = await GrpcHost.listen({ ...options, tls, refusals, access: { roleOf, audit } });
+    const host = await GrpcHost.listen({ ...options, tls, refusals, report, access: { roleOf, audit } });
     if (!tls) warnOfPlainText(host, events);
     return {
       address: host.address,

@@ -123,6 +123,7 @@ async function listen<P extends ServedProtocol>(
     calls: metrics,
     backlog,
     ...security,
+    report: (...event) => events.add(...event),
     access: { roleOf, audit },
   });
   if (!security.tls) warnOfPlainText(host, events);
@@ -132,13 +133,14 @@ async function listen<P extends ServedProtocol>(
 
 function openPage<P extends ServedProtocol>(
   address: string,
-  { server, metrics, application, links, monitor }: Assembly<P>,
+  { server, metrics, application, links, monitor, events }: Assembly<P>,
 ): Promise<HealthPage> {
   return HealthPage.listen(address, {
     metrics: async () => metrics.prometheus(statusMetrics(server, await monitor.observe())),
     status: () => monitor.observe(),
     ready: () => application.ready(),
     missing: () => links.missing,
+    report: (...event) => events.add(...event),
   });
 }
 

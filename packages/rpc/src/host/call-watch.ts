@@ -3,10 +3,11 @@ import {
   type Metadata,
   type ServerInterceptingCallInterface,
   type ServerInterceptor,
-  type status,
+  status,
 } from '@grpc/grpc-js';
 import type { SynodError } from '@synod/kernel';
 import { toStatus } from '../errors/wire-errors.js';
+import { FaultBarrier } from './fault-barrier.js';
 import { Unreadable } from './unreadable.js';
 
 /** Observes one call from its start to its end. */
@@ -28,25 +29,28 @@ export type CallWatcher = (method: Method, call: ServerInterceptingCallInterface
 /**
  * Combines all watchers into one interceptor, because each interceptor adds a layer that every message passes through.
  */
-export function watchCalls(watchers: readonly CallWatcher[]): ServerInterceptor {
+export function watchCalls(watchers: readonly CallWatcher[], barrier = new FaultBarrier()): ServerInterceptor {
   return (method, call) => {
     const watches = watchers.map((watcher) => watcher(method, call)).filter((watch) => watch !== undefined);
-    return new WatchedCall(call, watches);
+    return new WatchedCall(call, watches, barrier);
   };
 }
 
 /**
  * Forwards everything directly. The base class allocates a closure per event, so that interceptors can alter or delay
- * it.
+ * it. Both grpc-js and the services call these methods from promises and ticks, where a throw would end the process.
  */
 class WatchedCall extends ServerInterceptingCall {
   readonly #call: ServerInterceptingCallInterface;
   readonly #watches: readonly CallWatch[];
+  readonly #barrier: FaultBarrier;
+  #isOver = false;
 
-  constructor(call: ServerInterceptingCallInterface, watches: readonly CallWatch[]) {
+  constructor(call: ServerInterceptingCallInterface, watches: readonly CallWatch[], barrier: FaultBarrier) {
     super(call);
     this.#call = call;
     this.#watches = watches;
+    this.#barrier = barrier;
   }
 
   override start(listener: Listener): void {
@@ -58,28 +62,43 @@ class WatchedCall extends ServerInterceptingCall {
       },
       onReceiveMessage: (message) => {
         if (message instanceof Unreadable) this.sendStatus(toStatus(message.error));
-        else listener.onReceiveMessage(message);
+        else this.#attempt(() => listener.onReceiveMessage(message));
       },
-      onReceiveHalfClose: () => listener.onReceiveHalfClose(),
+      onReceiveHalfClose: () => {
+        // grpc-js would start the handler of a call whose deadline has passed, and never tell it that the call is over.
+        if (!this.#isOver) this.#attempt(() => listener.onReceiveHalfClose());
+      },
       onCancel: () => {
-        this.#ends(undefined);
-        listener.onCancel();
+        this.#isOver = true;
+        this.#attempt(() => this.#ends(undefined));
+        this.#attempt(() => listener.onCancel());
       },
     });
   }
 
   override sendMetadata(metadata: Metadata): void {
-    this.#call.sendMetadata(metadata);
+    this.#attempt(() => this.#call.sendMetadata(metadata));
   }
 
   override sendMessage(message: unknown, callback: () => void): void {
     for (const watch of this.#watches) watch.sends?.();
-    this.#call.sendMessage(message, callback);
+    this.#attempt(() => this.#call.sendMessage(message, () => this.#attempt(callback)));
   }
 
   override sendStatus(sent: Parameters<ServerInterceptingCallInterface['sendStatus']>[0]): void {
-    this.#ends(sent.code);
-    this.#call.sendStatus(sent);
+    this.#attempt(() => {
+      if (sent.code === status.INTERNAL) this.#barrier.logCall(this.#call, sent.details);
+      this.#ends(sent.code);
+      this.#call.sendStatus(sent.code === status.OK ? sent : { ...sent, details: wellFormed(sent.details) });
+    });
+  }
+
+  #attempt(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.#barrier.failCall(this.#call, error);
+    }
   }
 
   #problemWith(metadata: Metadata): SynodError | undefined {
@@ -93,4 +112,9 @@ class WatchedCall extends ServerInterceptingCall {
   #ends(code: status | undefined): void {
     for (const watch of this.#watches) watch.ends?.(code);
   }
+}
+
+/** grpc-js throws on half a surrogate pair, which a message has if it quotes a shortened text. */
+function wellFormed(text: string): string {
+  return Buffer.from(String(text)).toString();
 }

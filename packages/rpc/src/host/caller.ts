@@ -11,7 +11,10 @@ export interface Caller extends Holder {
   readonly address: string;
 }
 
-const unknown: Caller = { name: undefined, address: 'an unknown address' };
+/** Stands for the address of a connection that has ended. */
+export const unknownAddress = 'an unknown address';
+
+const unknown: Caller = { name: undefined, address: unknownAddress };
 const callers = new WeakMap<Http2Session, Caller>();
 
 /**

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Http2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
+import { isPromise } from 'node:util/types';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import { Authoriser, type AccessControl } from '../access/authoriser.js';
@@ -14,11 +15,13 @@ import { watchCalls } from './call-watch.js';
 import { countCalls, refuseForOthers, refuseOtherClusters, refusePlainText, widenWindows } from './call-watchers.js';
 import { addressOf } from './caller.js';
 import { Connections } from './connections.js';
+import { FaultBarrier } from './fault-barrier.js';
 import { allowManyCancellations, checkGrpcInternals, listenersOf } from './grpc-internals.js';
 import type { GrpcService } from './grpc-service.js';
 import { Health } from './health.js';
 import { channelOptions, defaultLimits, type GrpcLimits } from './limits.js';
 import { addReflection } from './reflection.js';
+import type { Report } from './throttled-log.js';
 import { readable } from './unreadable.js';
 import { acceptUrlAuthority } from './url-authority.js';
 
@@ -38,6 +41,11 @@ export interface GrpcHostOptions {
   readonly tls?: ServerTls;
   /** Receives the connections that fail because of TLS, or the lack of it. */
   readonly refusals?: RefusalLog;
+  /**
+   * Receives the failures in handling a connection or call, each of which ends only that. By default they become
+   * warnings of the process. A broken invariant is no such failure: it is thrown as an uncaught exception.
+   */
+  readonly report?: Report;
   /** The access rules, and the log for denials and admin calls. By default every call is allowed and none is logged. */
   readonly access?: AccessControl;
   /** Also serves clients that send a URL as `:authority`, as those of etcd 3.4 do. */
@@ -58,6 +66,7 @@ export class GrpcHost {
   readonly #health = new Health();
   readonly #hostname: string;
   readonly #guard: CallGuard;
+  readonly #barrier: FaultBarrier;
   #port = 0;
   #acceptors: readonly TlsAcceptor[] = [];
   #connections: Connections | undefined;
@@ -66,6 +75,7 @@ export class GrpcHost {
     const { address, services, cluster, server, calls, backlog, tls, access } = options;
     this.#services = services;
     this.#hostname = splitAddress(address);
+    this.#barrier = new FaultBarrier(options.report);
     this.#guard = new CallGuard(limits, { backlog, essential: services.filter(({ essential }) => essential) });
     const watchers = [this.#guard.watcher];
     if (tls) watchers.push(refusePlainText);
@@ -76,10 +86,11 @@ export class GrpcHost {
     if (calls) watchers.push(countCalls(calls, new Set(services.flatMap(countedByItself))));
     if (cluster !== undefined) watchers.push(refuseOtherClusters(cluster));
     if (server !== undefined) watchers.push(refuseForOthers(server));
-    this.#server = new Server({ ...channelOptions(limits), interceptors: [watchCalls(watchers)] });
+    this.#server = new Server({ ...channelOptions(limits), interceptors: [watchCalls(watchers, this.#barrier)] });
     const served = [...services, this.#health.service];
     for (const service of served) {
-      this.#server.addService(readable(service.definition), handlersOf(service, limits, authoriser, this.#guard));
+      const handlers = handlersOf(service, limits, authoriser, this.#guard, this.#barrier);
+      this.#server.addService(readable(service.definition), handlers);
     }
     addReflection(
       this.#server,
@@ -106,6 +117,7 @@ export class GrpcHost {
       host.#guard.close();
       throw error;
     });
+    for (const listener of listenersOf(host.#server)) host.#barrier.guardServer(listener);
     const most = limits.maxConnections ?? connectionsAtMost();
     if (gateway || options.acceptsUrlAuthority) {
       for (const listener of listenersOf(host.#server)) acceptUrlAuthority(listener, gateway?.attach(listener));
@@ -120,7 +132,9 @@ export class GrpcHost {
     if (tls) {
       const waiting = Math.min(Math.ceil(most / 2), 4_096);
       const protocols = etcdVersion ? ['h2', 'http/1.1'] : ['h2'];
-      this.#acceptors = listeners.map((listener) => new TlsAcceptor(listener, tls, refusals, waiting, protocols));
+      this.#acceptors = listeners.map(
+        (listener) => new TlsAcceptor(listener, tls, refusals, this.#barrier, waiting, protocols),
+      );
       return;
     }
     for (const listener of listeners) {
@@ -179,14 +193,15 @@ export class GrpcHost {
   }
 }
 
-type Handler = (call: ServerDuplexStream<unknown, unknown>, callback?: unknown) => void;
+type Handler = (call: ServerDuplexStream<unknown, unknown>, callback?: unknown) => unknown;
 
-/** A service's handlers, wrapped with the authoriser's preludes and, for bidirectional streams, the fast path. */
+/** A service's handlers, wrapped with the barrier, the authoriser's preludes and, for streams, the fast path. */
 function handlersOf(
   { definition, implementation, countsPausedCalls, joinsWrites }: GrpcService,
   limits: GrpcLimits,
   authoriser: Authoriser | undefined,
   guard: CallGuard,
+  barrier: FaultBarrier,
 ): GrpcService['implementation'] {
   const fast = Object.create(implementation) as GrpcService['implementation'];
   for (const [name, method] of Object.entries(definition)) {
@@ -194,12 +209,22 @@ function handlersOf(
     const handle = implementation[name]?.bind(implementation) as Handler | undefined;
     if (!handle) continue;
     const prelude = authoriser?.preludeOf(path);
-    fast[name] = (call: Parameters<Handler>[0], callback?: unknown) => {
+    const begin: Handler = (call, callback) => {
       prelude?.(call);
       if (requestStream && countsPausedCalls) guard.countWhilePaused(call);
       if (requestStream && responseStream) readFast(call, requestDeserialize, limits.maxReceiveBytes);
       if (responseStream && joinsWrites) joinWrites(call, responseSerialize);
-      handle(call, callback);
+      return handle(call, callback);
+    };
+    fast[name] = (call: Parameters<Handler>[0], callback?: unknown) => {
+      barrier.guardCall(call);
+      try {
+        const running = begin(call, callback);
+        if (isPromise(running)) running.catch((error: unknown) => barrier.failCall(call, error));
+      } catch (error) {
+        barrier.logCall(call, error);
+        throw error; // grpc-js answers with `UNKNOWN`
+      }
     };
   }
   return fast;

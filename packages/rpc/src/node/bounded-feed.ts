@@ -67,9 +67,13 @@ class FeedReader<Item, Response> {
   #write(): void {
     this.#writing = this.#waiting.length > 0 && !this.#call.cancelled && !this.#call.writableEnded;
     if (!this.#writing) return;
-    const response = this.#response(this.#waiting, this.#missed);
-    this.#waiting = [];
-    this.#missed = 0;
-    this.#call.write(response, () => this.#write());
+    try {
+      const response = this.#response(this.#waiting, this.#missed);
+      this.#waiting = [];
+      this.#missed = 0;
+      this.#call.write(response, () => this.#write());
+    } catch (error) {
+      fail(this.#call, error);
+    }
   }
 }

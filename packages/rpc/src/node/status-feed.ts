@@ -61,11 +61,9 @@ export class StatusFeed<Report, Response> {
     this.#askAgain = this.#asking;
     if (this.#asking) return;
     this.#asking = true;
-    this.#source.report().then(
-      (report) => {
-        const response = this.#write(report);
-        this.#notify((watcher) => watcher.offer(response));
-      },
+    const written = this.#source.report().then((report) => this.#write(report));
+    written.then(
+      (response) => this.#notify((watcher) => watcher.offer(response)),
       (error: unknown) => this.#notify((watcher) => watcher.fail(error)),
     );
   }

@@ -1,7 +1,7 @@
 import { Metadata, status, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type NodeId } from '@synod/kernel';
 import type { MessageCodec } from '../encoding/message-codec.js';
-import { toStatus, type StatusWithMetadata } from '../errors/wire-errors.js';
+import { asSynodError, toStatus, type StatusWithMetadata } from '../errors/wire-errors.js';
 import type { Heartbeat, Hello, History, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import { Reassembly } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
@@ -42,7 +42,12 @@ export class InboundStream {
 
   /** Judges a Hello whose verdict had to wait, unless the stream has ended since. */
   greetAgain(hello: Hello): void {
-    if (!this.#ended) this.#receiver = this.#greet(this, hello);
+    if (this.#ended) return;
+    try {
+      this.#receiver = this.#greet(this, hello);
+    } catch (error) {
+      this.refuse(asSynodError(error));
+    }
   }
 
   welcome(incarnation: bigint, followsHistory?: boolean): void {

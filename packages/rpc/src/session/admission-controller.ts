@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import { rightsOf, type Rights } from '../access/rights.js';
-import { asSynodError } from '../errors/wire-errors.js';
+import { asSynodError, senseless } from '../errors/wire-errors.js';
 import { never, wholeServer, type Muting, type Topic } from '../silence/topic.js';
 import { Backlog, tooMuchUnread } from './backlog.js';
 import { beginLater } from './begin-later.js';
@@ -53,7 +53,7 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
   ): (() => void) | undefined {
     return this.#admit(request, rights, (ended) => {
       const result = this.#leave(request, ended);
-      done(result === undefined ? undefined : this.write(result), !(result instanceof SynodError));
+      done(result === undefined ? undefined : this.#write(result), !(result instanceof SynodError));
     });
   }
 
@@ -77,7 +77,7 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
       const { backlog } = this;
       let unread = 0;
       const stop = this.decide(request, rightsOf(call), (result) => {
-        unread = result === undefined || call.cancelled ? 0 : this.sizeOf(this.write(result));
+        unread = result === undefined || call.cancelled ? 0 : this.sizeOf(this.#write(result));
         backlog.answered(weight, unread);
         if (result instanceof SynodError) reject(result);
         else if (result !== undefined) resolve(result);
@@ -118,6 +118,15 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
     } catch (error) {
       ended(asSynodError(error));
       return undefined;
+    }
+  }
+
+  /** A result that cannot be written becomes an error. This runs within the node's loop, which a throw would stop. */
+  #write(result: Result | SynodError): Answer {
+    try {
+      return this.write(result);
+    } catch (error) {
+      return this.write(senseless(error));
     }
   }
 

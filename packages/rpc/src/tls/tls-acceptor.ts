@@ -5,6 +5,7 @@ import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { toStatus } from '../errors/wire-errors.js';
 import { addressOf } from '../host/caller.js';
+import type { FaultBarrier } from '../host/fault-barrier.js';
 import { isGrpc, isHttp1 } from '../host/protocols.js';
 import { whyUntrusted } from './certificate.js';
 import { tlsServer } from './handshake.js';
@@ -27,6 +28,7 @@ const hungUp = "it hung up during the TLS handshake, and may not accept this ser
 export class TlsAcceptor {
   readonly #tls: ServerTls;
   readonly #log: RefusalLog;
+  readonly #barrier: FaultBarrier;
   readonly #most: number;
   readonly #protocols: string[] | undefined;
   readonly #serve: (socket: TLSSocket) => void;
@@ -38,10 +40,18 @@ export class TlsAcceptor {
   #isClosed = false;
 
   /** `most`: how many connections may wait for admission. Above it the oldest is closed, so they cannot keep peers out. */
-  constructor(listener: Listener, tls: ServerTls, log: RefusalLog, most: number, protocols?: string[]) {
+  constructor(
+    listener: Listener,
+    tls: ServerTls,
+    log: RefusalLog,
+    barrier: FaultBarrier,
+    most: number,
+    protocols?: string[],
+  ) {
     this.#protocols = protocols;
     this.#tls = tls;
     this.#log = log;
+    this.#barrier = barrier;
     this.#most = most;
     const handlers = listener.listeners('connection') as ((socket: Socket) => void)[];
     this.#serve = (socket) => handlers.forEach((handler) => handler.call(listener, socket));
@@ -93,7 +103,7 @@ export class TlsAcceptor {
   }
 
   #serverFor(loaded: LoadedTls): Server {
-    const server = tlsServer(loaded, this.#protocols);
+    const server = this.#barrier.guardServer(tlsServer(loaded, this.#protocols));
     server.on('secureConnection', (socket) => this.#admit(socket));
     server.on('tlsClientError', ({ reason }: Error & { reason?: string }, socket) => {
       const address = this.#addresses.get((socket as TLSSocket & { _parent?: object })._parent ?? socket);
@@ -139,11 +149,11 @@ export class TlsAcceptor {
       'grpc-message': encodeURI(Buffer.from(reason).toString()),
       ...toStatus(new SynodError('refused', reason)).metadata.toHttp2Headers(),
     };
-    createHttp2Server({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 100 } })
+    this.#barrier
+      .guardServer(createHttp2Server({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 100 } }))
       .on('session', (session: ServerHttp2Session) => setTimeout(() => session.close(), refusalMs).unref())
       .on('stream', (stream, request) => {
         stream.on('error', () => {}).resume();
-        if (stream.destroyed || stream.closed) return;
         if (isGrpc(request)) return stream.respond(headers, { endStream: true });
         stream.respond({ ':status': 401, 'content-type': 'application/json' });
         stream.end(body);

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
-import { createServer, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { PROMETHEUS_CONTENT_TYPE } from '@synod/metrics';
-import type { MissingPeer, NodeStatus } from '@synod/rpc/server';
+import { FaultBarrier } from '@synod/rpc/internal/host/fault-barrier';
+import type { GrpcHostOptions, MissingPeer, NodeStatus } from '@synod/rpc/server';
 
 /** Limits the number of connections and their time to send a request, to leave file descriptors for the store. */
 const most = { connections: 64, headersMs: 5_000 };
@@ -16,6 +17,8 @@ interface Shown {
   readonly ready: () => Promise<boolean>;
   /** The peers whose links are down. */
   readonly missing?: () => readonly MissingPeer[];
+  /** Receives the failures in answering a request. */
+  readonly report?: GrpcHostOptions['report'];
 }
 
 /**
@@ -32,25 +35,11 @@ export class HealthPage {
   /**
    * `address` is `host:port`, with an IPv6 host in brackets. Rejects with `SynodError` `config` if it cannot be bound.
    */
-  static async listen(address: string, { metrics, status, ready, missing = () => [] }: Shown): Promise<HealthPage> {
+  static async listen(address: string, shown: Shown): Promise<HealthPage> {
     const limits = { headersTimeout: most.headersMs, connectionsCheckingInterval: most.headersMs };
+    const barrier = new FaultBarrier(shown.report);
     const server = createServer(limits, (request, response) => {
-      const isAsked = request.method === 'GET' || request.method === 'HEAD';
-      const path = isAsked ? request.url?.split('?')[0] : undefined;
-      const isVerbose = new URLSearchParams(request.url?.split('?')[1]).has('verbose');
-      if (path === '/metrics') {
-        void metrics().then((text) => answer(response, 200, text, PROMETHEUS_CONTENT_TYPE));
-      } else if (path === '/livez') {
-        answer(response, 200, 'alive\n');
-      } else if (path === '/readyz') {
-        void status().then((now) => answer(response, now.problem ? 503 : 200, readinessText(now, isVerbose)));
-      } else if (path === '/health') {
-        void ready()
-          .catch(() => false) // it is starting, or stopping
-          .then((is) => answer(response, is ? 200 : 503, healthText(is, is && !isVerbose ? [] : missing())));
-      } else {
-        answer(response, 404, 'GET /metrics, /livez, /readyz or /health\n');
-      }
+      serve(shown, request, response).catch((error: unknown) => barrier.failConnection(request.socket, error));
     });
     server.maxConnections = most.connections;
     const colon = address.lastIndexOf(':');
@@ -61,12 +50,32 @@ export class HealthPage {
       const problem = (cause as NodeJS.ErrnoException).code === 'EADDRINUSE' ? 'is already in use' : String(cause);
       throw new SynodError('config', `admin address ${address} ${problem}`, { cause });
     }
-    return new HealthPage(server);
+    return new HealthPage(barrier.guardServer(server));
   }
 
   close(): Promise<void> {
     this.#server.closeAllConnections();
     return new Promise((resolve) => this.#server.close(() => resolve()));
+  }
+}
+
+async function serve(shown: Shown, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { metrics, status, ready, missing = () => [] } = shown;
+  const isAsked = request.method === 'GET' || request.method === 'HEAD';
+  const path = isAsked ? request.url?.split('?')[0] : undefined;
+  const isVerbose = new URLSearchParams(request.url?.split('?')[1]).has('verbose');
+  if (path === '/metrics') {
+    answer(response, 200, await metrics(), PROMETHEUS_CONTENT_TYPE);
+  } else if (path === '/livez') {
+    answer(response, 200, 'alive\n');
+  } else if (path === '/readyz') {
+    const now = await status();
+    answer(response, now.problem ? 503 : 200, readinessText(now, isVerbose));
+  } else if (path === '/health') {
+    const isReady = await ready().catch(() => false); // it is starting, or stopping
+    answer(response, isReady ? 200 : 503, healthText(isReady, isReady && !isVerbose ? [] : missing()));
+  } else {
+    answer(response, 404, 'GET /metrics, /livez, /readyz or /health\n');
   }
 }
 
