@@ -11,6 +11,7 @@ import type { Server as Listener, Socket } from 'node:net';
 import type { DescMethod } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import { actFor } from '../host/caller.js';
+import type { FaultBarrier } from '../host/fault-barrier.js';
 import type { GrpcService } from '../host/grpc-service.js';
 import type { GrpcLimits } from '../host/limits.js';
 import { isGrpc } from '../host/protocols.js';
@@ -42,7 +43,7 @@ export class Gateway {
   }
 
   /** Takes the HTTP/2 requests that are not gRPC from a bare listener. Returns the handler for HTTP/1 connections. */
-  attach(listener: Listener): (socket: Socket) => void {
+  attach(listener: Listener, barrier: FaultBarrier): (socket: Socket) => void {
     const [accept] = listener.listeners('connection');
     const [serveGrpc] = listener.listeners('stream');
     const sessions = new WeakMap<object, ClientHttp2Session>();
@@ -79,6 +80,7 @@ export class Gateway {
       });
       this.#serve(sessions.get(socket)!, request, response);
     });
+    barrier.guardServer(http1);
     http1.keepAliveTimeout = 0;
     return (socket) => {
       open(socket, socket, () => closeIfDone(socket));

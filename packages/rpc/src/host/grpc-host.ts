@@ -120,7 +120,8 @@ export class GrpcHost {
     for (const listener of listenersOf(host.#server)) host.#barrier.guardServer(listener);
     const most = limits.maxConnections ?? connectionsAtMost();
     if (gateway || options.acceptsUrlAuthority) {
-      for (const listener of listenersOf(host.#server)) acceptUrlAuthority(listener, gateway?.attach(listener));
+      for (const listener of listenersOf(host.#server))
+        acceptUrlAuthority(listener, gateway?.attach(listener, host.#barrier));
     }
     host.#secure(options, most);
     host.#connections = new Connections(host.#server, most, () => host.#guard.connections);
