@@ -47,10 +47,21 @@ function readOpening(socket: Socket, serve: (opening: Buffer) => void): void {
     if (hasAnswered) socket.off('readable', read).end(goAway, close);
     else close();
   }, limits.openingMs).unref();
+  /** Resolves once all that was sent has been written. */
+  let written: Promise<unknown> | undefined;
+  const send = (answer: Buffer): void => {
+    written = new Promise((resolve) => socket.write(answer, resolve));
+  };
   const passOn = (rest: Buffer): void => {
-    clearTimeout(timer);
     socket.off('readable', read).off('end', close).unshift(rest);
-    serve(rest);
+    const handOver = (): void => {
+      clearTimeout(timer);
+      if (socket.writable) serve(rest);
+      else close();
+    };
+    // HTTP/2 writes past the socket's queue, and Node aborts the process if a TLS socket gets two writes at once.
+    if (written) written.then(handOver).catch((error: Error) => socket.destroy(error));
+    else handOver();
   };
   function read(): void {
     bytes = Buffer.concat([bytes, (socket.read() as Buffer | null) ?? Buffer.alloc(0)]);
@@ -58,13 +69,13 @@ function readOpening(socket: Socket, serve: (opening: Buffer) => void): void {
     const start = bytes.subarray(0, goOpening.length);
     if (!start.equals(goOpening.subarray(0, start.length))) return passOn(bytes);
     if (start.length < goOpening.length) return;
-    if (!hasAnswered) socket.write(emptySettings);
+    if (!hasAnswered) send(emptySettings);
     hasAnswered = true;
     const frames = framesIn(bytes.subarray(preface.length));
     const pings = frames.filter((each) => pingHeader.equals(each.subarray(0, frame.headerBytes)));
     if (pings.length > limits.pings) return close();
     for (const ping of pings.slice(answeredPings)) {
-      socket.write(Buffer.from(ping).fill(frame.ackFlag, frame.flagsAt, frame.flagsAt + 1));
+      send(Buffer.from(ping).fill(frame.ackFlag, frame.flagsAt, frame.flagsAt + 1));
     }
     answeredPings = pings.length;
     const ack = frames.find((each) => each.equals(settingsAck));
