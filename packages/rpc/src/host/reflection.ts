@@ -8,6 +8,7 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { fail } from './handlers.js';
+import { Unreadable } from './unreadable.js';
 
 type Answered = ServerDuplexStream<Buffer, Buffer>;
 
@@ -63,8 +64,16 @@ async function reflect(call: Answered, { method, handle }: Reflection): Promise<
   handle(read);
   // A loop over the call itself would destroy it at its end, before the status is sent.
   const requests = call.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
-  for await (const bytes of requests) read.emit('data', method.requestDeserialize(bytes));
+  for await (const bytes of requests) read.emit('data', decode(method, bytes));
   read.emit('end');
+}
+
+function decode(method: Reflection['method'], bytes: Buffer): object {
+  try {
+    return method.requestDeserialize(bytes);
+  } catch (cause) {
+    throw new Unreadable(cause).error;
+  }
 }
 
 /** The FileDescriptorProtos of a FileDescriptorSet, each as bytes: `repeated FileDescriptorProto file = 1`. */
