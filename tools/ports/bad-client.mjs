@@ -1,6 +1,7 @@
 // A client that cuts, cancels, splits and mutates valid traffic. A seed decides all that it sends on one connection.
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { until } from '@synod/kernel/testing';
@@ -96,6 +97,7 @@ export async function sendDamaged(port, seed) {
   if (dice.chance(0.6)) await port.probe();
   if (ending === 'reset' && !tcp.destroyed) tcp.resetAndDestroy();
   socket.destroy();
+  tcp.destroy();
   await port.probe();
 }
 
@@ -108,7 +110,8 @@ async function open({ address, tls }, version, usesTls) {
   const { hostname, port } = new URL(`http://${address}`);
   const tcp = connect({ host: hostname, port: Number(port), noDelay: true });
   await once(tcp, 'connect');
-  const socket = tls && usesTls ? connectTls({ ...tls, socket: tcp, host: hostname, ALPNProtocols: [version] }) : tcp;
+  const socket =
+    tls && usesTls ? connectTls({ ...tls, socket: relayTo(tcp), host: hostname, ALPNProtocols: [version] }) : tcp;
   if (socket !== tcp) await once(socket, 'secureConnect');
   /** @type {Buffer[]} */
   const pieces = [];
@@ -116,6 +119,23 @@ async function open({ address, tls }, version, usesTls) {
   // The server may hang up at any time.
   for (const layer of [tcp, socket]) layer.on('error', () => {});
   return { tcp, socket, received: () => Buffer.concat(pieces) };
+}
+
+/**
+ * Keeps TLS from taking over the socket's handle. Node crashes if a socket is written to after that.
+ *
+ * @param {import('node:net').Socket} tcp
+ */
+function relayTo(tcp) {
+  const relay = new Duplex({
+    read() {},
+    write: (bytes, _encoding, done) => void tcp.write(bytes, () => done()),
+    final: (done) => void tcp.end(() => done()),
+  });
+  tcp.on('data', (bytes) => relay.push(bytes));
+  tcp.on('close', () => relay.destroy());
+  relay.on('close', () => tcp.destroy());
+  return relay;
 }
 
 /**
