@@ -1,5 +1,6 @@
 // Each rule whose absence is known to break something has a mutant, and each mutant a scenario of its own.
 import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from '@jest/globals';
 import { allMutants } from './mutant-table.mjs';
@@ -28,4 +29,12 @@ test('a rule whose absence the simulation finds, among all it does, a directed t
   const shown = all.filter((mutant) => !isByChance(mutant)).map(({ rule }) => rule);
   const byChance = all.filter(isByChance).map(({ rule }) => rule);
   expect(byChance.filter((rule) => !shown.includes(rule))).toEqual([]);
+});
+
+test('every mutant quotes text that its file has exactly once', () => {
+  const stale = all.filter(({ package: folder, file, find }) => {
+    const path = new URL(`../packages/${folder}/${file}`, import.meta.url);
+    return !existsSync(path) || readFileSync(path, 'utf8').split(find).length !== 2;
+  });
+  expect(stale.map(({ package: folder, name, file, find }) => ({ folder, name, file, find }))).toEqual([]);
 });
