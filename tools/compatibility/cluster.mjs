@@ -112,6 +112,8 @@ export async function startCluster(options) {
   });
   const cluster = {
     client,
+    /** Runs the command `synod` beside the configuration files. */
+    synod: (/** @type {string[]} */ ...args) => synod(options, ...args),
     addressOf: (/** @type {string} */ id) => members.find((member) => member.id === id)?.address ?? '',
     /**
      * Calls a method of a server in its process; one call at a time for each process.

@@ -38,7 +38,7 @@ for (const [i, [system, { files, write, observe }]] of Object.entries(systems).e
     'replaced',
     'restored',
     ...(system === 'snapshots' ? ['rejoined'] : []),
-    ...(system === 'kv' ? ['imported'] : []),
+    ...(['kv', 'leases'].includes(system) ? ['imported'] : []),
   ]) {
     if (wanted.length > 0 && !wanted.includes(`${system}-${history}`)) continue;
     const joins = history === 'rejoined' || undefined;

@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { until } from '@synod/kernel/testing';
 import { load } from './cluster.mjs';
+import { systems } from './systems.mjs';
 
 /** @typedef {{ checkout: string, config: string }} Build */
+/** @typedef {{ id: string, members: import('./cluster.mjs').Member[] }} Place */
 
-/** @type {Record<string, (options: { members: object[] }, build: Build) => Promise<object>>} */
+/** @type {Record<string, (options: Place, build: Build) => Promise<object>>} */
 const starters = {
   async ledger(options, { checkout, config }) {
     const { loadCluster } = await load(checkout, 'cluster');
@@ -68,48 +70,68 @@ const starters = {
       removeServer: (id) => replica.removeServer(id),
     };
   },
-  async kv(options, { checkout }) {
-    const { openKv } = await load(checkout, 'kv');
-    const own = { cluster: 'fixture', servers: options.members, client: '127.0.0.1:0', snapshotEvery: 40 };
-    /** @type {import('@synod/kv').EmbeddedKv} */
-    const kv = await openKv({ ...options, ...own });
-    const version = async (/** @type {string} */ key) => (await kv.get(key))?.version;
-    return {
-      stop: () => kv.close(),
-      clientAddress: async () => kv.clientAddress,
-      version,
-      /** @param {string} prefix */
-      async write(prefix) {
-        await kv.put(`${prefix}expired`, '', { ttl: 2 });
-        await kv.put(`${prefix}deleted`, 'größe');
-        await kv.delete(`${prefix}deleted`);
-        await kv.compact(await kv.revision());
-        await kv.put(`${prefix}bytes`, Uint8Array.of(0, 255, 128), { ttl: 1_000_000 });
-        await kv.compareAndSet('last', await kv.get('last'), prefix);
-        const untilExpired = () => until(async () => !(await kv.get(`${prefix}expired`)), 'the key has expired');
-        await kv.lock(`${prefix}lock`, untilExpired, { ttl: 3, value: 'holder' });
-      },
-      /** Resolves to the key's new version. @param {string} key */
-      put: (key) => kv.put(key, '').then(() => version(key)),
-      /** The keys at each revision that is not compacted. */
-      async read() {
-        const states = [];
-        for (let revision = await kv.revision(); ; revision--) {
-          const entries = await kv.list('', { revision }).catch(({ code }) => assert.equal(code, 'compacted'));
-          if (!entries) return states;
-          const fields = entries.map((entry) => ({
-            ...entry,
-            lease: String(entry.lease),
-            bytes: Buffer.from(entry.bytes).toString('hex'),
-          }));
-          states.push({ revision, entries: fields });
-        }
-      },
-    };
+  kv: (options, build) => startKv({ ...options, servers: options.members }, build),
+  instances(options, build) {
+    const { address, admin } = options.members.find(({ id }) => id === options.id) ?? assert.fail('not a member');
+    const discover = options.members.map((member) => member.address);
+    return startKv({ ...options, address, admin, discover }, build);
   },
 };
 
-/** @param {Build & { system: string, members: object[] }} server */
+/** @param {object} options @param {Build} build */
+async function startKv(options, { checkout }) {
+  const { openKv } = await load(checkout, 'kv');
+  /** @type {import('@synod/kv').EmbeddedKv} */
+  const kv = await openKv({ ...options, cluster: 'fixture', client: '127.0.0.1:0', snapshotEvery: 40 });
+  const version = async (/** @type {string} */ key) => (await kv.get(key))?.version;
+  return {
+    stop: () => kv.close(),
+    clientAddress: async () => kv.clientAddress,
+    version,
+    /** @param {string} prefix */
+    async write(prefix) {
+      await kv.put(`${prefix}expired`, '', { ttl: 2 });
+      await kv.put(`${prefix}deleted`, 'größe');
+      await kv.delete(`${prefix}deleted`);
+      await kv.compact(await kv.revision());
+      await kv.put(`${prefix}bytes`, Uint8Array.of(0, 255, 128), { ttl: 1_000_000 });
+      await kv.compareAndSet('last', await kv.get('last'), prefix);
+      const untilExpired = () => until(async () => !(await kv.get(`${prefix}expired`)), 'the key has expired');
+      await kv.lock(`${prefix}lock`, untilExpired, { ttl: 3, value: 'holder' });
+    },
+    /** Writes with `ttl`, whose leases stay in use, are shared, or lose their last key. @param {string} prefix */
+    async writeWithTtl(prefix) {
+      const ttl = 1_000_000_000;
+      for (const name of ['kept', 'first', 'rewritten', 'made permanent', 'removed']) {
+        await kv.put(prefix + name, name, { ttl });
+      }
+      const first = await kv.get(`${prefix}first`);
+      await kv.put(`${prefix}second`, 'shares a lease', { lease: first?.lease });
+      await kv.delete(`${prefix}first`);
+      await kv.put(`${prefix}rewritten`, 'with another lease', { ttl: ttl + 1 });
+      await kv.put(`${prefix}made permanent`, 'without a lease');
+      await kv.delete(`${prefix}removed`);
+    },
+    /** Resolves to the key's new version. @param {string} key */
+    put: (key) => kv.put(key, '').then(() => version(key)),
+    /** The keys at each revision that is not compacted. */
+    async read() {
+      const states = [];
+      for (let revision = await kv.revision(); ; revision--) {
+        const entries = await kv.list('', { revision }).catch(({ code }) => assert.equal(code, 'compacted'));
+        if (!entries) return states;
+        const fields = entries.map((entry) => ({
+          ...entry,
+          lease: String(entry.lease),
+          bytes: Buffer.from(entry.bytes).toString('hex'),
+        }));
+        states.push({ revision, entries: fields });
+      }
+    },
+  };
+}
+
+/** @param {Build & Place & { system: string }} server */
 export function start({ checkout, config, system, ...options }) {
-  return starters[system]?.(options, { checkout, config });
+  return starters[systems[system]?.runsOn ?? system]?.(options, { checkout, config });
 }

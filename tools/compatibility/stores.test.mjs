@@ -56,6 +56,25 @@ const continueWith = {
   async kv({ call }, { store: [{ entries }] }) {
     expect(await call('S3', 'put', 'last')).toBe(entries.find(({ key }) => key === 'last').version + 1);
   },
+  async accounts({ client: { ledger } }, { balances }) {
+    await expect(ledger.openAccount({ id: 'first-opened', home: 'S3' })).rejects.toMatchObject({ code: 'exists' });
+    await ledger.openAccount({ id: 'new', home: 'S3' });
+    const amount = BigInt(balances['first-opened'].spendable);
+    const transfer = { id: 'all', from: 'first-opened', to: 'new', amount, memo: 'everything' };
+    expect(await ledger.transfer(transfer, { durability: 'committed' })).toMatchObject({ committed: true });
+    expect(await ledger.balance('first-opened')).toMatchObject({ spendable: 0n });
+  },
+  async layout({ client, synod, addressOf }, { registers }) {
+    const register = client.register('moved/first-before');
+    const { tag } = await register.write('new');
+    expect(tag[0]).toBeGreaterThan(registers['moved/first-before'].tag[0]);
+    expect(tag[1]).toBe('S3');
+    await synod('cluster', 'apply', 'third.yaml', '--connect', addressOf('S1'));
+    expect(Buffer.from((await register.read()).value).toString()).toBe('new');
+    expect((await register.write('newer')).tag[1]).toBe('S1');
+  },
+  leases: (cluster, contents) => continueWith.kv(cluster, contents),
+  instances: (cluster, contents) => continueWith.kv(cluster, contents),
 };
 
 let directory, cluster;

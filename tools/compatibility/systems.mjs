@@ -6,6 +6,7 @@ import { ids } from './cluster.mjs';
 
 /**
  * @typedef {object} System
+ * @property {string} [runsOn] the system whose servers it uses, if it has none of its own in servers.mjs
  * @property {(servers: import('./cluster.mjs').Member[]) => Record<string, object>} files
  * @property {(cluster: import('./cluster.mjs').Cluster, phase: string) => Promise<void>} write
  * @property {(cluster: import('./cluster.mjs').Cluster) => Promise<object>} observe
@@ -28,6 +29,47 @@ const transfersOf = (phase) => [
 /** @param {string} phase */
 const keysOf = (phase) => ['text', 'bytes', 'empty', 'deleted'].map((name) => `owned/${phase}-${name}`);
 const tokens = phases.flatMap((phase) => [`${phase}-kept`, `${phase}-dropped`]);
+
+/** @param {string} phase @returns {Parameters<import('@synod/client').LedgerClient['transfer']>[]} */
+const transfersWithMemosOf = (phase) => [
+  [{ id: `${phase}-gift`, from: 'S1', to: `${phase}-opened`, amount: 30n, memo: 'größe' }, { durability: 'committed' }],
+  [{ id: `${phase}-rent`, from: `${phase}-opened`, to: 'S3', amount: 9n, memo: phase }, { durability: 'committed' }],
+  [{ id: `${phase}-local`, from: `${phase}-opened`, to: 'S1', amount: 2n, memo: 'in no block yet' }, {}],
+];
+
+/** The registers at the founding, after each phase, and after a test's own change. Each moves the writer. */
+const layouts = {
+  cluster: [{ key: 'moved/*', writer: 'S1', readers: ['S2'] }],
+  first: [{ key: 'moved/*', writer: 'S2', readers: ['S3'] }],
+  second: [
+    { key: 'moved/*', writer: 'S3', readers: ['S1'] },
+    { key: 'added', writer: 'any', readers: ['S1', 'S2'] },
+  ],
+  third: [
+    { key: 'moved/*', writer: 'S1', readers: ['S2'] },
+    { key: 'added', writer: 'any', readers: ['S1', 'S2'] },
+  ],
+};
+
+/** @type {System} */
+const leases = {
+  files: (servers) => ({ 'cluster.yaml': { cluster: 'fixture', servers } }),
+  async write({ call }, phase) {
+    for (const id of ids) {
+      await call(id, 'write', `${phase}/${id}/`);
+      await call(id, 'writeWithTtl', `${phase}/${id}/`);
+    }
+  },
+  async observe({ call, synod }) {
+    const store = await agreed((id) => call(id, 'read'));
+    const address = String(await call('S1', 'clientAddress'));
+    /** @type {{ leases: { id: string, ttl: number }[] }} */
+    const listed = JSON.parse(await synod('kv', 'leases', '--json', '--connect', address));
+    // The lease of a lock lasts for seconds, and may expire while the servers run.
+    const lasting = listed.leases.filter(({ ttl }) => ttl > 60);
+    return { store, leases: lasting.map(({ id, ttl }) => `${id} ${ttl}`).sort() };
+  },
+};
 
 /** @type {Record<string, System>} */
 export const systems = {
@@ -91,9 +133,7 @@ export const systems = {
     },
     observe: async ({ client }) => ({
       // Before any read, which would repair a replica that has lost something.
-      cells: await agreed(async (id) =>
-        Object.fromEntries((await collect(client.registers.cells(id))).map(({ key, cell }) => [key, cell])),
-      ),
+      cells: await agreed((id) => cellsAt(client, id)),
       registers: await each([...phases.flatMap(keysOf), 'shared'], (key) => client.register(key).read()),
       tokens: await each(tokens, (id) =>
         client
@@ -147,6 +187,60 @@ export const systems = {
     },
     observe: async ({ call }) => ({ store: await agreed((id) => call(id, 'read')) }),
   },
+  /** A ledger with opened accounts and memos. */
+  accounts: {
+    runsOn: 'ledger',
+    files: (servers) => ({ 'cluster.yaml': { cluster: 'fixture', servers } }),
+    async write({ client: { ledger } }, phase) {
+      await ledger.openAccount({ id: `${phase}-opened`, home: 'S2' });
+      for (const [transfer, options] of transfersWithMemosOf(phase)) await ledger.transfer(transfer, options);
+    },
+    async observe({ client: { ledger } }) {
+      const names = [...ids, ...phases.map((phase) => `${phase}-opened`)];
+      const blocks = await agreed((id) => collect(ledger.blocks(id)));
+      const lookups = [];
+      for (const [{ from, id = '' }] of phases.flatMap(transfersWithMemosOf)) {
+        lookups.push(await ledger.lookup(from, id));
+      }
+      return {
+        blocks,
+        lookups,
+        logs: await each(ids, (id) => ledger.log(id)),
+        balances: await each(names, (account) => ledger.balance(account)),
+        statements: await each(names, (account) => collect(ledger.statement(account))),
+      };
+    },
+  },
+  /** Registers whose layout has changed. The servers always start with the founding file. */
+  layout: {
+    runsOn: 'registers',
+    files(servers) {
+      const files = Object.entries(layouts).map(([name, registers]) => [
+        `${name}.yaml`,
+        { cluster: 'fixture', servers, registers: [...registers, { key: 'unmoved', writer: 'any', readers: ids }] },
+      ]);
+      return Object.fromEntries(files);
+    },
+    async write({ client, synod, addressOf }, phase) {
+      await client.register(`moved/${phase}-before`).write(`before the ${phase} change`);
+      await synod('cluster', 'apply', `${phase}.yaml`, '--connect', addressOf('S1'));
+      await client.register(`moved/${phase}-after`).write(`after the ${phase} change`);
+      if (phase === 'second') await client.register('added').write('a new key');
+    },
+    async observe({ client, synod, addressOf }) {
+      const keys = phases.flatMap((phase) => [`moved/${phase}-before`, `moved/${phase}-after`]);
+      const plan = await synod('cluster', 'apply', 'second.yaml', '--dry-run', '--json', '--connect', addressOf('S1'));
+      return {
+        plan: JSON.parse(plan),
+        cells: await each(ids, (id) => cellsAt(client, id)),
+        registers: await each([...keys, 'added'], (key) => client.register(key).read()),
+      };
+    },
+  },
+  /** The key-value store, with the leases that writes with `ttl` leave. */
+  leases: { ...leases, runsOn: 'kv' },
+  /** The same on identical instances, which find each other at new addresses after every start. */
+  instances: leases,
 };
 
 /** `value` as JSON holds it: bytes in hex, big integers as text. @param {unknown} value */
@@ -158,6 +252,12 @@ export function plain(value) {
       return typeof own === 'bigint' ? String(own) : converted;
     }),
   );
+}
+
+/** One server's copies of the registers, by key. @param {import('@synod/client').SynodClient} client @param {string} id */
+async function cellsAt(client, id) {
+  const cells = await collect(client.registers.cells(id));
+  return Object.fromEntries(cells.map(({ key, cell }) => [key, cell]));
 }
 
 /** What `read` returns for every server, once it is the same for all. @param {(id: string) => Promise<unknown>} read */

@@ -20,6 +20,11 @@ const replicaLoad = {
   },
 };
 
+const kvLoad = {
+  write: async ({ call }, { at, n }) => expect(await call(at, 'put', 'load')).toBe(n),
+  expectWritten: async ({ call }, at, count) => expect(await call(at, 'version', 'load')).toBe(count),
+};
+
 /** For each system: write number `n` at one server, and check at another that writes 1 to `count` happened once. */
 const loads = {
   ledger: {
@@ -52,14 +57,17 @@ const loads = {
   },
   replica: replicaLoad,
   snapshots: replicaLoad,
-  kv: {
-    write: async ({ call }, { at, n }) => expect(await call(at, 'put', 'load')).toBe(n),
-    expectWritten: async ({ call }, at, count) => expect(await call(at, 'version', 'load')).toBe(count),
-  },
+  kv: kvLoad,
+  leases: kvLoad,
+  instances: kvLoad,
 };
 
 /** The first release has no key-value store, and its replicas speak another protocol (docs/operating/upgrading.md). */
-const systemsOf = (release) => (release === 'd69f717' ? ['ledger', 'registers'] : Object.keys(systems));
+function systemsOf(release) {
+  if (release === 'd69f717') return ['ledger', 'registers'];
+  if (release === 'df7de959') return ['ledger', 'registers', 'replica', 'snapshots', 'kv'];
+  return Object.keys(loads);
+}
 
 /** More than the fixtures' `snapshotEvery`, so that a replica that was down needs a snapshot. */
 const writesWhileDown = 100;
