@@ -1,4 +1,4 @@
-// `npm run captures`: pictures of the terminal interface in docs/samples, from one real session of a newcomer: a set is
+// `npm run captures`: pictures of the terminal interface in docs/samples, from real sessions of a newcomer: a set is
 // played, the server that led was killed, the others go on, it is started again and catches up.
 //
 // Times, ports and hashes are those of the run.
@@ -22,13 +22,37 @@ const folder = mkdtempSync(join(tmpdir(), 'synod-capture-'));
 copyFileSync(join(root, 'examples', file), join(folder, file));
 const synod = join(root, 'apps', 'cli', 'bin', 'synod.js');
 const env = { XDG_STATE_HOME: folder };
-const pty = new Pty(process.execPath, [synod, 'up', file], { columns, rows, directory: folder, env });
+let pty;
+let title;
 try {
-  await session();
+  await record(['up'], firstStart);
+  await record(['up', file], session);
 } finally {
-  pty.press('\u0003');
-  await pty.exit;
   rmSync(folder, { recursive: true });
+}
+
+async function record(args, steps) {
+  title = `synod ${args.join(' ')}`;
+  pty = new Pty(process.execPath, [synod, ...args], { columns, rows, directory: folder, env });
+  try {
+    await steps();
+  } finally {
+    pty.press('\u0003');
+    await pty.exit;
+  }
+}
+
+/** What the README shows of `npm start`. */
+async function firstStart() {
+  await pty.shows('5 of 5 up');
+  await command('5', 'Set 1, live');
+  await close();
+  await command('6 S1', 'S1 was killed');
+  await close();
+  await command('5', 'Set 2, live');
+  await close();
+  await pty.shows('down: killed');
+  keep('terminal-start.svg');
 }
 
 async function session() {
@@ -77,7 +101,7 @@ async function close() {
 
 function keep(name) {
   const lines = pty.pieces.map((pieces) => ({ pieces: pieces.map(pieceOf) }));
-  write(name, terminalSvg(`synod up ${file}`, lines, columns));
+  write(name, terminalSvg(title, lines, columns));
 }
 
 function pieceOf({ at, text, isBold, isDim, isInverse, colour }) {

@@ -1,4 +1,4 @@
-// Documents must not lie: links lead somewhere, commands exist, and the example of the front page runs.
+// Documents must not lie: links lead somewhere, commands exist, and the example that counts words runs.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -7,7 +7,6 @@ import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
-import ts from 'typescript';
 import { onFreePorts } from './example-on-free-ports.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -55,13 +54,8 @@ describe('docs/concepts/guarantees.md', () => {
   });
 });
 
-test("examples/words.mjs is the front page's example in JavaScript, and three of it print what it says", async () => {
-  const [, example = ''] = /^```ts\n(.*?)^```/ms.exec(read('README.md')) ?? [];
-  const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2023 };
-  const { outputText } = ts.transpileModule(example, { compilerOptions });
-  const plain = (text) => text.replace(/[\s,]/g, '');
-  expect(plain(read('examples/words.mjs'))).toBe(plain(outputText));
-  const folder = mkdtempSync(join(tmpdir(), 'synod-front-page-'));
+test('three servers of examples/words.mjs count the same word', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-words-'));
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
   writeFileSync(join(folder, 'server.mjs'), await onFreePorts(read('examples/words.mjs')));
   try {

@@ -32,6 +32,7 @@ const rules = [
   { suite: 'benchmarks', path: /\/e2e\/(bench|versus)\./ },
   { suite: 'test', path: /\/e2e\/smoke\// },
   { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/(torture|apply)\.)/ },
+  { suite: 'e2e', path: /^tools\/e2e\/readme\./ },
   { suite: 'processes', path: /^(tools|\w+\/[^/]+)\/e2e\// },
   { suite: 'tooling', path: /^tools\/(boundaries|check-types|mutation|purity)\./ },
   { suite: 'tooling', path: /^packages\/lab\/src\/(bench|nemesis|record)\// },
