@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { load } from './cluster.mjs';
+import { entryPointsOf, packagesOf } from './entry-points.mjs';
 import { readTypes } from './type-paths.mjs';
 
 const header = `# What Synod offers to programs. \`npm run surface\` adds lines; none is ever removed.
@@ -29,13 +30,15 @@ const recorded = (existsSync(flags.report) || !flags.update ? readFileSync(flags
 
 /** Lines about entry points, commands and routes. */
 const offered = new Set();
-/** @type {{ entry: string, declarations: string, module: Record<string, unknown> }[]} */
+/** A worker is not imported, so it has no `module`. @type {{ entry: string, declarations: string, module?: Record<string, unknown> }[]} */
 const entries = [];
-for (const parent of ['packages', 'apps'].map((name) => join(checkout, name)).filter(existsSync)) {
-  for (const folder of readdirSync(parent).map((name) => join(parent, name))) {
-    if (existsSync(join(folder, 'package.json'))) await readPackage(folder);
-  }
+for (const { entry, file, declarations, isWorker } of entryPointsOf(checkout)) {
+  offered.add(`entry ${entry}`);
+  if (!declarations) continue;
+  const module = isWorker ? undefined : await import(pathToFileURL(file).href);
+  entries.push({ entry, declarations, module });
 }
+for (const found of packagesOf(checkout)) readCommands(found);
 
 /** The type behind each `<entry point> type|value <name>`. A value counts only if it exists at run time. */
 const roots = new Map();
@@ -43,7 +46,7 @@ const types = readTypes(entries.map(({ declarations }) => declarations));
 for (const { entry, declarations, module } of entries) {
   for (const { name, type, value } of types.exports.get(declarations)) {
     if (type) roots.set(`${entry} type ${name}`, type);
-    if (value && module[name] !== undefined) roots.set(`${entry} value ${name}`, value);
+    if (value && (!module || module[name] !== undefined)) roots.set(`${entry} value ${name}`, value);
   }
 }
 if (offered.has('entry @synod/replica')) await probeRoutes();
@@ -62,16 +65,8 @@ const gone = recorded.filter((line) => {
 for (const line of gone) console.log(`gone: ${line}`);
 process.exitCode = gone.length > 0 ? 1 : 0;
 
-/** @param {string} folder */
-async function readPackage(folder) {
-  const { name, exports = {}, bin = {} } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-  for (const [subpath, target] of Object.entries(exports)) {
-    const [entry, file] = [name + subpath.slice(1), join(folder, target.default ?? target)];
-    if (subpath.startsWith('./internal/') || !existsSync(file)) continue;
-    offered.add(`entry ${entry}`);
-    if (!target.types) continue;
-    entries.push({ entry, declarations: join(folder, target.types), module: await import(pathToFileURL(file).href) });
-  }
+/** @param {ReturnType<typeof packagesOf>[number]} found */
+function readCommands({ folder, name, bin = {} }) {
   for (const [command, file] of Object.entries(bin)) {
     offered.add(`bin ${name} ${command}`);
     const args = ['--import', import.meta.resolve('./print-commands.mjs'), join(folder, file), '--help'];

@@ -103,6 +103,22 @@ describe('the public surface', () => {
       expect.arrayContaining([...before, '@synod/a value added']),
     );
   });
+
+  test('includes the exports of a worker, which is not started (large)', () => {
+    const report = join(workspace({}), 'surface.txt');
+    const withWorker = (declarations) =>
+      workspace({
+        'packages/a/package.json': { name: '@synod/a', type: 'module', exports: { './worker': './worker.js' } },
+        'packages/a/worker.d.ts': declarations,
+        'packages/a/worker.js': "throw new Error('started');",
+      });
+    const released = withWorker('export const limit: number; export type Task = number;');
+    expect(surface('--checkout', released, '--report', report, '--update')).toEqual({ status: 0, lines: [] });
+    expect(surface('--checkout', withWorker('export {};'), '--report', report)).toEqual({
+      status: 1,
+      lines: ['gone: @synod/a/worker type Task', 'gone: @synod/a/worker value limit'],
+    });
+  });
 });
 
 describe('the protos', () => {

@@ -397,4 +397,16 @@ export const differences = {
       ],
     },
   ],
+  a0db18cf: [],
+};
+
+/**
+ * The errors of each release's programs where no type can serve two releases. The changelog has the remedy for each.
+ *
+ * @type {Record<string, string[]>}
+ */
+export const compileErrors = {
+  a0db18cf: [
+    "packages/replica/src/first-release.test.ts(155,10): error TS18048: 'founder.servers' is possibly 'undefined'.",
+  ],
 };

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { onFreePorts } from '../example-on-free-ports.mjs';
 import { jest, nodeFlags } from '../jest-command.mjs';
 import jestConfig from '../jest.config.mjs';
-import { differences } from './programs-that-differ.mjs';
+import { compileErrors, differences } from './programs-that-differ.mjs';
 import { extractPublicTests } from './public-tests.mjs';
 import { releases } from './releases.mjs';
 
@@ -59,8 +59,9 @@ describe.each(releases)('what was written for %s', (release) => {
         JSON.stringify({ extends: './tsconfig.base.json', compilerOptions, files }),
       );
       const { error, output } = await run(process.execPath, [tsc, '--noEmit', '--pretty', 'false'], root);
-      expect(output).toBe('');
-      expect(error).toBeNull();
+      const errors = output.split('\n').filter((line) => /^\S/.test(line));
+      expect(errors).toEqual(compileErrors[release] ?? []);
+      expect(error === null).toBe(errors.length === 0);
     },
     limitMs,
   );
@@ -73,7 +74,8 @@ describe.each(releases)('what was written for %s', (release) => {
       await succeed(process.execPath, [tsc, ...flags, ...files], root);
       for (const { file, project } of examples) {
         const [script, folder] = [join(root, file.replace(/ts$/, 'js')), mkdtempSync(join(root, 'example-'))];
-        if (project === '.') expect(await playCluster(script, folder)).toEqual(['1', '2', '3']);
+        const isServer = project === '.' && readFileSync(script, 'utf8').includes('startReplica');
+        if (isServer) expect(await playCluster(script, folder)).toEqual(['1', '2', '3']);
         else await succeed(process.execPath, [script], folder);
       }
       expect(examples.length).toBeGreaterThanOrEqual(projects.length);
@@ -133,7 +135,7 @@ function linkToToday(root, projects) {
   }
 }
 
-/** The root's example is one server of three, which prints a number and keeps running. Returns the numbers, sorted. */
+/** Up to 0.3.0, the root's example is one server of three, which prints a number and keeps running. Returns the numbers, sorted. */
 async function playCluster(script, cwd) {
   const children = ['S1', 'S2', 'S3'].map((id) => execFile(process.execPath, [script, id], { cwd }));
   const ends = children.map((child) => new Promise((resolve) => child.once('close', resolve)));

@@ -162,8 +162,17 @@ export interface Held {
   readonly guard: Condition;
 }
 
+/**
+ * Members that a released type gains. A value of the earlier type, which lacks them, is still assignable, and yet they
+ * are called without a check: TypeScript does not add `undefined` to an optional member of a mapped type whose type
+ * mentions `void`.
+ */
+type Added<Members> = { readonly [Name in keyof Partial<Members>]: Members[Name] | (Members[Name] & void) };
+
 /** What the function of `lock` or `elect` is called with. */
-export interface Holding extends Held {
+export interface Holding extends Held, Added<HoldingMethods> {}
+
+interface HoldingMethods {
   /** Changes the value that `holder` and `observe` show. Rejects with `lock_lost` if the lock is no longer held. */
   readonly setValue: (value: Value, options?: CallOptions) => Promise<void>;
 }
@@ -242,8 +251,13 @@ export interface Kv<H extends Held = Held> {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** What `openKv` returns. Later releases may add methods. */
-export interface FullKv extends Kv<Holding> {
+/**
+ * What `openKv` returns, always with all of these methods. Later releases may add more. The compiler also takes a plain
+ * {@link Kv} for it, so that a variable which `openKv` has filled can be given a fake or a wrapper.
+ */
+export interface FullKv extends Kv<Holding>, Added<FullKvMethods> {}
+
+interface FullKvMethods {
   /** Ends any lease, and deletes its keys. It also resolves if the lease has ended before. */
   revoke(lease: Lease | bigint, options?: CallOptions): Promise<void>;
   /**

@@ -152,7 +152,7 @@ test('code for the types of either release compiles', async () => {
   const joiner: ReplicaOptions<string, number> = { ...place, address: '127.0.0.1:2', join: ['127.0.0.1:1'], apply };
   const founder: ReplicaOptions<string, number> = { ...place, servers: cluster.servers, apply };
   expect(joiner.apply('a', { height: 7, last: true })).toBe(7);
-  expect(founder.servers.map(({ id }) => id)).toEqual(['S1']);
+  expect(founder.servers?.map(({ id }) => id)).toEqual(['S1']);
 
   const settings = { tls: false, snapshot: 'state.json' };
   const replica = await startReplica({

@@ -51,10 +51,12 @@ export interface SubmitOptions extends CallOptions {
   readonly id?: string | undefined;
 }
 
-/** As a method, so that the function may declare its position as either `Position` or `FullPosition`. */
-interface Applying<Command, Result> {
-  apply(command: Command, position: Position): Result;
-}
+/**
+ * The type of `apply`. A function that is written for it gets a `FullPosition`, the constraint of `Given`. A caller,
+ * such as a test, gets the default of `Given`, and so needs to pass only a `Position`.
+ */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- only `any` meets the constraint and takes a `Position`
+type Apply<Command, Result> = <Given extends FullPosition = any>(command: Command, position: NoInfer<Given>) => Result;
 
 type Servers = readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];
 
@@ -68,12 +70,6 @@ interface Founders {
 }
 
 /**
- * `servers` may be left out, and yet reads as a list, as it did when it was required. TypeScript does not add
- * `undefined` to an optional member of a mapped type whose type mentions `void`.
- */
-type ReadableFounders = { readonly [Name in keyof Founders]: Servers | (Servers & void) };
-
-/**
  * Options of {@link startReplica}. They may be an instance of a class, with getters and methods.
  *
  * @typeParam Command - What `submit` accepts and `apply` receives. It must survive a round trip through JSON, or
@@ -82,7 +78,7 @@ type ReadableFounders = { readonly [Name in keyof Founders]: Servers | (Servers 
  */
 export interface ReplicaOptions<Command, Result>
   extends
-    ReadableFounders,
+    Founders,
     Pick<
       RunOptions,
       | 'dataDirectory'
@@ -123,7 +119,7 @@ export interface ReplicaOptions<Command, Result>
    * If a command that first returned throws on replay, the start fails (see `acceptChangedOutcomes`). The reverse is
    * only logged, because `apply` may skip commands that a durable state already includes.
    */
-  readonly apply: Applying<Command, Result>['apply'];
+  readonly apply: Apply<Command, Result>;
   /**
    * Returns the state at the moment of the call, so that the log before it can be deleted. It needs `restore`.
    *
@@ -207,8 +203,7 @@ export interface GivenInstanceOptions<Command, Result>
 type FixedOption = 'servers' | 'join' | 'learner' | 'replacement';
 
 /** The options with the types that they have at run time. */
-export interface ExactOptions<Command, Result>
-  extends Founders, Omit<ReplicaOptions<Command, Result>, 'servers' | 'apply'> {
+export interface ExactOptions<Command, Result> extends Omit<ReplicaOptions<Command, Result>, 'apply'> {
   readonly apply: (command: Command, position: FullPosition) => Result;
 }
 

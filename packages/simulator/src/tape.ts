@@ -72,9 +72,9 @@ export class Tape<O> {
     return new Tape(system, schedule, await inTurns(recording(system, schedule)));
   }
 
-  constructor(system: System<O>, schedule: Schedule<O>);
   /** @internal */
   constructor(system: System<O>, schedule: Schedule<O>, recorded: Recording);
+  constructor(system: System<O>, schedule: Schedule<O>);
   constructor(system: System<O>, schedule: Schedule<O>, recorded = atOnce(recording(system, schedule))) {
     this.#system = system;
     this.#schedule = schedule;

@@ -10,3 +10,4 @@ export {
   type TortureReport,
   type TortureVerdict,
 } from '../torture/report.js';
+export type { HolderOptions } from '../torture/kv/lock-holder.js';

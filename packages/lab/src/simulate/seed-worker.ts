@@ -1,12 +1,6 @@
 import { parentPort } from 'node:worker_threads';
-import {
-  noCoverage,
-  simulateSeedAsync,
-  Violation,
-  type Coverage,
-  type PlanOptions,
-  type Schedule,
-} from '@synod/simulator';
+import { noCoverage, simulateSeedAsync, type Coverage, type PlanOptions, type Schedule } from '@synod/simulator';
+import { reportOfFailure } from './seed-failure.js';
 import { systemNamed } from './systems.js';
 
 /** Some seeds, for one thread. */
@@ -41,9 +35,7 @@ export async function runSeeds({ system: name, from, to, options }: SeedTask): P
     for (let seed = from; seed <= to; seed++) await simulateSeedAsync(system, seed, options, coverage);
     return { kind: 'done', coverage };
   } catch (error) {
-    if (!(error instanceof Violation)) return { kind: 'failed', message: (error as Error).message };
-    const { seed, what, time: timeMs, schedule } = error;
-    return { kind: 'violated', coverage, violation: { seed, what, timeMs, schedule: schedule! } };
+    return reportOfFailure(error, coverage);
   }
 }
 
