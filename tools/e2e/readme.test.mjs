@@ -54,7 +54,7 @@ test(
     await enter(crash, 'S1 was killed');
     await enter(play, 'Set 2, live');
     const picture = read(/!\[.+\]\((.+)\)/.exec(readme)[1]);
-    for (const text of ['3 of 5 up', 'S5 disconnected', 'down: killed', 'height 2']) {
+    for (const text of ['3 of 5 up', 'S1 down', 'S5 disconnected', 'height 2']) {
       expect(picture).toContain(text);
       await terminal.shows(text);
     }
