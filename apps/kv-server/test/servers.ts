@@ -16,6 +16,8 @@ const electionTimeoutMs = 60_000;
 export interface ServersOptions {
   /** More flags for every server. */
   readonly flags?: readonly string[];
+  /** Limits the heap of every server. */
+  readonly heapMiB?: number;
   /** More lines for `cluster.yaml`. */
   readonly yaml?: string;
   /** What `leader` connects with, if the servers use TLS. */
@@ -63,7 +65,12 @@ export class Servers extends ServerWorkspace {
 
   /** Starts or restarts a server, and waits until its client port is open. */
   async start(id: string, ...flags: string[]): Promise<ServerProcess> {
-    const server = this.spawn(id, '--client', this.endpointOf(id), ...(this.#options.flags ?? []), ...flags);
+    const { heapMiB, flags: common = [] } = this.#options;
+    const args = ['--client', this.endpointOf(id), ...common, ...flags];
+    const server =
+      heapMiB === undefined
+        ? this.spawn(id, ...args)
+        : this.spawnAfter(`export NODE_OPTIONS=--max-old-space-size=${heapMiB}`, id, ...args);
     this.#running.set(id, server);
     await server.logged('client-port-open');
     return server;

@@ -25,6 +25,7 @@ export function progressOf(
     lag,
     rounds,
     leader: { id: leader, changes: leaderChanges },
+    isLearner: members.some((member) => member.id === id && member.role !== 'voter'),
     members: roles,
     snapshots: { count: snapshots, height: snapshot?.height ?? 0, bytes: snapshot?.bytes ?? 0 },
   };

@@ -107,6 +107,8 @@ export interface Progress {
   /** The Paxos rounds (phase 1) that this server has started. */
   readonly rounds?: number;
   readonly leader?: { readonly id: NodeId | undefined; readonly changes: number };
+  /** Whether it is a member without a vote. */
+  readonly isLearner?: boolean;
   /** The number of members, by role. */
   readonly members?: Readonly<Record<string, number>>;
   /** How many snapshots it has stored, and the height and size of the last one. */

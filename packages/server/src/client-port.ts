@@ -9,7 +9,10 @@ import { warnOfPlainText } from './tls.js';
 export interface ClientPortOptions
   extends
     Pick<ServerOptions, 'id' | 'tls' | 'access'>,
-    Pick<GrpcHostOptions, 'address' | 'services' | 'limits' | 'backlog' | 'acceptsUrlAuthority' | 'etcdVersion'> {
+    Pick<
+      GrpcHostOptions,
+      'address' | 'services' | 'limits' | 'backlog' | 'acceptsUrlAuthority' | 'etcdVersion' | 'probedState'
+    > {
   /** Overrides the setting of `tls` for this port. */
   readonly clientCertificate?: ServerCertificates['clientCertificate'];
   /** Receives refused connections, failures, denials and admin calls. */

@@ -84,6 +84,10 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
   const scheme = tls ? 'https' : 'http';
   const etcd = new EtcdServices(node, scheme);
   const events = { add: replica.log.bind(replica) };
+  const probedState = () => ({
+    whyClosed: whyClosed(node)?.message,
+    isLearner: replica.status().members.some((member) => member.id === id && member.role !== 'voter'),
+  });
   let port: ClientPort | undefined;
   let stopped: Promise<void> | undefined;
   const stop = (): Promise<void> =>
@@ -94,7 +98,7 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
     })());
   try {
     const host = { address: client, services: etcd.services, backlog: etcd.backlog, limits, etcdVersion };
-    port = await openClientPort({ ...host, id, tls, access, clientCertificate, events });
+    port = await openClientPort({ ...host, probedState, id, tls, access, clientCertificate, events });
   } catch (error) {
     await stop();
     throw error;

@@ -1,11 +1,12 @@
 import { STATUS_CODES, type IncomingHttpHeaders } from 'node:http';
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import type { Readable, Writable } from 'node:stream';
-import type { DescMethod, JsonObject } from '@bufbuild/protobuf';
+import type { DescMethod } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import { prefixLength } from '../stream/unfinished-message.js';
 import type { Budget } from './budget.js';
-import { decodeResponse, encodeRequest, JsonSplitter } from './json.js';
+import { encodeRequest, JsonSplitter } from './request-json.js';
+import { ResponseConverter, type JsonPart } from './response-json.js';
 
 /** What HTTP/1.1 and HTTP/2 have in common. */
 export type Request = Readable & { readonly headers: IncomingHttpHeaders; method?: string; url?: string };
@@ -17,6 +18,15 @@ export interface Bounds {
   readonly responses: Budget;
 }
 
+/** A single response is sent in chunks of about this size. */
+const unaryChunkBytes = 64 << 10;
+/** A line of a stream is one chunk up to this size, because some clients, such as etcd3gw, parse each chunk alone. */
+const lineChunkBytes = 16 << 20;
+/** A client that takes this long to read a chunk counts as stalled. */
+const stalledMs = 1_000;
+/** What arrives for an open call while nothing reads it: HTTP/2's window, and the buffer of Node's stream. */
+const windowBytes = 80 << 10;
+
 /** The HTTP status for each gRPC status. */
 const httpStatus = [200, 408, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401];
 
@@ -26,6 +36,14 @@ export function refuse(response: Response, code: status, message: string, http =
   response.end(JSON.stringify({ error: message, code, message }));
 }
 
+/** Ends a stream with etcd's last line for an error. */
+export function failStream(response: Response, code: status, message: string): void {
+  const http = httpStatus[code]!;
+  const error = { grpc_code: code, http_code: http, message, http_status: STATUS_CODES[http] };
+  response.statusCode = http;
+  response.end(`${JSON.stringify({ error })}\n`);
+}
+
 /** One HTTP request, and the gRPC call that serves it. */
 export class Exchange {
   readonly #response: Response;
@@ -33,6 +51,13 @@ export class Exchange {
   readonly #bounds: Bounds;
   readonly #call: ClientHttp2Stream;
   readonly #over = new AbortController();
+  /** The JSON that is not written yet. It is kept in buffers, which are outside the heap. */
+  #chunk: Buffer[] = [];
+  #chunkBytes = 0;
+  /** Whether the client has got the beginning of a JSON object, but not its end. */
+  #isInsideObject = false;
+  /** Whether the HTTP response is closed or cut off. */
+  #hasEnded = false;
   #status: [status, string] = [status.UNAVAILABLE, 'the call was interrupted, and its outcome is unknown'];
 
   /** Throws if the session is closed. */
@@ -67,33 +92,17 @@ export class Exchange {
       });
   }
 
-  /** Sends what the call returns. A stream becomes one line for each message. */
-  async answer(): Promise<void> {
-    const isStream = this.#method.methodKind !== 'unary';
-    let only: JsonObject | undefined;
-    for await (const result of this.#results()) {
-      if (!isStream) {
-        only = result;
-        continue;
-      }
-      await new Promise((resolve) => this.#response.write(this.#held(`${JSON.stringify({ result })}\n`), resolve));
-      this.#bounds.responses.release(this);
-    }
-    const [code, message] = this.#status;
-    if (code === status.OK) return void this.#response.end(only ? this.#held(JSON.stringify(only)) : '');
-    if (!isStream) return refuse(this.#response, code, message);
-    const http = (this.#response.statusCode = httpStatus[code]!);
-    const error = { grpc_code: code, http_code: http, message, http_status: STATUS_CODES[http] };
-    this.#response.end(`${JSON.stringify({ error })}\n`);
+  /** Sends what the call returns, as fast as the client reads it. Throws if the response must be cut off. */
+  answer(): Promise<void> {
+    return this.#method.methodKind === 'unary' ? this.#answerUnary() : this.#answerStream();
   }
 
-  /** Sends the result of gRPC's health check in etcd's form. */
-  async answerHealth(): Promise<void> {
-    let isHealthy = false;
-    for await (const result of this.#results()) isHealthy = result['status'] === 'SERVING';
-    if (this.#status[0] !== status.OK) return refuse(this.#response, ...this.#status);
-    this.#response.statusCode = isHealthy ? 200 : 503;
-    this.#response.end(JSON.stringify({ health: String(isHealthy), reason: isHealthy ? '' : 'RAFT NO LEADER' }));
+  /** For gRPC's health check. If the call fails, it answers with the error and resolves to undefined. */
+  async health(): Promise<'serving' | 'not serving' | undefined> {
+    let json = '';
+    for await (const { text } of this.#results()) json += text;
+    if (this.#status[0] !== status.OK) return void refuse(this.#response, ...this.#status);
+    return (JSON.parse(json) as { status?: string }).status === 'SERVING' ? 'serving' : 'not serving';
   }
 
   cut(): void {
@@ -102,13 +111,74 @@ export class Exchange {
   }
 
   #end(): void {
+    this.#hasEnded = true;
     this.#over.abort();
     this.#bounds.responses.release(this);
   }
 
-  #held(text: string): string {
-    if (!this.#over.signal.aborted) this.#bounds.responses.hold(this, text.length);
-    return text;
+  async #answerUnary(): Promise<void> {
+    for await (const { text, isLast } of this.#results()) {
+      this.#append(text);
+      // The end waits for the call's status, so that only a success looks complete.
+      if (isLast || this.#chunkBytes < unaryChunkBytes) continue;
+      this.#isInsideObject = true;
+      await this.#flush();
+    }
+    const [code, message] = this.#status;
+    if (code === status.OK) return void this.#response.end(this.#takeChunk());
+    this.#abandonObject();
+    refuse(this.#response, code, message);
+  }
+
+  /** Sends one line for each message. */
+  async #answerStream(): Promise<void> {
+    let opening = '{"result":';
+    for await (const { text, isLast } of this.#results()) {
+      this.#append(isLast ? `${opening}${text}}\n` : `${opening}${text}`);
+      opening = isLast ? '{"result":' : '';
+      if (!isLast && this.#chunkBytes < lineChunkBytes) continue;
+      this.#isInsideObject = !isLast;
+      await this.#flush();
+    }
+    const [code, message] = this.#status;
+    this.#abandonObject();
+    if (code === status.OK) return void this.#response.end();
+    failStream(this.#response, code, message);
+  }
+
+  /** Drops an incomplete object. Throws if a part of it has been sent, because nothing valid can follow that. */
+  #abandonObject(): void {
+    if (this.#isInsideObject) throw new Error('the call ended in the middle of a response');
+    this.#chunk = [];
+    this.#bounds.responses.release(this);
+  }
+
+  #append(text: string): void {
+    const bytes = Buffer.from(text);
+    this.#chunk.push(bytes);
+    this.#chunkBytes += bytes.length;
+    this.#hold(this.#chunkBytes);
+  }
+
+  #takeChunk(): Buffer {
+    const chunk = this.#chunk.length === 1 ? this.#chunk[0]! : Buffer.concat(this.#chunk);
+    this.#chunk = [];
+    this.#chunkBytes = 0;
+    return chunk;
+  }
+
+  /** Writes the chunk, and waits until the client has taken it. */
+  async #flush(): Promise<void> {
+    const bytes = this.#chunkBytes;
+    const countCall = (): void => this.#hold(bytes + (this.#call.closed ? this.#call.readableLength : windowBytes));
+    const stalled = setTimeout(countCall, stalledMs).unref();
+    await new Promise((resolve) => this.#response.write(this.#takeChunk(), resolve));
+    clearTimeout(stalled);
+    this.#bounds.responses.release(this);
+  }
+
+  #hold(bytes: number): void {
+    if (!this.#hasEnded) this.#bounds.responses.hold(this, bytes);
   }
 
   async #forward(request: Request): Promise<void> {
@@ -141,24 +211,11 @@ export class Exchange {
     this.#bounds.requests.release(this);
   }
 
-  /** The call's responses. When they end, `#status` says why. */
-  async *#results(): AsyncGenerator<JsonObject> {
-    let [pieces, bytes, needed]: [Buffer[], number, number] = [[], 0, prefixLength];
+  /** The JSON of the call's responses. When it ends, `#status` says why. */
+  async *#results(): AsyncGenerator<JsonPart> {
+    const converter = new ResponseConverter(this.#method.output);
     try {
-      for await (const piece of this.#call as AsyncIterable<Buffer>) {
-        pieces.push(piece);
-        bytes += piece.length;
-        if (bytes < needed) continue;
-        let rest = Buffer.concat(pieces);
-        for (;;) {
-          needed = prefixLength + (rest.length < prefixLength ? 0 : rest.readUInt32BE(1));
-          if (rest.length < needed) break;
-          if (!this.#over.signal.aborted) this.#bounds.responses.hold(this, needed);
-          yield await decodeResponse(this.#method.output, rest.subarray(prefixLength, needed));
-          rest = rest.subarray(needed);
-        }
-        [pieces, bytes] = [[rest], rest.length];
-      }
+      for await (const piece of this.#call as AsyncIterable<Buffer>) yield* converter.take(piece);
     } catch (error) {
       // Responses may be missing, so this must not look like a success.
       if (this.#status[0] === status.OK) throw error;

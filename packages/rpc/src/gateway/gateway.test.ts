@@ -5,6 +5,7 @@ import { request as tlsRequest, type RequestOptions } from 'node:https';
 import { json } from 'node:stream/consumers';
 import { status, type handleUnaryCall, type ServerDuplexStream } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
+import { until } from '@synod/kernel/testing';
 import { KVService, WatchService, type RangeRequest } from '../etcd.js';
 import { GrpcHost, type GrpcHostOptions } from '../host/grpc-host.js';
 import { TestCa } from '../testing/test-ca.js';
@@ -165,4 +166,68 @@ test('with TLS, the certificate decides on access in both versions of HTTP', asy
   }
   expect(denied).toEqual(['eve 127.0.0.1', 'eve 127.0.0.1']);
   expect(await send('/v3/kv/range', '{}')).toMatchObject([401, { code: 16 }]);
+});
+
+test("etcd's probes tell a live server from a ready one, and name the checks that fail", async () => {
+  const state = { whyClosed: undefined as string | undefined, isLearner: false };
+  const { host } = await setUp({ probedState: () => state });
+  const get = (path: string) => fetch(`http://${host.address}${path}`);
+  const paths = [
+    ...[
+      '/livez',
+      '/livez/serializable_read',
+      '/health?serializable=true',
+      '/health?serializable=false&exclude=NOSPACE',
+    ],
+    ...['/readyz', '/readyz?exclude=linearizable_read&exclude=unknown', '/readyz/data_corruption'],
+    ...['/readyz/serializable_read', '/readyz/linearizable_read', '/readyz/non_learner'],
+  ];
+  const failing = async () => {
+    const responses = await Promise.all(paths.map(get));
+    return paths.filter((_, i) => responses[i]!.status !== 200);
+  };
+  expect(await failing()).toEqual([]);
+  expect(await (await get('/readyz')).text()).toBe('ok\n');
+  expect(await (await get('/livez?verbose')).text()).toBe('[+]serializable_read ok\nok\n');
+  expect((await get('/readyz/unknown')).status).toBe(404);
+  state.isLearner = true;
+  expect(await failing()).toEqual(['/readyz/non_learner']);
+  state.isLearner = false;
+  host.setServing(false);
+  expect(await failing()).toEqual([
+    '/health?serializable=false&exclude=NOSPACE',
+    '/readyz',
+    '/readyz/linearizable_read',
+  ]);
+  state.whyClosed = 'it is behind';
+  expect(await failing()).toContain('/readyz?exclude=linearizable_read&exclude=unknown');
+  const response = await get('/readyz/serializable_read');
+  expect([response.status, await response.text()]).toEqual([503, '[-]serializable_read failed: it is behind\n']);
+});
+
+test('a server that has no room for another call is still live', async () => {
+  const { host, openWatch } = await setUp({ limits: { maxCalls: 1 } });
+  await openWatch();
+  expect((await fetch(`http://${host.address}/livez`)).status).toBe(200);
+});
+
+test('a long line of a stream is one chunk, because some clients parse each chunk alone', async () => {
+  const { call, response } = await (await setUp()).openWatch();
+  await once(response, 'data');
+  let raw = '';
+  response.socket.on('data', (piece: Buffer) => (raw += piece.toString()));
+  call.write({ ...created, events: Array(50_000).fill({ type: 1 }) });
+  await until(() => raw.endsWith('\n\r\n'));
+  const [, line, ...rest] = raw.split('\r\n');
+  expect(rest).toEqual(['']);
+  expect((JSON.parse(line!) as { result: { events: unknown[] } }).result.events).toHaveLength(50_000);
+});
+
+test('a response that is interrupted halfway does not look complete', async () => {
+  const { host, open } = await setUp();
+  const request = open('/v3/kv/range').end(JSON.stringify({ key: btoa('k'.repeat(30_000)), limit: 1_000 }));
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  const closed = host.close(0);
+  await expect(json(response)).rejects.toMatchObject({ code: 'ECONNRESET' });
+  await closed;
 });

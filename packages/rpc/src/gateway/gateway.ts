@@ -17,7 +17,9 @@ import type { GrpcLimits } from '../host/limits.js';
 import { isGrpc } from '../host/protocols.js';
 import { streamPair } from '../stream/stream-pair.js';
 import { Budget } from './budget.js';
-import { Exchange, refuse, type Bounds, type Request, type Response } from './exchange.js';
+import { Exchange, failStream, refuse, type Bounds, type Request, type Response } from './exchange.js';
+import { OpenRequests } from './open-requests.js';
+import { answerLiveness, answerReadiness, asksForLiveness, type ProbedState } from './probes.js';
 import { routesOf } from './routes.js';
 
 const unreadBytes = 256 << 20;
@@ -30,9 +32,17 @@ export class Gateway {
   readonly #services: readonly GrpcService[];
   readonly #version: string;
   readonly #bounds: Bounds;
+  readonly #open = new OpenRequests();
+  readonly #probedState: () => ProbedState;
   #routes: ReadonlyMap<string, DescMethod> | undefined;
 
-  constructor(services: readonly GrpcService[], version: string, limits: GrpcLimits) {
+  constructor(
+    services: readonly GrpcService[],
+    version: string,
+    limits: GrpcLimits,
+    probedState = (): ProbedState => ({ whyClosed: undefined, isLearner: false }),
+  ) {
+    this.#probedState = probedState;
     this.#services = services;
     this.#version = version;
     this.#bounds = {
@@ -90,9 +100,12 @@ export class Gateway {
 
   #serve(session: ClientHttp2Session, request: Request, response: Response): void {
     response.on('error', () => {}).setHeader('content-type', 'application/json');
-    const path = request.url?.split('?')[0] ?? '';
+    const url = request.url ?? '';
+    const path = url.split('?')[0]!;
+    const query = new URLSearchParams(url.slice(path.length));
+    const isLiveness = asksForLiveness(path, query);
     const method = (this.#routes ??= routesOf(this.#services)).get(path);
-    if (!method && path !== '/version') return refuse(response, status.NOT_FOUND, 'Not Found');
+    if (!method && !isLiveness && path !== '/version') return refuse(response, status.NOT_FOUND, 'Not Found');
     const verb = path.startsWith('/v3') ? 'POST' : 'GET';
     if (request.method !== verb) {
       response.setHeader('allow', verb);
@@ -102,13 +115,26 @@ export class Gateway {
     if (verb === 'POST' && ('origin' in request.headers || 'sec-fetch-site' in request.headers)) {
       return refuse(response, status.PERMISSION_DENIED, 'requests from web pages are refused');
     }
+    // It makes no call, so that neither access rules nor a flood of other calls can get the server restarted.
+    if (isLiveness) return answerLiveness(response, path, query);
     if (!method) {
       const version = { etcdserver: this.#version, etcdcluster: this.#version.replace(/\d+$/, '0') };
       return void response.end(JSON.stringify(version));
     }
+    if (this.#open.isFull) {
+      const message = `too many open HTTP requests (limit ${this.#open.limit}); nothing was done`;
+      // As in gRPC, a stream gets the status after which etcd's clients resume it.
+      if (method.methodKind === 'unary') return refuse(response, status.RESOURCE_EXHAUSTED, message);
+      return failStream(response, status.UNAVAILABLE, message);
+    }
     try {
       const exchange = new Exchange(session, method, request, response, this.#bounds);
-      (path === '/health' ? exchange.answerHealth() : exchange.answer()).catch(() => exchange.cut());
+      this.#open.add(session, response);
+      const answerProbe = async (): Promise<void> => {
+        const health = await exchange.health();
+        if (health) answerReadiness(response, path, query, this.#probedState(), health === 'serving');
+      };
+      (verb === 'GET' ? answerProbe() : exchange.answer()).catch(() => exchange.cut());
     } catch {
       refuse(response, status.UNAVAILABLE, 'the connection is closing; nothing was done');
     }

@@ -2,6 +2,7 @@ import { createFileRegistry, fromBinary, type DescMethod } from '@bufbuild/proto
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { descriptors } from '../gen/descriptors.js';
 import type { GrpcService } from '../host/grpc-service.js';
+import { readinessPaths } from './probes.js';
 
 /** The methods whose paths are not `service/method` in lower case. */
 const irregular: Readonly<Record<string, readonly string[]>> = {
@@ -15,10 +16,11 @@ const irregular: Readonly<Record<string, readonly string[]>> = {
   'maintenance/moveleader': ['maintenance/transfer-leadership'],
 };
 
-/** The methods of etcd's services by their HTTP paths, and gRPC's health check as `/health`. */
+/** The methods of etcd's services by their HTTP paths, and gRPC's health check for the probes of readiness. */
 export function routesOf(services: readonly GrpcService[]): ReadonlyMap<string, DescMethod> {
   const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, Buffer.from(descriptors, 'base64')));
-  const routes = new Map([['/health', registry.getService('grpc.health.v1.Health')!.method['check']!]]);
+  const healthCheck = registry.getService('grpc.health.v1.Health')!.method['check']!;
+  const routes = new Map(readinessPaths.map((path) => [path, healthCheck]));
   const ofEtcd = services.filter(({ name }) => !name.startsWith('synod.'));
   for (const method of ofEtcd.flatMap(({ name }) => registry.getService(name)?.methods ?? [])) {
     const name = `${method.parent.name}/${method.name}`.toLowerCase();

@@ -52,6 +52,8 @@ export interface GrpcHostOptions {
   readonly acceptsUrlAuthority?: boolean;
   /** Also serves etcd's HTTP interface, which announces this version. It implies `acceptsUrlAuthority`. */
   readonly etcdVersion?: string;
+  /** For the checks of etcd's `/readyz`: why the server serves no stale reads, if so, and whether it has no vote. */
+  readonly probedState?: () => { readonly whyClosed: string | undefined; readonly isLearner: boolean };
 }
 
 /** How long clients get to acknowledge that their connections are closing. */
@@ -109,7 +111,7 @@ export class GrpcHost {
     const limits = { ...defaultLimits, ...options.limits };
     const { services, etcdVersion } = options;
     const gateway = etcdVersion
-      ? new (await import('../gateway/gateway.js')).Gateway(services, etcdVersion, limits)
+      ? new (await import('../gateway/gateway.js')).Gateway(services, etcdVersion, limits, options.probedState)
       : undefined;
     const host = new GrpcHost(options, limits);
     if (gateway) allowManyCancellations(host.#server);

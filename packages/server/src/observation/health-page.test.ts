@@ -127,3 +127,26 @@ test('/readyz gives the reason of the application, and is 503 once the server st
   await untilReadyz(503, 'not ready: S1 is stopping\n');
   expect((await get('/livez')).status).toBe(200);
 }, 30_000);
+
+test("etcd's probes can be pointed at the admin address", async () => {
+  let progress: Progress = { hasMajority: true };
+  let isReady = true;
+  await counters.start('S1', {}, (counter) => {
+    counter.ready = () => Promise.resolve(isReady);
+    Object.assign(counter, { progress: () => Promise.resolve(progress) });
+  });
+  const live = ['/livez/serializable_read', '/health?serializable=true', '/readyz/data_corruption'];
+  const stale = ['/readyz/serializable_read', '/readyz?exclude=linearizable_read'];
+  const paths = [...live, ...stale, '/readyz/linearizable_read', '/readyz/non_learner'];
+  const failing = async () => {
+    const responses = await Promise.all(paths.map((path) => get(path)));
+    return paths.filter((_, i) => responses[i]!.status !== 200);
+  };
+  expect(await failing()).toEqual([]);
+  progress = { hasMajority: true, isLearner: true };
+  expect(await failing()).toEqual(['/readyz/non_learner']);
+  progress = { hasMajority: false };
+  expect(await failing()).toEqual(['/readyz/linearizable_read']);
+  isReady = false;
+  expect(await failing()).toEqual([...stale, '/readyz/linearizable_read']);
+});

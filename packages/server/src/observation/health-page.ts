@@ -4,15 +4,18 @@ import { escapeLine, SynodError } from '@synod/kernel';
 import { PROMETHEUS_CONTENT_TYPE } from '@synod/metrics';
 import { FaultBarrier } from '@synod/rpc/internal/host/fault-barrier';
 import type { GrpcHostOptions, MissingPeer, NodeStatus } from '@synod/rpc/server';
+import type { Observation } from './monitor.js';
 
 /** Limits the number of connections and their time to send a request, to leave file descriptors for the store. */
 const most = { connections: 64, headersMs: 5_000 };
+
+type Probe = 'alive' | 'admitted' | 'ready' | 'voter';
 
 /** What the page shows. */
 interface Shown {
   /** Prometheus text. */
   readonly metrics: () => Promise<string>;
-  readonly status: () => Promise<NodeStatus>;
+  readonly status: () => Promise<Observation>;
   /** Whether the server is ready. A rejection counts as not ready. */
   readonly ready: () => Promise<boolean>;
   /** The peers whose links are down. */
@@ -23,7 +26,7 @@ interface Shown {
 
 /**
  * Serves `GET /metrics` for Prometheus, and `/livez`, `/readyz` and `/health` (200 or 503) for supervisors and load
- * balancers.
+ * balancers. The probes of etcd's metrics port can be pointed here, so their sub-paths and parameters work too.
  */
 export class HealthPage {
   readonly #server: Server;
@@ -63,19 +66,48 @@ async function serve(shown: Shown, request: IncomingMessage, response: ServerRes
   const { metrics, status, ready, missing = () => [] } = shown;
   const isAsked = request.method === 'GET' || request.method === 'HEAD';
   const path = isAsked ? request.url?.split('?')[0] : undefined;
-  const isVerbose = new URLSearchParams(request.url?.split('?')[1]).has('verbose');
+  const query = new URLSearchParams(request.url?.split('?')[1]);
+  const isVerbose = query.has('verbose');
+  const probe = probeFor(path, query);
   if (path === '/metrics') {
     answer(response, 200, await metrics(), PROMETHEUS_CONTENT_TYPE);
-  } else if (path === '/livez') {
+  } else if (probe === 'alive') {
     answer(response, 200, 'alive\n');
-  } else if (path === '/readyz') {
+  } else if (probe === 'ready') {
     const now = await status();
     answer(response, now.problem ? 503 : 200, readinessText(now, isVerbose));
-  } else if (path === '/health') {
+  } else if (probe === 'voter') {
+    const { isLearner } = (await status()).progress;
+    answer(response, isLearner ? 503 : 200, isLearner ? 'learner\n' : 'voter\n');
+  } else if (probe === 'admitted') {
     const isReady = await ready().catch(() => false); // it is starting, or stopping
     answer(response, isReady ? 200 : 503, healthText(isReady, isReady && !isVerbose ? [] : missing()));
   } else {
     answer(response, 404, 'GET /metrics, /livez, /readyz or /health\n');
+  }
+}
+
+/** What a request asks about the server, if it is a probe. */
+function probeFor(path: string | undefined, query: URLSearchParams): Probe | undefined {
+  const excluded = query.getAll('exclude');
+  switch (path) {
+    case '/livez':
+    case '/livez/serializable_read':
+    case '/readyz/data_corruption': // a server that finds damaged data stops
+      return 'alive';
+    case '/health':
+      return query.get('serializable') === 'true' ? 'alive' : 'admitted';
+    case '/readyz':
+      if (!excluded.includes('linearizable_read')) return 'ready';
+      return excluded.includes('serializable_read') ? 'alive' : 'admitted';
+    case '/readyz/linearizable_read':
+      return 'ready';
+    case '/readyz/serializable_read':
+      return 'admitted';
+    case '/readyz/non_learner':
+      return 'voter';
+    default:
+      return undefined;
   }
 }
 
