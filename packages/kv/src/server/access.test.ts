@@ -113,3 +113,13 @@ test('a contender needs the right to write below the name, and an observer the r
   expect(await observe('shared/e')).toHaveProperty('kv');
   expect(await observe('secret')).toMatchObject({ code: status.PERMISSION_DENIED });
 });
+
+test('a contender needs the right for its name, and for the other keys of its lease', async () => {
+  const { a, codeOf } = await setUp();
+  await a.put('secret', '', { ttl: 600 });
+  const { lease } = (await a.get('secret'))!;
+  expect(await codeOf('lock', { name: Buffer.from('shared/l'), lease: 0n })).toBe(status.PERMISSION_DENIED);
+  expect(await codeOf('lock', { name: Buffer.from('own/l'), lease })).toBe(status.PERMISSION_DENIED);
+  expect(await a.list('own/')).toEqual([]);
+  expect(await codeOf('lock', { name: Buffer.from('own/l'), lease: 0n })).toBe(status.OK);
+});

@@ -55,6 +55,9 @@ test.each([
   else if (fate === 'failed') cluster.crash(server.id);
   else cluster.partition([server.id]);
   await clock.advance(1_000);
+  // The keys of Lock and Campaign cannot be withdrawn, so they go on waiting or say that.
+  const contenders = calls.splice(2, 2);
+  expect(endsOf(contenders)).toEqual([fate === 'cut off' ? undefined : expect.stringContaining('may still win')]);
   expect(endsOf(calls)).toEqual([`etcdserver: ${text}`]);
 });
 

@@ -25,6 +25,7 @@ type Handler = (call: EventEmitter, respond?: (error: StatusObject | null, respo
 /** The client port of one run of a server: its real services, without gRPC. */
 export class MemoryPort {
   readonly node: KvNode;
+  readonly services: EtcdServices;
   isOpen = true;
   /** Called when the server ends. */
   readonly onEnd = new Set<() => void>();
@@ -34,6 +35,7 @@ export class MemoryPort {
   constructor(node: KvNode, takesBatches = true) {
     const etcd = new EtcdServices(node, 'http');
     this.node = node;
+    this.services = etcd;
     for (const { definition, implementation } of etcd.services) {
       for (const [name, wire] of Object.entries<MethodDefinition<object, object>>(definition)) {
         this.#methods.set(wire.path, { wire, handle: implementation[name] as Handler });
