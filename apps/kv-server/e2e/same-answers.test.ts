@@ -89,8 +89,12 @@ if (hasEtcd && !hasVersion) process.stderr.write(`etcd is not version ${version}
       ],
       [5, () => watch(random.watch())],
       [1, () => both.cancel(random.watchId())],
-      // etcd 3.5 drops a progress request while a watcher is compacted or has not reached its start.
-      [1, () => (isOld || both.latestStart <= both.revision ? both.progress() : both.settle())],
+      // While a watcher has not reached its start, only etcd 3.4 answers. While one is compacted, only 3.5 does not.
+      [
+        1,
+        () =>
+          both.latestStart <= both.revision && (isOld || !both.hasCompactedStart) ? both.progress() : both.settle(),
+      ],
     ];
     [random.revision, random.compacted] = [both.revision, both.compacted];
     return random.pick(steps.flatMap(([weight, run]) => Array<typeof run>(weight).fill(run)))();

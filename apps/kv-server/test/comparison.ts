@@ -115,19 +115,23 @@ export class Comparison {
     return expected;
   }
 
-  /** The highest start revision that the current stream has asked for; Infinity after a compacted one. */
+  /** The highest start revision that the current stream has asked for. */
   latestStart = 0;
+  /** Whether it has asked for a compacted one. */
+  hasCompactedStart = false;
 
   /** Begins a new watch stream. */
   async openStream(): Promise<void> {
     for (const side of this.#sides) side.openStream();
     this.latestStart = 0;
+    this.hasCompactedStart = false;
     await this.#control({ create_request: { key: marker.key, watch_id: marker.live } });
   }
 
   async watch(request: Message): Promise<void> {
     const start = Number(request.start_revision ?? 0);
-    this.latestStart = start !== 0 && start < this.compacted ? Infinity : Math.max(this.latestStart, start);
+    this.latestStart = Math.max(this.latestStart, start);
+    this.hasCompactedStart ||= start !== 0 && start < this.compacted;
     if (start === 0 || start > this.revision) return this.#control({ create_request: request });
     // etcd serves all watchers of the past together, every 100 ms. Nothing is written until it has served this one.
     await this.settle();

@@ -199,3 +199,30 @@ test('the watchers of all streams share a bound, which long keys cannot use up a
   for (const stream of [first, second]) stream.close();
   expect(watchers.bytes).toBe(0);
 });
+
+test('a progress request gets no response while any watcher of the stream would resume before its start', async () => {
+  const { commit, watch, sent, stream } = setUp();
+  const progress = () => {
+    stream.requestProgress();
+    return sent.splice(0).flatMap(({ watchId, header }) => (watchId === -1n ? [header!.revision] : []));
+  };
+  watch('a');
+  watch('b', { startRevision: 4n });
+  watch('c', { startRevision: 100n });
+  expect(progress()).toEqual([]);
+  stream.cancel(2n);
+  await commit(put('other', '1'));
+  expect(progress()).toEqual([]);
+  await commit(put('other', '2'));
+  expect(progress()).toEqual([3n]);
+});
+
+test('a progress request that has waited for a slow watcher is dropped if a later watcher is ahead', async () => {
+  const { commit, watch, read, sent, stream } = setUp();
+  watch('a');
+  for (let i = 0; i < 4; i++) await commit(put('a', large));
+  stream.requestProgress();
+  watch('b', { startRevision: 100n });
+  await read();
+  expect(sent.filter(({ watchId }) => watchId === -1n)).toEqual([]);
+});

@@ -71,10 +71,11 @@ export class WatchStream {
   readonly #watchers = new Map<bigint, Watcher>();
   /** The watchers that may have events to send, in the order of their turns. */
   readonly #behind = new Set<Watcher>();
+  /** The watchers that were to start after the next revision. `isAhead` forgets those that the store has reached. */
+  readonly #ahead = new Set<Watcher>();
   #nextId = 0n;
   #unreadBytes = 0;
   #progressRequests = 0;
-  #latestStart = 0;
   /** Whether the sink will call back when there is room. */
   #isWaiting = false;
   /** Whether something is to be sent once the client has read more. */
@@ -94,9 +95,13 @@ export class WatchStream {
     return this.#watchers.size === 0;
   }
 
-  /** Whether a watcher was to start after the next revision. Its client may have seen a newer state on another server. */
+  /** Whether a watcher starts after the next revision. Its client may have seen a newer state on another server. */
   get isAhead(): boolean {
-    return this.#latestStart > this.#source.index.store.revision + 1;
+    for (const watcher of this.#ahead) {
+      if (watcher.next > this.#source.index.revision + 1) return true;
+      this.#ahead.delete(watcher);
+    }
+    return false;
   }
 
   create(request: pb.WatchCreateRequest): void {
@@ -141,7 +146,7 @@ export class WatchStream {
       },
     };
     this.#watchers.set(id, watcher);
-    this.#latestStart = Math.max(this.#latestStart, watcher.next);
+    if (watcher.next > index.revision + 1) this.#ahead.add(watcher);
     index.add(watcher);
     this.#send(index.revision, { watchId: id, created: true });
     if (watcher.next <= index.revision) this.#behind.add(watcher);
@@ -161,7 +166,7 @@ export class WatchStream {
     this.#flush();
   }
 
-  /** Sends `count` responses with the id -1 as soon as all watchers have caught up. */
+  /** Sends `count` responses with the id -1 as soon as all watchers have caught up, unless one is ahead then. */
   requestProgress(count = 1): void {
     this.#source.index.notify();
     this.#progressRequests += count;
@@ -189,6 +194,9 @@ export class WatchStream {
       if (scanned >= limits.scannedChanges) return this.#source.clock.soon(this.#flush);
       scanned += this.#sendEvents(watcher);
     }
+    // A client resumes all watchers of the stream after the reported revision, so one that is ahead would get events
+    // from before its start. As in etcd, such requests get no response.
+    if (this.#progressRequests > 0 && this.isAhead) this.#progressRequests = 0;
     for (; this.#progressRequests > 0 && !this.isFull; this.#progressRequests--) {
       this.#send(this.#source.index.revision, { watchId: -1n });
     }
@@ -275,6 +283,7 @@ export class WatchStream {
   #stop(watcher: Watcher): void {
     this.#source.index.remove(watcher);
     this.#behind.delete(watcher);
+    this.#ahead.delete(watcher);
   }
 }
 

@@ -64,7 +64,7 @@ export class EtcdServices {
     };
     const unaries = (...methods: Method[]): GrpcService['implementation'] =>
       Object.fromEntries(methods.map((method) => [method, unary(this.#port, method)]));
-    const { authenticate, memberRemove, ...maintenance } = operatorCalls(node, scheme);
+    const { authenticate, memberRemove, ...maintenance } = operatorCalls(this.#port, scheme);
     this.#elections = new Elections(this.#port);
     this.services = [
       service(definitions.kv, unaries('range', 'put', 'deleteRange', 'txn', 'compact')),
@@ -152,7 +152,7 @@ export class EtcdServices {
       } else if (request?.$case === 'cancelRequest') {
         stream.cancel(request.value.watchId);
       } else if (request && stream.isAhead) {
-        // A revision that the client has passed on another server would make it resume too early.
+        // The watcher's start may be a revision that only this server has not reached yet.
         if (++unsynced === 1) void syncProgress();
       } else if (request) {
         stream.requestProgress();

@@ -3,11 +3,11 @@ import { createHash } from 'node:crypto';
 import { status, type handleUnaryCall, type UntypedHandleCall } from '@grpc/grpc-js';
 import type { SynodError } from '@synod/kernel';
 import { nextTurn, sleep } from '../clock.js';
-import { EtcdError, hasCode, isTransient, StatusError, statusOf } from '../errors.js';
+import { EtcdError, hasCode, isTransient, StatusError } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import { Revisions, sizeOf } from '../store/revisions.js';
-import { whyClosed } from './availability.js';
-import { callOptions } from './serve-request.js';
+import { endStatus, whyClosed } from './availability.js';
+import { callOptions, type Port } from './serve-request.js';
 
 /** The event loop gets a turn after so many bytes are hashed. */
 const sliceBytes = 512 << 10;
@@ -16,7 +16,8 @@ const leaderPollMs = 20;
 type Name = 'authenticate' | 'defragment' | 'hashKv' | 'moveLeader' | 'memberRemove';
 
 /** `scheme`: that of the links between the servers. */
-export function operatorCalls(node: KvNode, scheme: string): Record<Name, UntypedHandleCall> {
+export function operatorCalls(port: Port, scheme: string): Record<Name, UntypedHandleCall> {
+  const { node } = port;
   const { replica, clock } = node;
   const memberOf = (id: bigint) => node.members(scheme).find(({ ID }) => ID === id);
   const handler =
@@ -24,7 +25,7 @@ export function operatorCalls(node: KvNode, scheme: string): Record<Name, Untype
     ({ request }, respond) => {
       run(request).then(
         (response) => respond(null, { header: node.header(), ...response }),
-        (error) => respond(statusOf(error)),
+        (error) => respond(endStatus(port, error)),
       );
     };
   return {
@@ -52,7 +53,9 @@ export function operatorCalls(node: KvNode, scheme: string): Record<Name, Untype
       await replica.removeServer(member.name, callOptions).catch((error: SynodError) => {
         if (hasCode(error, 'unknown_server')) throw notFound;
         const { definite, message } = error;
-        throw definite && !isTransient(error) ? refusal(message) : error;
+        // A call with a timeout gets `no_quorum` only from a leader, which finds that too few voters would be left.
+        const isRefused = definite && (hasCode(error, 'no_quorum') || !isTransient(error));
+        throw isRefused ? refusal(message) : error;
       });
       return { members: node.members(scheme).filter((each) => each.ID !== ID) };
     }),
