@@ -54,6 +54,15 @@ test.each(['https', 'http'])('only an admin imports from %s into a store with it
   expect(await target.get('a')).toEqual(await source.get('a'));
 });
 
+test.each([
+  ['get k --connect nonsense', '--connect: "nonsense" is not host:port'],
+  ['get k --connect https://127.0.0.1:1', '--connect: TLS needs --ca'],
+  ['import --from 127.0.0.1:1,nonsense', '--from: "nonsense" is not host:port'],
+  ['import --from 127.0.0.1:1 --from-user=', '--from-user needs a name'],
+])('the error of "kv %s" names the flag, and no option of the library', async (words, message) => {
+  expect((await runMain('kv', ...words.split(' '))).stderr).toContain(`synod: ${message}`);
+});
+
 testWithEtcd(
   "etcd's keys survive an import with a password, snapshot save and a restore, but its own snapshot is refused (needs etcd)",
   async () => {
@@ -82,6 +91,11 @@ testWithEtcd(
         const flags = ['--from', from, '--from-user', 'root', '--connect', target.clientAddress!];
         return runMain('kv', 'import', ...flags).finally(() => delete process.env['SYNOD_FROM_PASSWORD']);
       };
+      expect(await runMain('kv', 'import', '--from', from, '--connect', target.clientAddress!)).toMatchObject({
+        code: 3,
+        stderr: expect.stringContaining('give --from-user, and put its password in SYNOD_FROM_PASSWORD'),
+      });
+      expect((await runMain('kv', 'get', 'k0', '--connect', from)).stderr).toMatch(/requires a user and a password\n$/);
       expect(await importWith('wrong')).toMatchObject({
         code: 3,
         stderr: expect.stringContaining('invalid user ID or password'),

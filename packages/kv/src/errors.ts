@@ -47,7 +47,12 @@ const rows = {
   permissionDenied: [status.PERMISSION_DENIED, 'permission denied', 'permission_denied'],
   tooManyRequests: [status.RESOURCE_EXHAUSTED, 'too many requests', 'resource_exhausted'],
   authFailed: [status.INVALID_ARGUMENT, 'authentication failed, invalid user ID or password', 'permission_denied'],
-  noUser: [status.INVALID_ARGUMENT, 'user name is empty', 'permission_denied', 'give openKv a user and a password'],
+  noUser: [
+    status.INVALID_ARGUMENT,
+    'user name is empty',
+    'permission_denied',
+    'the server requires a user and a password',
+  ],
   noLeader: [status.UNAVAILABLE, 'no leader', 'no_quorum', 'nothing was done'],
   timedOut: [status.UNAVAILABLE, 'request timed out', 'unavailable', 'the outcome is unknown'],
 } as const satisfies Record<string, Row>;

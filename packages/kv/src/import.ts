@@ -126,6 +126,10 @@ export class Importer {
 
   #read<M extends Method>(method: M, request: Request<M>): Promise<Response<M>> {
     return this.#source.call(method, request, { timeoutMs: this.#timeoutMs }).catch((cause: SynodError) => {
+      if (cause instanceof EtcdError && cause.refusal === 'noUser') {
+        const advice = 'give --from-user, and put its password in SYNOD_FROM_PASSWORD';
+        throw this.#failure(`the source requires a user: ${advice}`, cause);
+      }
       throw this.#failure(`cannot read the source: ${reasonOf(cause)}`, cause);
     });
   }

@@ -2,6 +2,7 @@
 import { Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import { openKv, type Kv, type RemoteOptions } from '@synod/kv';
+import { parse as parseEndpoint } from '@synod/kv/internal/endpoints';
 import { remoteTls, tlsOptionsOf } from '@synod/lab/internal/tls';
 import type { ExitCode } from '../exit-codes.js';
 import { wholeNumberFrom } from './arguments.js';
@@ -23,7 +24,17 @@ export function withStore(command: Command): Command {
 }
 
 export function storeIn({ connect, timeout }: StoreChoices): RemoteOptions {
-  return { endpoints: connect.split(','), tls: tlsOptionsOf(remoteTls()), timeoutMs: timeout };
+  const tls = tlsOptionsOf(remoteTls());
+  if (tls === undefined && connect.includes('https://')) throw new SynodError('config', '--connect: TLS needs --ca');
+  return { endpoints: endpointsIn('--connect', connect), tls, timeoutMs: timeout };
+}
+
+/** Splits a flag's list of endpoints. The client would refuse a wrong one too, but in the name of its own option. */
+export function endpointsIn(flag: string, list: string): string[] {
+  const endpoints = list.split(',');
+  const wrong = endpoints.find((endpoint) => !parseEndpoint(endpoint));
+  if (wrong === undefined) return endpoints;
+  throw new SynodError('config', `${flag}: ${JSON.stringify(wrong)} is not host:port, for example 127.0.0.1:2379`);
 }
 
 /** Runs `use` with a client, and reports a failure as `request` does. */

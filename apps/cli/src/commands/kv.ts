@@ -7,7 +7,7 @@ import { counted } from '@synod/server/internal/backup';
 import type { ExitCode } from '../exit-codes.js';
 import { addKeyCommands } from './kv-keys.js';
 import { addLockCommands } from './kv-locks.js';
-import { storeIn, withStore, type StoreChoices } from './kv-store.js';
+import { endpointsIn, storeIn, withStore, type StoreChoices } from './kv-store.js';
 import { request } from './request.js';
 import { writeErr, writeFound } from './write-out.js';
 
@@ -50,9 +50,10 @@ function sourceIn({ from, fromCa: ca, fromCert: cert, fromKey: key, fromUser: us
   const wrong = (message: string): SynodError => new SynodError('invalid_argument', message);
   if ((cert === undefined) !== (key === undefined)) throw wrong('give both --from-cert and --from-key');
   if (ca === undefined && (cert !== undefined || from.includes('https://'))) throw wrong('TLS needs --from-ca');
+  if (user === '') throw wrong('--from-user needs a name');
   if (user !== undefined && !password) throw wrong('--from-user needs the password in SYNOD_FROM_PASSWORD');
   const credentials = user === undefined ? {} : { user, password };
-  return { endpoints: from.split(','), tls: tlsOptionsOf({ ca, cert, key }), ...credentials };
+  return { endpoints: endpointsIn('--from', from), tls: tlsOptionsOf({ ca, cert, key }), ...credentials };
 }
 
 function progressPrinter(): OnProgress {

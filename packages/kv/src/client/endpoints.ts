@@ -174,7 +174,7 @@ export class Refusals {
   }
 }
 
-function parse(endpoint: unknown): { scheme: string | undefined; address: string } | undefined {
+export function parse(endpoint: unknown): { scheme: string | undefined; address: string } | undefined {
   const pattern = /^(?:(https?):\/\/)?((?:[\w.-]+|\[[\da-f:.]+\]):(\d{1,5}))\/?$/i;
   const [, scheme, address, port] = (typeof endpoint === 'string' && pattern.exec(endpoint.trim())) || [];
   return address && Number(port) <= 65_535 ? { scheme, address } : undefined;
