@@ -1,10 +1,17 @@
 // A client of etcd's protocol that shares nothing with Synod: it is made from the proto files of the `etcd3` package.
 import { createRequire } from 'node:module';
 import { Client, credentials, Metadata, type ClientDuplexStream, type ServiceError } from '@grpc/grpc-js';
-import { loadSync, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
+import { loadSync, type MethodDefinition, type PackageDefinition, type ServiceDefinition } from '@grpc/proto-loader';
+
+export type { PackageDefinition };
 
 const protoFile = createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto');
 const definitions = loadSync(protoFile, { keepCase: true, longs: String, defaults: true });
+
+/** The definitions in a proto file and its imports, with the names that they have there. */
+export function loadProto(file: string, includeDirs?: string[]): PackageDefinition {
+  return loadSync(file, { keepCase: true, includeDirs });
+}
 
 /** By `Service.Method`. */
 export const methods: ReadonlyMap<string, MethodDefinition<Message, Message>> = new Map(

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import { loadSync, type PackageDefinition } from '@grpc/proto-loader';
 import { expect, test } from '@jest/globals';
+import { loadProto, type PackageDefinition } from '../../test/foreign-client.js';
 
 interface Descriptor {
   field?: { name: string; number: number; label: string; type: string; typeName: string }[];
@@ -12,8 +12,8 @@ interface Descriptor {
 }
 
 const inRepository = (path: string) => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
-const ours = loadSync('etcdserverpb/rpc.proto', { keepCase: true, includeDirs: [inRepository('proto')] });
-const theirs = loadSync(createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto'), { keepCase: true });
+const ours = loadProto('etcdserverpb/rpc.proto', [inRepository('proto')]);
+const theirs = loadProto(createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto'));
 
 /** The fields of a message or the values of an enum, by name. `etcd3` has changed the spelling of the values. */
 function membersOf(owner: string, { field = [], value = [], enumType = [] }: Descriptor): [string, string][] {

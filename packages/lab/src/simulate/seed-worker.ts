@@ -1,7 +1,9 @@
 import { parentPort } from 'node:worker_threads';
-import { noCoverage, simulateSeedAsync, type Coverage, type PlanOptions, type Schedule } from '@synod/simulator';
-import { reportOfFailure } from './seed-failure.js';
+import { noCoverage, simulateSeedAsync, type PlanOptions } from '@synod/simulator';
+import { reportOfFailure, type SeedReport } from './seed-report.js';
 import { systemNamed } from './systems.js';
+
+export type { FoundViolation, SeedReport } from './seed-report.js';
 
 /** Some seeds, for one thread. */
 export interface SeedTask {
@@ -9,22 +11,6 @@ export interface SeedTask {
   readonly from: number;
   readonly to: number;
   readonly options: PlanOptions;
-}
-
-/** The result of a task: the coverage of its clean seeds, and its first violation or error. */
-export type SeedReport =
-  | { readonly kind: 'done'; readonly coverage: Coverage }
-  | { readonly kind: 'violated'; readonly coverage: Coverage; readonly violation: FoundViolation }
-  | { readonly kind: 'failed'; readonly message: string };
-
-/** A violation as data. */
-export interface FoundViolation {
-  readonly seed: number;
-  readonly what: string;
-  /** Virtual ms from the start of the run. */
-  readonly timeMs: number;
-  /** The shortest schedule found that reproduces it. */
-  readonly schedule: Schedule;
 }
 
 /** Runs the seeds in order, and stops at the first failure. */

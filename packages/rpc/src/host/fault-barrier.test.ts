@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, constants, type IncomingHttpHeaders } from 'node:http2';
-import { status, type sendUnaryData, type ServerDuplexStream } from '@grpc/grpc-js';
+import { status, type sendUnaryData, type ServerDuplexStream, type UntypedHandleCall } from '@grpc/grpc-js';
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { InvariantError } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
@@ -24,7 +24,7 @@ async function setUp(handle: (call: Call, respond: sendUnaryData<Buffer>) => unk
   const path = '/test.Test/Call';
   const codecs = { requestSerialize: same, requestDeserialize: same, responseSerialize: same };
   const call = { path, requestStream: isStream, responseStream: isStream, ...codecs, responseDeserialize: same };
-  const services = [{ name: 'test.Test', definition: { call }, implementation: { call: handle } }];
+  const services = [{ name: 'test.Test', definition: { call }, implementation: { call: handle as UntypedHandleCall } }];
   const logged: string[] = [];
   const report = (_level: string, _kind: string, line: string) => void logged.push(line);
   const host = await GrpcHost.listen({ address: '127.0.0.1:0', services, report });
