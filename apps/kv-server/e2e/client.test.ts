@@ -151,16 +151,26 @@ for (const { name, start, isAvailable } of places) {
       expect(values).toEqual(['reader', 'reading', undefined]);
     });
 
-    test('puts a registered key again, and leaves no lease of it or of a rewritten TTL', async () => {
-      const [before, watch] = [new Set(await kv.leases()), kv.watch('r')];
+    test('puts a registered key again, and leaves no lease of it', async () => {
+      const before = new Set(await kv.leases());
+      const watch = kv.watch('r');
       const registration = await kv.register('r', '', long);
       await kv.delete('r');
       expect(await take(watch, 3)).toMatchObject([{ type: 'put' }, { type: 'delete' }, { type: 'put' }]);
       await registration.close();
-      for (let i = 0; i < 3; i++) await kv.put('r', '', long);
-      await kv.delete('r');
       await until(async () => (await kv.leases()).every((id) => before.has(id)), 'no new lease is left');
     });
+
+    test('(large) keeps the lease of a deleted TTL usable, and ends it long before its TTL', async () => {
+      const before = new Set(await kv.leases());
+      for (let i = 0; i < 3; i++) await kv.put('r', '', long);
+      const { lease } = (await kv.get('r'))!;
+      await kv.delete('r');
+      await kv.put('r', 'again', { lease });
+      await kv.delete('r');
+      const noneIsLeft = async () => (await kv.leases()).every((id) => before.has(id));
+      await until(noneIsLeft, 'no new lease is left', { timeoutMs: 180_000 });
+    }, 200_000);
 
     test('(large) reports a transaction that deletes more than 64 MiB as done', async () => {
       for (let i = 0; i < 70; i++) await kv.put(`big/${i}`, Buffer.alloc(1_000_000));

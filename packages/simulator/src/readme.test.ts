@@ -10,7 +10,7 @@ const read = (path: string): string => readFileSync(new URL(path, import.meta.ur
 test.each(['../README.md', '../../kernel/README.md'])(
   'the codec in the first example of %s reads what it wrote',
   (path) => {
-    const [, code] = /^const codec: RecordCodec<number> = (.*);$/m.exec(read(path))!;
+    const [, code] = /^const codec: RecordCodec<number> = (\{$[^]*?^\});$/m.exec(read(path))!;
     const codec = runInNewContext(`(${code})`, { ByteReader }) as RecordCodec<number>;
     const writer = new ByteWriter();
     codec.encode('dial', 300, writer);
