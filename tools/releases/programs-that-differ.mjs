@@ -406,6 +406,14 @@ export const differences = {
  * @type {Record<string, string[]>}
  */
 export const compileErrors = {
+  d69f717: [
+    "packages/replica/src/replica.test.ts(47,19): error TS18048: 'cluster.servers' is possibly 'undefined'.",
+    "packages/replica/src/replica.test.ts(85,75): error TS18048: 'cluster.servers' is possibly 'undefined'.",
+    "packages/replica/src/replica.test.ts(155,38): error TS18048: 'cluster.servers' is possibly 'undefined'.",
+    "packages/replica/src/replica.test.ts(216,25): error TS18048: 'cluster.servers' is possibly 'undefined'.",
+    "packages/replica/src/replica.test.ts(216,75): error TS18048: 'cluster.servers' is possibly 'undefined'.",
+    "packages/replica/src/testing/words.ts(55,24): error TS2532: Object is possibly 'undefined'.",
+  ],
   a0db18cf: [
     "packages/replica/src/first-release.test.ts(155,10): error TS18048: 'founder.servers' is possibly 'undefined'.",
   ],
