@@ -58,7 +58,11 @@ export function typeChanges(released, today) {
     }
   }
 
-  /** Of overloads, the last ones are compared, which is what `Parameters` and `ReturnType` see. @param {(typeof queue)[number]} pair */
+  /**
+   * Compares only the last overload of a function, as `Parameters` and `ReturnType` do.
+   *
+   * @param {(typeof queue)[number]} pair
+   */
   function compareSignatures({ path, depth, old, current }) {
     for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct]) {
       const oldSignature = before.checker.getSignaturesOfType(old, kind).at(-1);

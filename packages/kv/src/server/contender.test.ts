@@ -1,4 +1,4 @@
-// A call of Lock or Campaign that is told of a failure must not leave a key behind that wins later.
+// A call of Lock or Campaign that returns an error must not leave a key that gets the lock later.
 import { describe, expect, jest, test } from '@jest/globals';
 import { Metadata, type MethodDefinition } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
@@ -53,7 +53,7 @@ describe.each<[string, unknown]>([
     expect(replies).toMatchObject(won);
   });
 
-  test('waits for a put that is under way when the majority is lost', async () => {
+  test('waits for a put that is in flight when the majority is lost', async () => {
     const { clock, cluster, a, b, contend, heal } = await setUp();
     await a.delete('l/holder');
     cluster.partition([b.id]);

@@ -102,7 +102,7 @@ export class ElectionCall {
     this.#release = bytes > callBytes && !this.call.cancelled ? this.#memory.account().hold(bytes) : () => {};
   }
 
-  /** Whether this server's store has the key, and it has not been created anew. */
+  /** Whether this server's store has the key with this create revision. */
   exists({ key, createRevision }: Pick<KeyValue, 'key' | 'createRevision'>): boolean {
     return this.#port.node.machine.state.store.get(key.toString('latin1'))?.create === Number(createRevision);
   }
@@ -134,9 +134,13 @@ export class ElectionCall {
 }
 
 export function oldest(name: Buffer): pb.RangeRequest {
-  const [key, rangeEnd] = [Buffer.concat([name, Buffer.from('/')]), Buffer.concat([name, Buffer.from('0')])];
-  const [sortTarget, sortOrder] = [pb.RangeRequest_SortTarget.CREATE, pb.RangeRequest_SortOrder.ASCEND];
-  return pb.RangeRequest.create({ key, rangeEnd, sortTarget, sortOrder, limit: 1n });
+  return pb.RangeRequest.create({
+    key: Buffer.concat([name, Buffer.from('/')]),
+    rangeEnd: Buffer.concat([name, Buffer.from('0')]),
+    sortTarget: pb.RangeRequest_SortTarget.CREATE,
+    sortOrder: pb.RangeRequest_SortOrder.ASCEND,
+    limit: 1n,
+  });
 }
 
 export function deletion(key: Buffer): Extract<Operation, { $case: 'requestDeleteRange' }> {

@@ -7,7 +7,8 @@ import { MemoryPort } from '../testing/memory-channel.js';
 test('each refusal of MemberRemove gives its true reason', async () => {
   const { clock, cluster, a, b, c } = await startCluster();
   const ids = new Map(a.node.members('http').map(({ name, ID }) => [name, ID]));
-  const [atA, atC] = [a, c].map(({ node }) => new MemoryPort(node)) as [MemoryPort, MemoryPort];
+  const atA = new MemoryPort(a.node);
+  const atC = new MemoryPort(c.node);
   const remove = async (port: MemoryPort, id: string, ms = 1_000) => {
     const { replies } = begin(port, pb.ClusterService.memberRemove, { ID: ids.get(id) ?? 1n });
     await clock.advance(ms);
