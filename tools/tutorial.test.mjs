@@ -83,7 +83,8 @@ test("the ledger's tutorial opens an account, pays it and prints its statement",
   const [session] = blocks(section, 'console');
   let transcript = '';
   for (const [line, command] of session.matchAll(/^\$ (.*)\n/gm)) transcript += line + (await run(command));
-  expect(transcript).toBe(session);
+  const withoutTimes = (text) => text.replaceAll(/\d{4}-[\d-]{5}T[\d:.]{12}Z/g, 'TIME');
+  expect(withoutTimes(transcript)).toBe(withoutTimes(session));
 });
 
 /** Runs `synod up --kv` on free ports, and returns the endpoints that it prints. */

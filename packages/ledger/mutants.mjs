@@ -2,10 +2,12 @@
 // (docs/concepts/ledger.md). Each, put into the source, must be noticed by the test it names; see tools/mutants.mjs.
 
 const atMostOnce = 'src/at-most-once.test.ts';
+const blockTimes = 'src/block-times.test.ts';
 const checks = 'src/checks.test.ts';
 const committed = 'src/committed.test.ts';
 const deciding = 'src/deciding.test.ts';
 const gather = 'src/gather.test.ts';
+const majorityReads = 'src/majority-reads.test.ts';
 const opening = 'src/opening.test.ts';
 const pending = 'src/pending.test.ts';
 const snapshot = 'src/encoding/snapshot.test.ts';
@@ -13,6 +15,174 @@ const sharedRounds = 'src/shared-rounds.test.ts';
 const statements = 'src/statements.test.ts';
 
 export const mutants = [
+  {
+    name: 'a statement that asks nobody',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: 'src/rounds/majority-reads.ts',
+    find: 'if (!this.#consensus.readBarrier.hasPassed) return;',
+    replace: '',
+    killedBy: { file: majorityReads, test: 'waits for a block that a peer has committed' },
+  },
+  {
+    name: 'a statement that is called confirmed when it times out',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: 'src/rounds/majority-reads.ts',
+    find: 'read.done(false,',
+    replace: 'read.done(true,',
+    killedBy: { file: majorityReads, test: 'is answered unconfirmed after 2 s' },
+  },
+  {
+    name: 'a read that joins a poll which began before it',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: 'src/rounds/majority-reads.ts',
+    find: 'this.#next.push(read);',
+    replace: '(this.#polled.length > 0 ? this.#polled : this.#next).push(read);',
+    killedBy: { file: majorityReads, test: 'answers to a poll that began before it' },
+  },
+  {
+    name: 'a required majority that is only asked',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: 'src/account-requests.ts',
+    find: 'command.requireMajority && !isConfirmed ? notConfirmed(self) : undefined',
+    replace: 'command.requireMajority && isConfirmed ? notConfirmed(self) : undefined',
+    killedBy: { file: majorityReads, test: 'fails without one' },
+  },
+  {
+    name: 'a poll that ignores accepted blocks',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: '../paxos/src/learner/read-barrier.ts',
+    find: 'height + (hasAccepted ? 1 : 0) <=',
+    replace: 'height + (hasAccepted ? 0 : 0) <=',
+    killedBy: { file: majorityReads, test: 'finishes a block that a peer has only accepted' },
+  },
+  {
+    name: "a poll that ignores the home's own accepted block",
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: '../paxos/src/learner/read-barrier.ts',
+    find: 'height: chain.height, hasAccepted: acceptor.accepted !== undefined',
+    replace: 'height: chain.height, hasAccepted: acceptor.accepted === null',
+    killedBy: { file: majorityReads, test: 'finishes a block that only its home has accepted' },
+  },
+  {
+    name: 'an answer to an earlier poll that counts',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: '../paxos/src/learner/read-barrier.ts',
+    find: 'if (answer.poll === this.#poll?.number) ',
+    replace: '',
+    killedBy: { file: majorityReads, test: 'answers to a poll that began before it' },
+  },
+  {
+    name: 'a promise of an earlier round that counts as an answer',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: '../paxos/src/learner/read-barrier.ts',
+    find: 'ballot.round <= this.#poll.round',
+    replace: 'ballot.round < this.#poll.round',
+    killedBy: { file: majorityReads, test: 'promises of a round that began before it' },
+  },
+  {
+    name: 'an answer of a replaced disk that counts',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: '../paxos/src/learner/read-barrier.ts',
+    find: 'position.height >= admitted',
+    replace: 'admitted >= 0',
+    killedBy: { file: majorityReads, test: 'a disk that turns out to be replaced' },
+  },
+  {
+    name: 'a replacement that answers polls before it is admitted',
+    rule: 'a statement holds every transfer committed before the call, or warns',
+    file: '../paxos/src/learner/read-barrier.ts',
+    find: 'poll !== undefined && registration.ready',
+    replace: 'poll !== undefined && registration',
+    killedBy: { file: majorityReads, test: 'a replacement answers no poll' },
+  },
+  {
+    name: 'a round for a read that proposes the logs',
+    rule: 'a read gathers no transfers',
+    file: '../paxos/src/proposer/attempt.ts',
+    find: " || (this.onlyFinishes && chosen.kind === 'fresh')",
+    replace: '',
+    killedBy: { file: majorityReads, test: 'their logs stay where they are' },
+  },
+  {
+    name: 'a round for a read that passes for an empty one',
+    rule: 'only a round that gathers proves that money is missing',
+    file: '../paxos/src/proposer/proposer.ts',
+    find: 'if (attempt.onlyFinishes) return this.#endWithNothingToFinish',
+    replace: 'if (attempt.height < 0) return this.#endWithNothingToFinish',
+    killedBy: { file: majorityReads, test: 'their logs stay where they are' },
+  },
+  {
+    name: 'a round for a read that leads on to one that gathers',
+    rule: 'a read gathers no transfers',
+    file: '../paxos/src/proposer/proposer.ts',
+    find: 'attempt.onlyFinishes ? undefined : this.shared.next(attempt)',
+    replace: 'this.shared.next(attempt)',
+    killedBy: { file: majorityReads, test: 'gathers nothing after it' },
+  },
+  {
+    name: 'a block that takes the later of two clocks',
+    rule: 'one fast clock cannot raise the time',
+    file: '../paxos/src/proposer/block-time.ts',
+    find: '(clocks.length - 1) / 2',
+    replace: 'clocks.length / 2',
+    killedBy: { file: blockTimes, test: 'one wrong clock does not date a block' },
+  },
+  {
+    name: 'a block that is dated by a minority',
+    rule: 'one fast clock cannot raise the time',
+    file: '../paxos/src/proposer/block-time.ts',
+    find: 'clocks.length < quorum',
+    replace: 'clocks.length < Math.min(1, quorum)',
+    killedBy: { file: blockTimes, test: 'fewer clocks than a majority' },
+  },
+  {
+    name: 'a block that is earlier than the one before',
+    rule: 'times never fall',
+    file: '../paxos/src/proposer/block-time.ts',
+    find: 'Math.max(median, previous ?? 0)',
+    replace: 'median',
+    killedBy: { file: blockTimes, test: 'never earlier than the one before' },
+  },
+  {
+    name: 'a restart that forgets the last time',
+    rule: 'times never fall',
+    file: '../paxos/src/encoding/recovery.ts',
+    find: 'record.hash, record.time)',
+    replace: 'record.hash)',
+    killedBy: { file: blockTimes, test: 'also after a restart' },
+  },
+  {
+    name: 'a snapshot without its time',
+    rule: 'times never fall',
+    file: '../paxos/src/learner/answer-to-fetch.ts',
+    find: 'time !== undefined && { time }',
+    replace: 'time !== undefined && {}',
+    killedBy: { file: blockTimes, test: 'a snapshot carries the time' },
+  },
+  {
+    name: 'times before all servers are upgraded',
+    rule: 'no server is sent a block that it cannot read',
+    file: 'src/machine.ts',
+    find: 'return this.#timesUpgrade.isDone;',
+    replace: 'return true;',
+    killedBy: { file: blockTimes, test: 'times begin once all servers' },
+  },
+  {
+    name: 'a period that excludes its start and includes its end',
+    rule: 'since is included, until is not',
+    file: 'src/state/statement-index.ts',
+    find: 'movement.time < time',
+    replace: 'movement.time <= time',
+    killedBy: { file: statements, test: 'a period includes its start' },
+  },
+  {
+    name: 'a period that is silent about movements without a time',
+    rule: 'a statement of a period says if such movements matter',
+    file: 'src/statements.ts',
+    find: 'bound > firstTime',
+    replace: 'bound >= firstTime',
+    killedBy: { file: statements, test: 'movements without a time are the earliest' },
+  },
   {
     name: 'a later opening that takes a name over',
     rule: 'only the first opening of a name has an effect',
@@ -57,7 +227,7 @@ export const mutants = [
     name: 'a switch of format that a restart forgets',
     rule: 'a covered transfer needs only its home',
     file: 'src/state/upgrade.ts',
-    find: "effects.put(key, { kind: 'upgraded' });",
+    find: "effects.put(this.#key, { kind: 'upgraded' });",
     replace: '',
     killedBy: { file: opening, test: 'until all servers were seen upgraded' },
   },

@@ -125,6 +125,45 @@ describe.each(releases)('from %s', (release) => {
   );
 });
 
+test('among ledger servers of 0.3.0 a statement is complete, and times begin when the last one is upgraded', async () => {
+  const { files } = systems.ledger;
+  directory = mkdtempSync(join(tmpdir(), 'synod-rolling-'));
+  cluster = await startCluster({
+    checkout: buildRelease('a0db18cf'),
+    directory,
+    system: 'ledger',
+    files,
+    separate: true,
+  });
+  const pay = (id) =>
+    cluster.client.ledger.transfer({ id, from: 'bob', to: 'alice', amount: 1n }, { durability: 'committed' });
+  const read = async (...args) => {
+    const command = ['account', 'statement', 'alice', '--json', '--config', 'cluster.yaml', ...args];
+    return JSON.parse(await synod({ checkout: repository, directory }, ...command));
+  };
+  await pay('old');
+  expect(await read()).toMatchObject({
+    movements: [{ id: 'old' }],
+    warnings: [{ code: 'SYNOD_STATEMENT_INCOMPLETE' }],
+  });
+  await expect(read('--since', '2020-01')).rejects.toThrow();
+  await expect(read('--require-majority')).rejects.toThrow();
+
+  await cluster.restart('S1', repository, () => pay('missed'));
+  expect(await read('--require-majority')).toMatchObject({ movements: [{ id: 'old' }, { id: 'missed' }] });
+  await cluster.restart('S2', repository, async () => {});
+  await pay('mixed');
+  expect((await read()).movements.map(({ time }) => time)).toEqual([undefined, undefined, undefined]);
+
+  await cluster.restart('S3', repository, async () => {});
+  await pay('new');
+  expect(await read('--since', '2020-01')).toMatchObject({
+    movements: [{ id: 'new', time: expect.any(Number) }],
+    openingBalance: 103,
+    warnings: [{ code: 'SYNOD_STATEMENT_UNDATED' }],
+  });
+}, 900_000);
+
 function upTo(count) {
   return Array.from({ length: count }, (_, i) => i + 1);
 }

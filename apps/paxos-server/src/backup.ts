@@ -74,12 +74,12 @@ async function fill(images: readonly Image[], self: NodeId, store: NewStore<Ledg
     store.put(key, record);
     await store.pace();
   }
-  let head = { height: 0, hash: genesis };
-  for await (const { ballot, entries } of history.blocks(false)) {
+  let head: Pick<LedgerBlock, 'height' | 'hash' | 'time'> = { height: 0, hash: genesis };
+  for await (const { ballot, entries, time } of history.blocks(false)) {
     // Replacements are left out, and so the hashes change after the first. A server that replayed one would refuse the new disk.
     if (entries.length === 0) continue;
-    const block = makeBlock({ height: head.height + 1, previous: head.hash, ballot, entries }, transferCodec);
-    head = { height: block.height, hash: block.hash };
+    const block = makeBlock({ height: head.height + 1, previous: head.hash, ballot, entries, time }, transferCodec);
+    head = { height: block.height, hash: block.hash, time };
     accounts.apply(block, undefined);
     store.put(paxosKeys.block(block.height), { kind: 'block', block });
     const effects = new Effects<LedgerProtocol>();
@@ -136,15 +136,19 @@ class History {
     return transfers;
   }
 
-  /** The chain, then the local logs in blocks that have no place in it yet. */
-  async *blocks(mayLackHistory: boolean): AsyncGenerator<Pick<LedgerBlock, 'ballot' | 'entries'>> {
+  /**
+   * The chain, then the local logs in blocks that have no place in it yet. Those get the last block's time, because
+   * every server that is restored must make the same blocks.
+   */
+  async *blocks(mayLackHistory: boolean): AsyncGenerator<Pick<LedgerBlock, 'ballot' | 'entries' | 'time'>> {
     this.sequences.clear();
     this.#disks.clear();
     const gap = mayLackHistory ? this.#homes[0]!.missing : undefined;
     let ballot = { round: 1, server: this.cluster.servers[0]!.id };
+    let time: number | undefined;
     for await (const block of this.#chain(gap)) {
       if (block.change) this.#disks.set(block.change.server, block.change.disk);
-      ({ ballot } = block);
+      ({ ballot, time } = block);
       yield this.#follow(block, gap !== undefined);
     }
     for (const { id } of this.cluster.servers) {
@@ -152,7 +156,7 @@ class History {
       const log = this.homeOf(id)?.log.filter(({ sequence }) => sequence > committed) ?? [];
       const { pageEntries } = defaultLimits;
       for (let at = 0; at < log.length; at += pageEntries) {
-        yield this.#follow({ ballot, entries: log.slice(at, at + pageEntries) }, gap !== undefined);
+        yield this.#follow({ ballot, time, entries: log.slice(at, at + pageEntries) }, gap !== undefined);
       }
     }
   }

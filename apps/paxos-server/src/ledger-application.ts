@@ -11,6 +11,8 @@ import { storeConfiguration } from './store-configuration.js';
 
 /** The first link version whose servers read memos and openings. */
 const openingsVersion = 8;
+/** The first link version whose servers read blocks with a time. */
+const timesVersion = 9;
 
 /** Plugs the ledger into the generic server. */
 export function ledgerApplication(
@@ -43,6 +45,8 @@ export function ledgerApplication(
       limits: { snapshotEntries },
       replacement,
       allUpgraded: () => members.allSpeak(openingsVersion),
+      wallClock: () => Date.now(),
+      allReadTimes: () => members.allSpeak(timesVersion),
       onDisk: (disk) => members.setDisk(disk),
       onMember: (server, { height, disk, address }) => members.setMember(server, { since: height, disk, address }),
     }),

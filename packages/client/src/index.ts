@@ -49,11 +49,14 @@ export { connect } from './connect.js';
 export type { LedgerClient } from './ledger/ledger-client.js';
 export {
   readSources,
+  type AccountReadOptions,
   type CallOptions,
   type ChangeOptions,
   type ConnectOptions,
   type ReadSource,
   type ServerAddress,
+  type StatementOptions,
+  type StatementWarning,
   type TransferOptions,
   type TransferRequest,
 } from './options.js';

@@ -1,5 +1,12 @@
 import { unknownOptionCheck, type OptionNames } from '@synod/kernel';
-import type { CallOptions, ChangeOptions, ConnectOptions, TransferOptions } from './options.js';
+import type {
+  AccountReadOptions,
+  CallOptions,
+  ChangeOptions,
+  ConnectOptions,
+  StatementOptions,
+  TransferOptions,
+} from './options.js';
 
 export const warnOfUnknownOptions = unknownOptionCheck(process);
 
@@ -21,4 +28,15 @@ export const transferOptions: OptionNames<TransferOptions> = {
   short: true,
   durability: true,
   gather: true,
+};
+export const accountReadOptions: OptionNames<AccountReadOptions> = { ...callOptions, requireMajority: true };
+export const statementOptions: OptionNames<StatementOptions> = {
+  ...accountReadOptions,
+  since: true,
+  until: true,
+  after: true,
+  last: true,
+  limit: true,
+  onWarning: true,
+  onOpeningBalance: true,
 };

@@ -109,3 +109,43 @@ export interface TransferOptions extends CallOptions {
   /** Servers whose logs a round must collect. Default: a majority, plus any others that answer within 500 ms. */
   readonly gather?: readonly NodeId[];
 }
+
+/** Options of a call that reads an account. */
+export interface AccountReadOptions extends CallOptions {
+  /**
+   * Fails with `no_quorum` unless a majority confirms that the account's home holds every transfer that was committed
+   * before the call. Default false: a statement then warns instead, and other calls show what the home knows.
+   */
+  readonly requireMajority?: boolean | undefined;
+}
+
+/** Options of {@link LedgerClient.statement}. */
+export interface StatementOptions extends AccountReadOptions {
+  /** The start of the period, which is included: a date, or Unix milliseconds. */
+  readonly since?: Date | number | undefined;
+  /** The end of the period, which is not included. */
+  readonly until?: Date | number | undefined;
+  /** Leaves out the movements up to this `number`. */
+  readonly after?: number;
+  /** Leaves out all but this many of the period's latest movements. */
+  readonly last?: number;
+  /** The most movements to return. */
+  readonly limit?: number;
+  /** Gets each warning, before the first movement. Default: `process.emitWarning`, with the warning's code. */
+  readonly onWarning?: (warning: StatementWarning) => void;
+  /**
+   * Gets the committed balance before the first movement, even if there is none. It is not called if the home runs a
+   * release up to 0.3.0.
+   */
+  readonly onOpeningBalance?: (balance: bigint) => void;
+}
+
+/** Why a statement may not be what was asked for. */
+export interface StatementWarning {
+  /**
+   * `SYNOD_STATEMENT_INCOMPLETE`: no majority confirmed it, so it may lack the latest transfers.
+   * `SYNOD_STATEMENT_UNDATED`: movements without a time may lie on either side of a bound of the period.
+   */
+  readonly code: 'SYNOD_STATEMENT_INCOMPLETE' | 'SYNOD_STATEMENT_UNDATED';
+  readonly message: string;
+}

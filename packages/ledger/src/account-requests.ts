@@ -1,6 +1,7 @@
 import type { Effects, NodeId, OperationId, SynodError, Time } from '@synod/kernel';
 import {
   isName,
+  notConfirmed,
   notDecided,
   notUpgraded,
   tooManyOpenings,
@@ -10,6 +11,7 @@ import {
 } from './checks.js';
 import type { LedgerCommand, LedgerProtocol } from './protocol.js';
 import type { AccountWaiters } from './rounds/account-waiters.js';
+import type { MajorityReads } from './rounds/majority-reads.js';
 import type { Shortage } from './rounds/shortage.js';
 import type { Inspection } from './state/inspection.js';
 import type { LedgerState } from './state/ledger-state.js';
@@ -18,6 +20,7 @@ import type { Statements } from './statements.js';
 import type { AccountId } from './transfer.js';
 
 type Command<Type> = Extract<LedgerCommand, { type: Type }>;
+type Read = Command<'balance' | 'lookup' | 'statement'>;
 type LedgerEffects = Effects<LedgerProtocol>;
 
 interface RequestContext {
@@ -29,13 +32,14 @@ interface RequestContext {
   readonly shortage: Shortage;
   readonly inspection: Inspection;
   readonly waiters: AccountWaiters;
+  readonly reads: MajorityReads;
   readonly statements: Statements;
   readonly upgrade: Upgrade;
   /** The error for requests while this server is not ready; undefined if it is. */
   readonly unready: () => SynodError | undefined;
 }
 
-/** The commands that open accounts and read their history. */
+/** The commands that open accounts and read their balances and history. */
 export class AccountRequests {
   readonly #context: RequestContext;
 
@@ -43,7 +47,7 @@ export class AccountRequests {
     this.#context = context;
   }
 
-  run(id: OperationId, command: Command<'open' | 'lookup' | 'statement'>, effects: LedgerEffects, now: Time): void {
+  run(id: OperationId, command: Command<'open'> | Read, effects: LedgerEffects, now: Time): void {
     const error =
       command.type === 'open' ? this.#open(id, command, effects, now) : this.#read(id, command, effects, now);
     if (error) effects.answer(id, { type: 'error', error });
@@ -82,18 +86,39 @@ export class AccountRequests {
     return undefined;
   }
 
-  #read(
+  /** Answers at once, or after asking a majority whether this server lacks a block. */
+  #read(id: OperationId, command: Read, effects: LedgerEffects, now: Time): SynodError | undefined {
+    const { self, reads, unready } = this.#context;
+    const asksMajority = command.requireMajority || (command.type === 'statement' && !command.isLaterPage);
+    // Any server shows a balance as it knows it, even one that is not ready.
+    if (command.type === 'balance' && !asksMajority) return this.#answer(id, command, false, effects, now);
+    const rejection = (command.type === 'balance' ? undefined : this.validateOwner(command.account)) ?? unready();
+    if (rejection) return rejection;
+    if (!asksMajority) return this.#answer(id, command, false, effects, now);
+    const done = (isConfirmed: boolean, later: LedgerEffects, at: Time): void => {
+      const failure = command.requireMajority && !isConfirmed ? notConfirmed(self) : undefined;
+      const error = unready() ?? failure ?? this.#answer(id, command, isConfirmed, later, at);
+      if (error) later.answer(id, { type: 'error', error });
+    };
+    reads.add(command.waitMs, done, now);
+    return undefined;
+  }
+
+  #answer(
     id: OperationId,
-    command: Command<'lookup' | 'statement'>,
+    command: Read,
+    isConfirmed: boolean,
     effects: LedgerEffects,
     now: Time,
   ): SynodError | undefined {
-    const { inspection, statements, unready } = this.#context;
+    const { inspection, shortage, statements } = this.#context;
     const { account } = command;
-    const rejection = this.validateOwner(account) ?? unready();
-    if (rejection) return rejection;
     if (command.type === 'statement') {
-      statements.ask(id, command, effects, now);
+      statements.ask(id, command, isConfirmed, now);
+      return undefined;
+    }
+    if (command.type === 'balance') {
+      effects.answer(id, inspection.answer(command, shortage.undecided.length));
       return undefined;
     }
     const transfer = isName(command.id) ? inspection.lookup(account, command.id) : undefined;

@@ -118,6 +118,11 @@ export function notPending(account: string, id: string): SynodError {
   return invalid(`id: no transfer ${JSON.stringify(id)} of ${account} is pending`);
 }
 
+export function notConfirmed(self: NodeId): SynodError {
+  const problem = `no majority confirmed in time that ${self} holds every committed transfer`;
+  return new SynodError('no_quorum', `${problem}: retry when a majority of the servers is reachable`);
+}
+
 export function notDecided(account: string, id: string): SynodError {
   const message = `transfer ${JSON.stringify(id)} of ${account} is waiting for a round that may execute it: retry later`;
   return new SynodError('not_ready', message);

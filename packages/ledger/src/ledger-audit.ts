@@ -75,6 +75,9 @@ export class LedgerAudit {
       return this.#complain(`${server}'s block ${block.height} does not continue the chain of ${this.#chain.length}`);
     }
     this.#chain.push(block);
+    if (previous?.time !== undefined && (block.time === undefined || block.time < previous.time)) {
+      this.#complain(`block ${block.height} has the time ${block.time}, after a block with ${previous.time}`);
+    }
     if (block.entries.length === 0 && !block.change) this.#complain(`block ${block.height} is empty`);
     for (const entry of block.entries) this.#apply(entry, block.height);
     if (block.change) this.#lose(block.change.server);
@@ -217,7 +220,7 @@ export class LedgerAudit {
 
 /** Also where somebody changed a block and left its hash. */
 function sameBlock(one: LedgerBlock, other: LedgerBlock): boolean {
-  if (one.hash !== other.hash || one.previous !== other.previous) return false;
+  if (one.hash !== other.hash || one.previous !== other.previous || one.time !== other.time) return false;
   if (one.entries === other.entries) return true;
   return (
     one.entries.length === other.entries.length &&

@@ -28,6 +28,7 @@ import { AccountWaiters } from './rounds/account-waiters.js';
 import { CommitTimer } from './rounds/commit-timer.js';
 import { Inspection } from './state/inspection.js';
 import { LogRounds } from './rounds/log-rounds.js';
+import { MajorityReads } from './rounds/majority-reads.js';
 import { checkOptions, type LedgerOptions } from './options.js';
 import type { LedgerBlock, LedgerCommand, LedgerProtocol, TransferCommand } from './protocol.js';
 import { QueueRounds } from './rounds/queue-rounds.js';
@@ -37,7 +38,17 @@ import { Shortage } from './rounds/shortage.js';
 import { readSnapshot, writeSnapshot } from './encoding/snapshot.js';
 import { Upgrade } from './state/upgrade.js';
 import { Statements } from './statements.js';
-import { sameTransfer, transferCodec, type AccountId, type LoggedTransfer, type Transfer } from './transfer.js';
+import {
+  isExtended,
+  sameTransfer,
+  transferCodec,
+  type AccountId,
+  type LoggedTransfer,
+  type Transfer,
+} from './transfer.js';
+
+/** The latest time that a `Date` can hold. */
+const latestTime = 8.64e15;
 
 /**
  * The bank ledger as a machine: what a loop needs to run one server of it. Throws `SynodError` `config` for options
@@ -69,7 +80,10 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   readonly #inspection: Inspection;
   readonly #waiters: AccountWaiters;
   readonly #statements: Statements;
+  readonly #reads: MajorityReads;
   readonly #upgrade: Upgrade;
+  readonly #timesUpgrade: Upgrade;
+  readonly #wallClock: (() => number) | undefined;
   readonly #requests: AccountRequests;
   readonly #replacing = new Replacing();
   #effects = new Effects<LedgerProtocol>();
@@ -108,12 +122,16 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     const context = { self, accounts: this.#state.accounts, consensus: this.#consensus };
     this.#waiters = new AccountWaiters({ ...context, run: (id, command, at) => this.#run(id, command, at) });
     this.#statements = new Statements({ ...context, reader });
-    this.#upgrade = new Upgrade(options.allUpgraded, reader);
+    this.#reads = new MajorityReads(this.#consensus);
+    this.#upgrade = new Upgrade('openings', options.allUpgraded, reader);
+    this.#timesUpgrade = new Upgrade('times', options.allReadTimes, reader);
+    this.#wallClock = options.wallClock;
     const parts = {
       state: this.#state,
       shortage: this.#shortage,
       inspection: this.#inspection,
       waiters: this.#waiters,
+      reads: this.#reads,
     };
     const rules = { self, members, pendingEntries, upgrade: this.#upgrade, unready: () => this.#unready };
     this.#requests = new AccountRequests({ ...parts, ...rules, statements: this.#statements });
@@ -146,6 +164,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       this.#queueRounds.dueAt ?? Number.POSITIVE_INFINITY,
       this.#commitTimer.dueAt,
       this.#statements.dueAt,
+      this.#reads.dueAt,
     );
   }
 
@@ -171,7 +190,11 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       case 'turn': // the ledger batches nothing per turn
         break;
     }
-    if (input.kind !== 'invoke' && this.#consensus.ready) this.#upgrade.check(effects);
+    if (input.kind !== 'invoke' && this.#consensus.ready) {
+      this.#upgrade.check(effects);
+      this.#timesUpgrade.check(effects);
+    }
+    this.#reads.update(effects, now);
     this.#statements.update(now);
     if (this.#state.queues.isEmpty) this.#queueRounds.rest();
     else this.#queueRounds.keep(now);
@@ -182,8 +205,20 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
   }
 
   apply(block: LedgerBlock): void {
-    this.#upgrade.applied(block, this.#effects);
+    // A block in the new format proves that another server has made the switch.
+    const provesUpgrade = !this.#upgrade.isDone && block.entries.some(({ value }) => isExtended(value));
+    if (provesUpgrade) this.#upgrade.record(this.#effects);
     this.#shortage.applied(block.entries, this.#state.apply(block, this.#effects), this.#effects);
+  }
+
+  /** A clock that shows nonsense must not stop the server, so its reading is left out. */
+  timeOfDay(): number | undefined {
+    const time = Math.floor(this.#wallClock?.() ?? Number.NaN);
+    return time <= latestTime ? Math.max(0, time) : undefined;
+  }
+
+  mayDateBlocks(): boolean {
+    return this.#timesUpgrade.isDone;
   }
 
   snapshot(): Uint8Array {
@@ -237,6 +272,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       case 'withdraw':
         return this.#withdraw(id, command.account, command.id);
       case 'open':
+      case 'balance':
       case 'lookup':
       case 'statement':
         return this.#requests.run(id, command, effects, now);

@@ -37,6 +37,13 @@ export interface LedgerOptions {
    * which is recorded on disk. Default: all members read them.
    */
   readonly allUpgraded?: () => boolean;
+  /** The time of day in Unix milliseconds, such as `Date.now`, which only dates blocks. Default: blocks get no time. */
+  readonly wallClock?: () => number;
+  /**
+   * Whether every member is known now to read blocks with a time. This server dates none until it has returned true
+   * once, which is recorded on disk, or the chain has a time. Default: all members read them.
+   */
+  readonly allReadTimes?: () => boolean;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
   /** Makes an empty disk wait until a block names it as the disk of `self`. It has no effect on an admitted disk. */

@@ -30,7 +30,7 @@ export type LedgerCommand =
    * is.
    */
   | { readonly type: 'withdraw'; readonly account: AccountId; readonly id: string }
-  | { readonly type: 'balance'; readonly account: AccountId }
+  | ({ readonly type: 'balance'; readonly account: AccountId } & MajorityOptions)
   /** Every account as this server knows it; `home`: only the accounts of that server. */
   | ({ readonly type: 'balance-map'; readonly home?: NodeId } & AccountSelection)
   /** The accounts that this server is home of, for its report. */
@@ -38,7 +38,7 @@ export type LedgerCommand =
   /** Opens the accounts that do not exist, and is answered when blocks hold all of them. */
   | { readonly type: 'open'; readonly accounts: readonly NewAccount[] }
   /** What became of a transfer. Only on the account's home. */
-  | { readonly type: 'lookup'; readonly account: AccountId; readonly id: string }
+  | ({ readonly type: 'lookup'; readonly account: AccountId; readonly id: string } & MajorityOptions)
   | StatementCommand
   /** The local log, without the entries up to a sequence (default 0), and what is pending. */
   | { readonly type: 'log'; readonly after?: number }
@@ -63,8 +63,16 @@ export interface AccountSelection {
   readonly catchUp?: boolean | undefined;
 }
 
+/** How a read makes sure that the server holds every block that was committed before it. */
+export interface MajorityOptions {
+  /** Fails with `no_quorum` unless a majority confirms that. Without it, only a statement asks a majority. */
+  readonly requireMajority?: boolean | undefined;
+  /** The longest wait for the majority and the missing blocks. It ends sooner after 2 s without a block. Default 5,000. */
+  readonly waitMs?: number | undefined;
+}
+
 /** Asks the home of an account for one page of its statement. */
-export interface StatementCommand {
+export interface StatementCommand extends MajorityOptions {
   readonly type: 'statement';
   readonly account: AccountId;
   /** Leaves out the movements up to this number. */
@@ -72,6 +80,26 @@ export interface StatementCommand {
   /** Leaves out all but this many of the latest movements. */
   readonly last?: number | undefined;
   readonly limit: number;
+  /** Leaves out the movements before this time, in Unix milliseconds, and those without a time. */
+  readonly since?: number | undefined;
+  /** Leaves out the movements from this time on. */
+  readonly until?: number | undefined;
+  /** Asks no majority unless it is required, because the first page of this statement has done so. */
+  readonly isLaterPage?: boolean | undefined;
+}
+
+/** One page of a statement. */
+export interface StatementPage {
+  readonly type: 'statement';
+  readonly movements: readonly Movement[];
+  /** There may be further movements. */
+  readonly more: boolean;
+  /** A majority has confirmed that the server holds every block that was committed before the request. */
+  readonly confirmed?: boolean;
+  /** The committed balance before the page. */
+  readonly openingBalance?: bigint;
+  /** How many movements have no time and may lie on either side of a bound of the period. They count as the earliest. */
+  readonly undated?: number;
 }
 
 /** A committed transfer, as the statement of one of its two accounts shows it. */
@@ -80,6 +108,8 @@ export interface Movement {
   readonly number: number;
   /** The height of its block. */
   readonly height: number;
+  /** The time of its block, in Unix milliseconds. Blocks from before all servers ran a release after 0.3.0 have none. */
+  readonly time?: number | undefined;
   /** The transfer's id, which is unique only for its sender. */
   readonly id: string;
   /** The other account. */
@@ -122,8 +152,7 @@ export type LedgerResult =
   /** The accounts as they exist, in the order of the command. One that was opened before may have another home. */
   | { readonly type: 'opened'; readonly accounts: readonly NewAccount[] }
   | { readonly type: 'found'; readonly transfer: FoundTransfer | undefined }
-  /** `more`: there may be further movements. */
-  | { readonly type: 'statement'; readonly movements: readonly Movement[]; readonly more: boolean }
+  | StatementPage
   | { readonly type: 'log'; readonly log: LocalLog }
   | { readonly type: 'blocks'; readonly blocks: readonly LedgerBlock[]; readonly height: number }
   | { readonly type: 'status'; readonly status: LedgerStatus }

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { LoneHome, transfer } from '../test/lone-home.js';
-import type { Movement, StatementCommand } from './protocol.js';
+import type { Movement, StatementCommand, StatementPage } from './protocol.js';
 
 const accounts = ['S1', 'S2', 'S3'].map((id) => ({ id, home: id, initial: 100_000n }));
 
@@ -12,10 +12,15 @@ function credit(home: LoneHome, count: number): void {
 }
 
 function read(home: LoneHome, page: Partial<StatementCommand> = {}): readonly Movement[] {
-  home.ask({ type: 'statement', account: 'S1', after: 0, limit: 1000, ...page });
+  return readPage(home, page).movements;
+}
+
+/** Asks no majority. */
+function readPage(home: LoneHome, page: Partial<StatementCommand>): StatementPage {
+  home.ask({ type: 'statement', account: 'S1', after: 0, limit: 1000, isLaterPage: true, ...page });
   home.wait(50);
   if (home.last?.type !== 'statement') throw new Error(`no statement: ${JSON.stringify(home.last)}`);
-  return home.last.movements;
+  return home.last;
 }
 
 test('a statement has the committed movements in block order, with the balance after each', () => {
@@ -44,7 +49,7 @@ test('the index is begun by the first request, and goes on after a crash in the 
   credit(home, 9000);
   home.wait(1000);
   expect(home.keys('movement/')).toEqual([]);
-  home.ask({ type: 'statement', account: 'S1', after: 0, limit: 1 });
+  home.ask({ type: 'statement', account: 'S1', after: 0, limit: 1, isLaterPage: true });
   home.wait(0);
   expect(home.record('movement/cursor')).toMatchObject({ height: 0, entries: 8192 });
   home.restart();
@@ -55,6 +60,59 @@ test('a server that skipped blocks says so, and does not show a statement withou
   const home = new LoneHome();
   credit(home, 1);
   home.snapshot('S2', 9, { S1: 109n, S2: 91n, S3: 100n }, { S2: 9 });
-  home.ask({ type: 'statement', account: 'S1', after: 0, limit: 10 });
+  home.ask({ type: 'statement', account: 'S1', after: 0, limit: 10, isLaterPage: true });
   expect(home.wait(50)).toEqual([expect.stringMatching(/^1: not_ready: S1 caught up by a snapshot .* blocks 2 to 9/)]);
+});
+
+/** Pays S1 one unit in each block. */
+function homeWithBlocksAt(...times: (number | undefined)[]): LoneHome {
+  const home = new LoneHome({ accounts });
+  for (const [i, time] of times.entries()) home.block('S2', [transfer(`t${i + 1}`, '1 to S1', 'S2')], [], time);
+  return home;
+}
+
+test('a period includes its start and not its end, across the pages of the index', () => {
+  const times = Array.from({ length: 50 }, (_, i) => 1000 + 10 * Math.floor(i / 3));
+  const home = homeWithBlocksAt(...times);
+  for (const since of [0, 1000, 1001, 1050, 1160, 1161]) {
+    for (const until of [since, since + 1, since + 10, since + 110, 9999]) {
+      const page = readPage(home, { since, until });
+      expect(page.movements.map(({ time }) => time)).toEqual(times.filter((time) => time >= since && time < until));
+      expect(page.openingBalance).toBe(100_000n + BigInt(times.filter((time) => time < since).length));
+    }
+  }
+});
+
+test('last, after and limit select within the period', () => {
+  const home = homeWithBlocksAt(10, 20, 30, 40, 50);
+  const period = { since: 20, until: 50 };
+  expect(readPage(home, { ...period, last: 2 })).toMatchObject({
+    movements: [{ id: 't3' }, { id: 't4' }],
+    more: false,
+  });
+  expect(readPage(home, { ...period, limit: 1 })).toMatchObject({ movements: [{ id: 't2' }], more: true });
+  expect(readPage(home, { ...period, after: 9 })).toMatchObject({ movements: [], openingBalance: 100_004n });
+});
+
+test('a period reads few pages of a long statement', () => {
+  const home = new LoneHome({ accounts });
+  credit(home, 8000);
+  home.block('S2', [transfer('may', '1 to S1', 'S2')], [], 500);
+  read(home, { last: 1 });
+  const before = home.reads;
+  expect(read(home, { since: 500, until: 600 })).toMatchObject([{ id: 'may' }]);
+  expect(home.reads - before).toBeLessThan(100); // of 500 pages
+});
+
+test('movements without a time are the earliest, and are reported only if a bound may fall among them', () => {
+  expect(readPage(homeWithBlocksAt(undefined), { since: 999 }).undated).toBe(1);
+  const home = homeWithBlocksAt(undefined, undefined);
+  home.block('S2', [transfer('others', '1 to S3', 'S2')], [], 100);
+  home.block('S2', [transfer('dated', '1 to S1', 'S2')], [], 200);
+  expect(readPage(home, { since: 100 })).toMatchObject({ movements: [{ id: 'dated' }], undated: 2 });
+  home.restart();
+  expect(readPage(home, { since: 101 })).toMatchObject({ openingBalance: 100_002n, undated: 0 });
+  expect(readPage(home, { until: 100 })).toMatchObject({ movements: [{ id: 't1' }, { id: 't2' }], undated: 2 });
+  expect(readPage(home, { until: 101 }).undated).toBe(0);
+  expect(readPage(home, {}).undated).toBe(0);
 });

@@ -12,6 +12,8 @@ interface Request {
   readonly command: StatementCommand;
   /** The height of the chain when it arrived, which its answer must cover. */
   readonly height: number;
+  /** A majority has confirmed that no higher block was committed before the call. */
+  readonly confirmed: boolean;
 }
 
 /**
@@ -34,10 +36,9 @@ export class Statements {
     return this.#dueAt;
   }
 
-  ask(id: OperationId, command: StatementCommand, effects: Effects<LedgerProtocol>, now: Time): void {
-    const request = { id, command, height: this.#context.consensus.height };
-    if (this.#tryToAnswer(request, effects)) return;
-    this.#requests.push(request);
+  /** A later step answers, because this one may have indexed a slice that cannot be read yet. */
+  ask(id: OperationId, command: StatementCommand, confirmed: boolean, now: Time): void {
+    this.#requests.push({ id, command, height: this.#context.consensus.height, confirmed });
     this.#dueAt = Math.min(this.#dueAt, now);
   }
 
@@ -59,21 +60,34 @@ export class Statements {
   #tryToAnswer(request: Request, effects: Effects<LedgerProtocol>): boolean {
     const isCovered = this.#index.height >= request.height;
     if (!isCovered && this.#index.canAdvance) return false;
-    effects.answer(request.id, this.#answer(request.command, isCovered));
+    effects.answer(request.id, this.#answer(request, isCovered));
     return true;
   }
 
   /** Below a gap in the chain it answers only with full pages, so that no statement seems to end there. */
-  #answer({ account, after, last, limit }: StatementCommand, isCovered: boolean): LedgerResult {
-    const count = this.#index.count(account);
-    const start = last === undefined ? after : Math.max(after, count - last);
-    const more = start + limit < count;
+  #answer({ command, confirmed }: Request, isCovered: boolean): LedgerResult {
+    const { account, after, last, limit, since, until } = command;
+    const index = this.#index;
+    const end = until === undefined ? index.count(account) : index.countBefore(account, until);
+    const beforePeriod = since === undefined ? 0 : index.countBefore(account, since);
+    const beforeLast = last === undefined ? 0 : end - last;
+    const start = Math.min(end, Math.max(after, beforePeriod, beforeLast));
+    const more = start + limit < end;
     if (isCovered || (more && last === undefined)) {
-      return { type: 'statement', movements: this.#index.read(account, start, limit), more };
+      const movements = index.read(account, start, Math.min(limit, end - start));
+      const openingBalance = index.balanceAfter(account, start);
+      return { type: 'statement', movements, more, confirmed, openingBalance, undated: this.#undated(command) };
     }
     const { self, consensus } = this.#context;
     const gap = `blocks ${consensus.missing?.from} to ${consensus.missing?.to}`;
     const message = `${self} caught up by a snapshot and is still fetching ${gap}, which the statement of ${account} needs: retry later`;
     return { type: 'error', error: new SynodError('not_ready', message) };
+  }
+
+  /** Movements without a time precede the first block with one, so only an earlier bound may fall among them. */
+  #undated({ account, since, until }: StatementCommand): number {
+    const bound = since ?? until;
+    const { firstTime = Number.POSITIVE_INFINITY } = this.#index;
+    return bound === undefined || bound > firstTime ? 0 : this.#index.countBefore(account, 0);
   }
 }

@@ -34,6 +34,12 @@ export class LoneHome {
   #chain: Block<Transfer>[] = [];
   /** The last answer, whole. */
   last: LedgerResult | undefined;
+  /** The number of the last poll that it sent. */
+  poll: number | undefined;
+  /** How many stored records it has read by key. */
+  reads = 0;
+  /** All messages to its peers. */
+  readonly sent: Message[] = [];
 
   constructor(options: Partial<LedgerOptions> & { servers?: number; known?: boolean } = {}) {
     const { servers = 3, known = true, ...rest } = options;
@@ -89,6 +95,11 @@ export class LoneHome {
 
   /** `from` promises the running round, with these transfers in its log. */
   promise(from: NodeId, ...log: Transfer[]): string[] {
+    return this.promiseWith(from, {}, ...log);
+  }
+
+  /** The same, with other fields than those of a plain promise. */
+  promiseWith(from: NodeId, fields: Partial<Extract<Message, { type: 'promise' }>>, ...log: Transfer[]): string[] {
     invariant(this.#round, 'a round is under way');
     const { ballot, height } = this.#round;
     const entries = this.#entries(from, log);
@@ -101,7 +112,16 @@ export class LoneHome {
       more: false,
       wants: false,
       asked: 0,
+      ...fields,
     });
+  }
+
+  /** `from` answers the last poll, or an earlier one. By default it stands where the blocks of the test end. */
+  answerPoll(from: NodeId, { height = this.#chain.length, hasAccepted = false, poll = this.poll } = {}): string[] {
+    invariant(poll !== undefined, 'a poll was sent');
+    const hash = this.#chain[height - 1]?.hash ?? genesis;
+    const ballot = { round: 0, server: '' };
+    return this.deliver(from, { type: 'status', ballot, height, hash, answer: { poll, hasAccepted } });
   }
 
   /** `from` accepts what the running round proposes. */
@@ -112,13 +132,13 @@ export class LoneHome {
   }
 
   /** A block of another server's round arrives, of these transfers of that server, and these entries of S1's log. */
-  block(from: NodeId, transfers: readonly Transfer[], own: readonly Transfer[] = []): string[] {
+  block(from: NodeId, transfers: readonly Transfer[], own: readonly Transfer[] = [], time?: number): string[] {
     const height = this.#chain.length + 1;
     const previous = this.#chain.at(-1)?.hash ?? genesis;
     const ballot = { round: 1000 + height, server: from };
     const entries = [...this.#entries('S1', own), ...this.#entries(from, transfers)];
     for (const { owner, sequence } of entries) this.#sequences.set(owner, sequence);
-    this.#chain.push(makeBlock({ height, previous, ballot, entries }, transferCodec));
+    this.#chain.push(makeBlock({ height, previous, ballot, entries, time }, transferCodec));
     return this.redeliver(from);
   }
 
@@ -153,7 +173,12 @@ export class LoneHome {
 
   #start(): Machine<LedgerProtocol> {
     const records = [...this.#stored].filter(([key]) => key >= liveKeys.from && key < liveKeys.to).sort();
-    const reader = { get: (key: string) => this.#stored.get(key) };
+    const reader = {
+      get: (key: string) => {
+        this.reads++;
+        return this.#stored.get(key);
+      },
+    };
     const builder = ledgerMachine(this.#options).recover(reader, this.#now);
     for (const [key, record] of records) builder.add(key, record);
     return builder.build();
@@ -168,6 +193,8 @@ export class LoneHome {
       if (value?.kind === 'block') this.#learn(value.block);
     }
     for (const { to, message } of output.send) {
+      if (to !== 'S1') this.sent.push(message);
+      if (message.type === 'status') this.poll = message.poll ?? this.poll;
       if (message.type === 'accept') this.#proposed = message.block;
       if (message.type === 'prepare' && message.ballot.round !== this.#round?.ballot.round) {
         this.#round = message;

@@ -34,6 +34,8 @@ export interface Block<T> {
   readonly entries: readonly Entry<T>[];
   /** Replaces a server from the next height on. */
   readonly change?: Change;
+  /** When it was first proposed, in Unix milliseconds, if blocks are dated. Never less than that of the block before. */
+  readonly time?: number;
   /** Hexadecimal SHA-256 of all the above in canonical bytes. */
   readonly hash: string;
 }
@@ -92,13 +94,11 @@ export function writeBlock<T>(writer: ByteWriter, block: Block<T>, codec: ValueC
 /** The block keeps the bytes that it was read from: they must not change. */
 export function readBlock<T>(reader: ByteReader, codec: ValueCodec<T>): Block<T> {
   const start = reader.at;
-  const first = reader.number();
-  const change = first === changeFollows ? readChange(reader) : undefined;
-  const height = change ? reader.number() : first;
+  const { time, change, height } = readStart(reader);
   const previous = reader.text();
   const ballot = readBallot(reader);
   const entries = readEntries(reader, codec);
-  return blockOf({ height, previous, ballot, entries, change }, reader.since(start), reader.text());
+  return blockOf({ height, previous, ballot, entries, change, time }, reader.since(start), reader.text());
 }
 
 export function writeBallot(writer: ByteWriter, ballot: Ballot): void {
@@ -134,8 +134,11 @@ export function readEntries<T>(reader: ByteReader, codec: ValueCodec<T>): Entry<
  * Copies field by field: a spread with an added field gets a new hidden class in V8 each time, which slows its readers.
  */
 function blockOf<T>(content: BlockContent<T>, bytes: Uint8Array, hash: string): Block<T> {
-  const { height, previous, ballot, entries, change } = content;
-  const plain = { height, previous, ballot, entries, hash };
+  const { height, previous, ballot, entries, change, time } = content;
+  const plain =
+    time === undefined
+      ? { height, previous, ballot, entries, hash }
+      : { height, previous, ballot, entries, time, hash };
   const block = change ? { ...plain, change } : plain;
   contents.set(block, bytes);
   return block;
@@ -152,18 +155,29 @@ function hashOf(bytes: Uint8Array): string {
 }
 
 /**
- * Marks a change in place of the height, which is never 0, so that blocks without a change keep their original
- * encoding.
+ * Marks an optional part in place of the height, which is never 0, so that blocks without one keep their original
+ * encoding. A change continues with the name of its server, and a time with an empty string, which no name is.
  */
-const changeFollows = 0;
+const partFollows = 0;
 
-function readChange(reader: ByteReader): Change {
-  return { server: reader.text(), disk: reader.text(), address: reader.text() };
+/** Reads the optional parts and the height. */
+function readStart(reader: ByteReader): Pick<Block<unknown>, 'time' | 'change' | 'height'> {
+  let time: number | undefined;
+  let change: Change | undefined;
+  let height = reader.number();
+  while (height === partFollows) {
+    const server = reader.text();
+    if (server === '') time = reader.number();
+    else change = { server, disk: reader.text(), address: reader.text() };
+    height = reader.number();
+  }
+  return { time, change, height };
 }
 
 function writeContent<T>(writer: ByteWriter, block: BlockContent<T>, codec: ValueCodec<T>): void {
-  const { change } = block;
-  if (change) writer.number(changeFollows).text(change.server).text(change.disk).text(change.address);
+  const { time, change } = block;
+  if (time !== undefined) writer.number(partFollows).text('').number(time);
+  if (change) writer.number(partFollows).text(change.server).text(change.disk).text(change.address);
   writer.number(block.height).text(block.previous);
   writeBallot(writer, block.ballot);
   writeEntries(writer, block.entries, codec);

@@ -9,6 +9,7 @@ import { CatchUp } from './learner/catch-up.js';
 import { Chain, type MissingBlocks } from './log/chain.js';
 import { CatchUpResponder } from './learner/catch-up-responder.js';
 import { Learner } from './learner/learner.js';
+import { ReadBarrier } from './learner/read-barrier.js';
 import { LocalLog } from './log/local-log.js';
 import type { Member } from './membership/member.js';
 import { Membership } from './membership/membership.js';
@@ -41,6 +42,7 @@ export class Consensus<T> {
   readonly #acceptor = new Acceptor<T>();
   readonly #proposer: Proposer<T>;
   readonly #learner: Learner<T>;
+  readonly #barrier: ReadBarrier<T>;
   readonly #voter: Voter<T>;
   readonly #responder: CatchUpResponder<T>;
   readonly #catchUp: CatchUp<T>;
@@ -74,6 +76,7 @@ export class Consensus<T> {
       responsiveness: this.#responsiveness,
       membership: this.#membership,
       ready: () => this.ready,
+      mayDate: () => options.application.mayDateBlocks?.() ?? false,
       linked: this.#linked,
       ended: (end, effects, at) => this.#learner.ended(end, effects, at),
     });
@@ -88,11 +91,9 @@ export class Consensus<T> {
     const context = { ...this.#durable, options, limits: this.limits, catchUp: this.#catchUp };
     this.#voter = new Voter(context);
     this.#responder = new CatchUpResponder(context);
-    this.#learner = new Learner({
-      ...context,
-      linked: this.#linked,
-      status: () => this.#responder.status(),
-    });
+    const peers = { linked: this.#linked, status: () => this.#responder.status() };
+    this.#learner = new Learner({ ...context, ...peers });
+    this.#barrier = new ReadBarrier({ ...context, ...peers, timing: this.#timing });
     this.#statusAt = this.#now = now;
   }
 
@@ -118,6 +119,11 @@ export class Consensus<T> {
   /** Hash of the last block, or of the genesis. */
   get hash(): string {
     return this.#chain.hash;
+  }
+
+  /** Finds out when this server holds every block that was chosen before a read began. */
+  get readBarrier(): Pick<ReadBarrier<T>, 'begin' | 'hasPassed' | 'end'> {
+    return this.#barrier;
   }
 
   get promised(): Ballot {
@@ -241,6 +247,7 @@ export class Consensus<T> {
     this.#registration.introduce([peer], effects);
     effects.to(peer, this.#responder.status());
     this.#proposer.linked(peer, effects);
+    this.#barrier.linkUp(peer, effects);
   }
 
   /** `unproven`: see `Input`. */
@@ -261,6 +268,7 @@ export class Consensus<T> {
     if (this.#chain.height === height || !this.ready) return;
     this.#voter.opened(effects, now);
     this.#proposer.proposeIfGathered(effects, now);
+    this.#barrier.finishIfStuck(effects, now);
   }
 
   #take(from: NodeId, message: Exclude<PaxosMessage<T>, Acquainted>, effects: PaxosEffects<T>, now: Time): void {
@@ -268,6 +276,7 @@ export class Consensus<T> {
       case 'prepare':
         return this.#voter.prepare(from, message, effects, now);
       case 'promise':
+        this.#barrier.promised(from, message);
         return this.#proposer.promised(from, message, effects, now);
       case 'nack':
         return this.#nack(from, message, effects, now);
@@ -280,6 +289,7 @@ export class Consensus<T> {
       case 'withdraw':
         return this.#proposer.withdrawn(message, effects, now);
       case 'status':
+        this.#barrier.heard(from, message, effects);
         return this.#responder.compare(from, message, effects, now);
       case 'fetch':
         return this.#responder.answer(from, message, effects);
@@ -307,6 +317,7 @@ export class Consensus<T> {
     }
     this.#voter.wake(effects, now);
     this.#proposer.wake(effects, now);
+    this.#barrier.wake(effects, now);
     if (this.ready) this.#backfill.wake(this.#linked, this.#acceptor.promised, effects, now);
   }
 
@@ -314,7 +325,13 @@ export class Consensus<T> {
     if (this.disk.replaced) return Number.POSITIVE_INFINITY;
     const backfillAt = this.ready ? this.#backfill.wakeAt : undefined;
     const at = this.#statusAt;
-    return Math.min(at, this.#voter.wakeAt ?? at, this.#proposer.wakeAt ?? at, backfillAt ?? at);
+    return Math.min(
+      at,
+      this.#voter.wakeAt ?? at,
+      this.#proposer.wakeAt ?? at,
+      this.#barrier.wakeAt ?? at,
+      backfillAt ?? at,
+    );
   }
 
   /**

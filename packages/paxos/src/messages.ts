@@ -46,6 +46,8 @@ export interface PromiseMessage<T> {
   readonly wants: boolean;
   /** The sender's highest request number that still waits for a round; 0 if none. */
   readonly asked: number;
+  /** The sender's time of day, in Unix milliseconds, if it has a clock. */
+  readonly time?: number | undefined;
 }
 
 /** Refuses a Prepare or an Accept, and says why: a higher promise, or another height. */
@@ -128,6 +130,10 @@ export interface Status {
   readonly height: number;
   /** Hash of the block at `height`, or of the genesis. */
   readonly hash: string;
+  /** Asks for a status whose `answer` has this number. Releases up to 0.3.0 ignore it. */
+  readonly poll?: number | undefined;
+  /** Answers a poll. `hasAccepted`: the sender has accepted a block above `height`. */
+  readonly answer?: { readonly poll: number; readonly hasAccepted: boolean } | undefined;
 }
 
 /** Asks for committed blocks from `height` on. A sender that is far behind gets a snapshot instead. */
@@ -158,6 +164,8 @@ export interface Snapshot {
   readonly height: number;
   /** Hash of the block at `height`. */
   readonly hash: string;
+  /** The time of that block, if it has one. */
+  readonly time?: number | undefined;
   /** The highest sequence of each owner that a block holds; owners without one are left out. */
   readonly sequences: readonly (readonly [owner: NodeId, sequence: number])[];
   /** The servers that were replaced up to this height. */

@@ -116,6 +116,10 @@ export interface Application<T> {
   adopt(state: Uint8Array, own: readonly Entry<T>[], height: number, effects: PaxosEffects<T>, now: Time): void;
   /** Called before a promise sends the local log. Entries that are appended now become durable with it. */
   promising?(effects: PaxosEffects<T>): void;
+  /** The time of day in Unix milliseconds, which a promise carries. It only dates blocks, and decides nothing. */
+  timeOfDay?(): number | undefined;
+  /** Whether this server may propose the first block with a time. All later blocks have one. Default: it may not. */
+  mayDateBlocks?(): boolean;
   /** The proposer is idle again, or a block came. Call `requestRound` if another round is needed. */
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
 }

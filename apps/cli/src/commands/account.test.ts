@@ -42,11 +42,44 @@ test('an account is opened, paid, looked up and stated from the shell, with its 
   expect(await json('account', 'balance', 'cy')).toMatchObject({ home: 'S2', spendable: 45 });
   expect(await json('account', 'statement', 'S2')).toMatchObject({ movements: [{ amount: -45, balance: 55, memo }] });
   expect((await synod('account', 'statement', 'cy')).stdout).toContain('=1+1\\u001b[2J\\u000a\n');
-  expect((await synod('account', 'statement', 'cy', '--csv')).stdout).toMatch(/,"gift","S2",45,45,"'=1\+1.*"\r\n$/);
+  expect((await synod('account', 'statement', 'cy', '--csv')).stdout).toMatch(
+    /,"gift","S2",45,45,"'=1\+1.*",[\dT:.-]+Z\r\n$/,
+  );
   expect((await synod('account', 'list')).stdout).toMatch(/^ {2}cy +S2 +45$/m);
 });
 
+test('a statement of a period has its movements with their times, between two balances', async () => {
+  await synod('account', 'open', 'may', '--home', 'S2');
+  await synod('transfer', 'S3', 'may', '4', '--id', 'paid', '--durability', 'committed');
+  const { movements } = (await json('account', 'statement', 'may')) as { movements: [{ time: number }] };
+  const time = new Date(movements[0].time).toISOString();
+  const later = new Date(movements[0].time + 1).toISOString();
+  expect(await synod('account', 'statement', 'may', '--since', time, '--until', later, '--require-majority')).toEqual({
+    code: exitCodes.done,
+    stdout: expect.stringMatching(`^opening balance: 0\\n.*\\n +${time} .* paid .*\\nclosing balance: 4\\n$`),
+    stderr: '',
+  });
+  const empty = (balance: number) => ({
+    movements: [],
+    openingBalance: balance,
+    closingBalance: balance,
+    warnings: [],
+  });
+  expect(await json('account', 'statement', 'may', '--until', time)).toMatchObject(empty(0));
+  expect(await json('account', 'statement', 'may', '--since', later)).toMatchObject(empty(4));
+  expect(await json('account', 'balance', 'may', '--require-majority')).toMatchObject({ committed: 4 });
+  expect(await json('account', 'lookup', 'S3', 'paid', '--require-majority')).toMatchObject({
+    transfer: { to: 'may' },
+  });
+});
+
+test.each([new Date('no date'), Number.NaN, Infinity, '2026-05-01', null])('the bound %p is refused', async (since) => {
+  const stream = bank.local.ledger.statement('S1', { since: since as number });
+  await expect(stream.next()).rejects.toMatchObject({ code: 'invalid_argument' });
+});
+
 test.each([
+  [['account', 'statement', 'S1', '--since', '2026-06', '--until', '2026-05'], exitCodes.usage, 'must not be after'],
   [['transfer', 'S1', 'nobody', '1'], exitCodes.refused, 'there is no account "nobody"'],
   [['account', 'statement', 'nobody'], exitCodes.refused, "there is no account 'nobody'"],
   [['account', 'open', 'a/b', '--home', 'S1'], exitCodes.usage, 'is not a name for an account'],
@@ -58,7 +91,7 @@ test.each([
 
 test.each(['=1', '+1', '-1', '@a', '\t=1', '\r=1', ' =1', '007', '1-1'])('the text %j stays text in CSV', (text) => {
   const row = csvRow({ number: 1, height: 1, id: text, other: text, amount: -1n, balance: 0n, memo: text });
-  expect(row).toMatch(/^1,1,"'[^"]+","'[^"]+",-1,0,"'[^"]+"\r\n$/);
+  expect(row).toMatch(/^1,1,"'[^"]+","'[^"]+",-1,0,"'[^"]+",\r\n$/);
 });
 
 test('accounts and statements come in pages, and a new client finds any home (large)', async () => {
@@ -112,4 +145,24 @@ test('without a majority a covered transfer with a memo succeeds, and no account
     local.ledger.openAccount({ id: 'late', home: 'S1' }, { timeoutMs: 3000 }),
   ]);
   expect(results).toMatchObject([noQuorum(true), noQuorum(false)]);
+}, 60_000);
+
+test('without a majority a statement warns within its time limit, and reads that require one fail (large)', async () => {
+  const { local } = bank;
+  await Promise.all(['S2', 'S3'].filter((id) => local.isRunning(id)).map((id) => local.crash(id)));
+  const read = (...args: string[]) =>
+    runMain('account', ...args, '--timeout', '1.5', '--connect', local.addresses[0]!.address);
+  expect(await read('statement', 'S1', '--csv')).toEqual({
+    code: exitCodes.done,
+    stdout: expect.stringContaining('memo,time\r\n'),
+    stderr: expect.stringMatching(/^warning: the statement of S1 may be incomplete/),
+  });
+  for (const args of [
+    ['statement', 'S1'],
+    ['balance', 'S1'],
+    ['lookup', 'S1', 'any'],
+  ]) {
+    const { stdout } = await read(...args, '--require-majority', '--json');
+    expect(JSON.parse(stdout)).toMatchObject({ error: { code: 'no_quorum', definite: true } });
+  }
 }, 60_000);

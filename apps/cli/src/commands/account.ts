@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Option, type Command } from 'commander';
-import { connect, type LedgerClient, type TransferOptions } from '@synod/client';
-import { SynodError } from '@synod/kernel';
+import { connect, type LedgerClient, type StatementWarning, type TransferOptions } from '@synod/client';
+import { escapeLine, SynodError } from '@synod/kernel';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
 import {
   csvHeader,
@@ -12,9 +12,10 @@ import {
   renderTransfer,
 } from './answers/account-answers.js';
 import { amount, countOf, milliseconds, wholeNumber } from './arguments.js';
+import { isoDate } from './iso-date.js';
 import { request } from './request.js';
 import { namedIn, type ClusterChoices } from './target-options.js';
-import { writeFound, writeOut } from './write-out.js';
+import { writeErr, writeFound, writeOut } from './write-out.js';
 
 type End = (code: ExitCode) => void;
 
@@ -24,7 +25,13 @@ interface Choices extends ClusterChoices {
   readonly json: boolean;
 }
 
-interface StatementChoices extends Choices {
+interface ReadChoices extends Choices {
+  readonly requireMajority?: true;
+}
+
+interface StatementChoices extends ReadChoices {
+  readonly since?: Date;
+  readonly until?: Date;
   readonly after?: number;
   readonly last?: number;
   readonly limit?: number;
@@ -50,21 +57,25 @@ export function addAccount(program: Command, end: End): void {
   withLedger(opening, end, open);
   withLedger(account.command('list').description('list all accounts with their committed balances'), end, list);
   const reading = account.command('balance').description('show a balance as its home knows it');
-  withLedger(reading.argument('<account>', 'name of the account'), end, balance);
+  withLedger(reading.argument('<account>', 'name of the account').addOption(majorityOption()), end, balance);
   const stating = account
     .command('statement')
     .description('list the committed movements of an account')
     .argument('<account>', 'name of the account')
+    .option('--since <date>', 'start of the period, included: an ISO date, in UTC unless it has an offset', isoDate)
+    .option('--until <date>', 'end of the period, not included', isoDate)
     .option('--after <number>', 'leave out the movements up to this number', wholeNumber)
     .option('--last <n>', 'only the latest movements', countOf('movements'))
     .option('--limit <n>', 'at most this many movements', countOf('movements'))
+    .addOption(majorityOption())
     .addOption(new Option('--csv', 'print CSV for a spreadsheet').conflicts('json'));
   withLedger(stating, end, statement);
   const finding = account
     .command('lookup')
     .description('show what became of a transfer, without executing it')
     .argument('<account>', 'the account that pays')
-    .argument('<id>', 'id of the transfer');
+    .argument('<id>', 'id of the transfer')
+    .addOption(majorityOption());
   withLedger(finding, end, lookup);
   const paying = program
     .command('transfer')
@@ -85,6 +96,10 @@ export function addAccount(program: Command, end: End): void {
         .default('local'),
     );
   withLedger(paying, end, transfer);
+}
+
+function majorityOption(): Option {
+  return new Option('--require-majority', 'fail unless a majority confirms that no committed transfer is missing');
 }
 
 /** Adds the flags that name a ledger, and an action that calls `run` with a client, the flags and the arguments. */
@@ -139,16 +154,35 @@ async function list(ledger: LedgerClient, { json }: Choices): Promise<void> {
   await writeFound({ accounts }, { json, render: () => renderAccounts(accounts) });
 }
 
-async function balance(ledger: LedgerClient, { json }: Choices, account: string): Promise<void> {
-  await writeFound(await ledger.balance(account), { json, render: (found) => renderBalances([found]) });
+async function balance(ledger: LedgerClient, { json, requireMajority }: ReadChoices, account: string): Promise<void> {
+  const found = await ledger.balance(account, { requireMajority });
+  await writeFound(found, { json, render: () => renderBalances([found]) });
 }
 
 async function statement(ledger: LedgerClient, choices: StatementChoices, account: string): Promise<void> {
-  const { after, last, limit, csv, json } = choices;
-  const stream = ledger.statement(account, { after, last, limit });
+  const { since, until, after, last, limit, requireMajority, csv, json } = choices;
+  const warnings: StatementWarning[] = [];
+  let openingBalance: bigint | undefined;
+  const stream = ledger.statement(account, {
+    since,
+    until,
+    after,
+    last,
+    limit,
+    requireMajority,
+    onWarning(warning) {
+      warnings.push(warning);
+      writeErr(`warning: ${escapeLine(warning.message)}\n`);
+    },
+    onOpeningBalance(balance) {
+      openingBalance = balance;
+    },
+  });
   if (!csv) {
     const movements = await collect(stream);
-    return writeFound({ account, movements }, { json, render: () => renderStatement(account, movements) });
+    const closingBalance = movements.at(-1)?.balance ?? openingBalance;
+    const found = { account, openingBalance, closingBalance, movements, warnings };
+    return writeFound(found, { json, render: renderStatement });
   }
   // As bytes, because text output would escape the carriage returns that end the rows.
   let text = csvHeader;
@@ -161,8 +195,9 @@ async function statement(ledger: LedgerClient, choices: StatementChoices, accoun
   await writeOut(Buffer.from(text));
 }
 
-async function lookup(ledger: LedgerClient, { json }: Choices, account: string, id: string): Promise<void> {
-  const found = await ledger.lookup(account, id);
+async function lookup(ledger: LedgerClient, choices: ReadChoices, account: string, id: string): Promise<void> {
+  const { json, requireMajority } = choices;
+  const found = await ledger.lookup(account, id, { requireMajority });
   const render = (): string[] => (found ? renderTransfer(found) : [`${account} has no transfer ${JSON.stringify(id)}`]);
   await writeFound({ transfer: found ?? null }, { json, render });
 }

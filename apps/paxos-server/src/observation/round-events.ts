@@ -83,9 +83,10 @@ function howItEnded(
   input: Input<LedgerProtocol>,
 ): string | undefined {
   for (const { message } of send) {
-    // A withdrawal carries a survey if the round found nothing to propose. Otherwise too few servers responded.
-    if (message.type === 'withdraw' && sameBallot(message.ballot, ballot))
-      return message.survey ? 'empty' : 'unanswered';
+    if (message.type !== 'withdraw' || !sameBallot(message.ballot, ballot)) continue;
+    // A withdrawal carries a survey if the logs were empty. A round for a read ends without one, at its last promise.
+    if (message.survey) return 'empty';
+    return input.kind === 'deliver' && input.message.type === 'promise' ? 'nothing to finish' : 'unanswered';
   }
   const { message: received } = input.kind === 'deliver' ? input : {};
   const isOwn = received?.type === 'commit' && sameBallot(received.ballot, ballot);

@@ -1,4 +1,4 @@
-import { SynodError, type Movement, type SynodClient } from '@synod/client';
+import { SynodError, type Movement, type StatementWarning, type SynodClient } from '@synod/client';
 import type { NodeId } from '@synod/kernel';
 import { accountsPerPage, type Want } from '../feed.js';
 import type { News } from '../model/input.js';
@@ -96,11 +96,17 @@ export class Wanted {
   #beginStatement({ account, home }: Extract<Want, { type: 'statement' }>): Fetching {
     const { client, shortId, send } = this.#around;
     return new EachServer({
-      versionOf: ({ id, ledger }) => (id === home && ledger ? String(ledger.status.height) : undefined),
+      // A link that returns may end a warning.
+      versionOf: ({ id, ledger }) =>
+        id === home && ledger ? `${ledger.status.height} ${ledger.status.connected.length}` : undefined,
       fetch: async (_server, signal) => {
         const movements: Movement[] = [];
+        let warning: string | undefined;
+        const onWarning = ({ message }: StatementWarning): void => {
+          warning = message;
+        };
         try {
-          for await (const movement of client.ledger.statement(account, { last: recentMovements, signal })) {
+          for await (const movement of client.ledger.statement(account, { last: recentMovements, signal, onWarning })) {
             movements.push({ ...movement, id: shortId(movement.id) });
           }
         } catch (error) {
@@ -108,7 +114,7 @@ export class Wanted {
             send({ type: 'statement', account, movements: [], problem: error.message });
           throw error;
         }
-        send({ type: 'statement', account, movements, problem: '' });
+        send({ type: 'statement', account, movements, problem: '', warning });
       },
     });
   }

@@ -32,6 +32,8 @@ export type News =
       readonly account: string;
       readonly movements: readonly Movement[];
       readonly problem: string;
+      /** Why the movements may not be all. */
+      readonly warning?: string | undefined;
     }
   | { readonly type: 'log'; readonly log: LocalLog }
   | { readonly type: 'blocks'; readonly server: NodeId; readonly blocks: readonly LedgerBlock[] }

@@ -43,3 +43,11 @@ test('the statement of the selected account is shown newest first, with its memo
   expect(screen).toMatch(/Statement of c7[^]*rent +S3 +-3 +5[^]*gift +S1 +\+8 +8/);
   expect(screen).not.toContain('\u001b');
 });
+
+test('a statement shows the times of its movements, and its warning', () => {
+  const time = Date.UTC(2026, 4, 31, 18);
+  const movements = [{ number: 1, height: 2, time, id: 'gift', other: 'S1', amount: 8n, balance: 8n }];
+  const news = { type: 'statement', account: 'c7', movements, problem: '', warning: 'may be incomplete' } as const;
+  const screen = draw(after(withPage(0), news), { ...freshView, cursor: 7, isOpen: true });
+  expect(screen).toMatch(/may be incomplete[^]*2026-05-31 18:00:00 +2 +gift/);
+});

@@ -8,7 +8,8 @@ import { heading } from './view.js';
 
 const columns: readonly Column[] = [
   { title: 'number', align: 'right', priority: 2 },
-  { title: 'block', align: 'right' },
+  { title: 'time (UTC)' },
+  { title: 'block', align: 'right', priority: 2 },
   { title: 'id', max: 20, priority: 1 },
   { title: 'other', max: 24 },
   { title: 'amount', align: 'right' },
@@ -28,23 +29,34 @@ export function drawStatement(model: Model, { account, home }: AccountBalance, s
     return [head(`from ${home}`), line(isUp ? '  Loading …' : `  Waiting for its home, ${home} …`, 'quiet')];
   }
   const total = movements.at(-1)?.number ?? 0;
-  if (total === 0) return [head(`from ${home}`), line('  No committed movements yet.', 'quiet')];
+  const warnings = drawWarning(model);
+  if (total === 0) return [head(`from ${home}`), ...warnings, line('  No committed movements yet.', 'quiet')];
   const from = clamp(scrolled, 0, lastScroll(model, size));
-  const shown = movements.toReversed().slice(from, from + size.rows - 2);
+  const shown = movements.toReversed().slice(from, from + size.rows - 2 - warnings.length);
   const about = `${movements.length < total ? `${movements.length} of ` : ''}${count(total, 'movement')}, newest first`;
   const note = showWindow({ from, to: from + shown.length }, movements.length);
-  return [head(about, note), ...table(columns, shown.map(drawMovement), size.columns)];
+  return [head(about, note), ...warnings, ...table(columns, shown.map(drawMovement), size.columns)];
 }
 
 /** How far the statement can be scrolled. */
-export function lastScroll({ statement }: Model, { rows }: Size): number {
-  return Math.max(0, (statement?.movements.length ?? 0) - (rows - 2));
+export function lastScroll(model: Model, { rows }: Size): number {
+  return Math.max(0, (model.statement?.movements.length ?? 0) - (rows - 2 - drawWarning(model).length));
 }
 
-function drawMovement({ number, height, id, other, amount, balance, memo = '' }: Movement): Line[] {
+function drawWarning({ statement }: Model): Line[] {
+  return statement?.warning === undefined ? [] : [line(`  ${statement.warning}`, 'warn')];
+}
+
+/** `2026-05-31 18:00:00` */
+function showTime(time: number | undefined): string {
+  return time === undefined ? '' : new Date(time).toISOString().replace('T', ' ').slice(0, -'.000Z'.length);
+}
+
+function drawMovement({ number, time, height, id, other, amount, balance, memo = '' }: Movement): Line[] {
   const signed = amount < 0n ? line(String(amount)) : line(`+${amount}`, 'good');
   return [
     line(String(number), 'quiet'),
+    line(showTime(time)),
     line(String(height)),
     line(id),
     line(other),

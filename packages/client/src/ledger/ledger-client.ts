@@ -18,14 +18,28 @@ import type { LedgerConnection, TransferResult } from '@synod/transport/client';
 import type { ClientCore } from '../client-core.js';
 import type { Deadline } from '../calls/deadline.js';
 import { Homes } from './homes.js';
+import { mustBeWhole } from './must-be-whole.js';
 import { openAccounts } from './open-accounts.js';
-import { callOptions, transferOptions, warnOfUnknownOptions } from '../option-names.js';
-import type { CallOptions, TransferOptions, TransferRequest } from '../options.js';
+import {
+  accountReadOptions,
+  callOptions,
+  statementOptions,
+  transferOptions,
+  warnOfUnknownOptions,
+} from '../option-names.js';
+import type {
+  AccountReadOptions,
+  CallOptions,
+  StatementOptions,
+  TransferOptions,
+  TransferRequest,
+} from '../options.js';
 import { retry } from '../calls/retry.js';
+import { readStatement } from './statement.js';
 import { TransferCall } from './transfer-call.js';
 import { watchServer } from '../calls/watching.js';
 
-/** Accounts or movements per request. */
+/** Accounts per request. */
 const pageSize = 1000;
 
 /**
@@ -151,42 +165,30 @@ export class LedgerClient {
    * Returns a transfer of the sending `account` with its present outcome, or undefined if its home has none with this
    * id. It executes nothing. It waits for a transfer that is being decided.
    */
-  lookup(account: AccountId, id: string, options: CallOptions = {}): Promise<FoundTransfer | undefined> {
-    warnOfUnknownOptions('lookup', options, callOptions);
-    return this.#atHome(account, options, (calls, rest) => calls.lookup(account, id, rest));
+  lookup(account: AccountId, id: string, options: AccountReadOptions = {}): Promise<FoundTransfer | undefined> {
+    warnOfUnknownOptions('lookup', options, accountReadOptions);
+    const { requireMajority } = options;
+    return this.#atHome(account, options, (calls, rest) => calls.lookup(account, id, { ...rest, requireMajority }));
   }
 
   /**
-   * Streams an account's committed movements from its home, in block order. Each page has the time limit to itself.
+   * Streams an account's committed movements from its home, in block order. It holds every transfer that was committed
+   * before the call, or warns that it may be incomplete. Each page has the time limit to itself.
    *
-   * @param options - `after` leaves out the movements up to that `number`, `last` all but that many of the latest ones.
-   *   `limit` is the most to return.
    * @throws {@link SynodError} `not_ready` if the home caught up by a snapshot and still lacks the earlier blocks.
    */
-  async *statement(
-    account: AccountId,
-    options: CallOptions & { readonly after?: number; readonly last?: number; readonly limit?: number } = {},
-  ): AsyncGenerator<Movement> {
-    warnOfUnknownOptions('statement', options, { ...callOptions, after: true, last: true, limit: true });
-    mustBeWhole('after', options.after, 0);
-    mustBeWhole('last', options.last, 1);
-    mustBeWhole('limit', options.limit, 1);
-    let { after = 0, last } = options;
-    for (let left = Math.min(options.limit ?? Infinity, last ?? Infinity); left > 0; last = undefined) {
-      const page = { after, last, limit: Math.min(left, pageSize) };
-      const { movements, more } = await this.#atHome(account, options, (calls, rest) =>
-        calls.statement(account, page, rest),
-      );
-      yield* movements;
-      left = more ? left - movements.length : 0;
-      after = movements.at(-1)?.number ?? after;
-    }
+  async *statement(account: AccountId, options: StatementOptions = {}): AsyncGenerator<Movement> {
+    warnOfUnknownOptions('statement', options, statementOptions);
+    yield* readStatement(account, options, (page) =>
+      this.#atHome(account, options, (calls, rest) => calls.statement(account, page, rest)),
+    );
   }
 
   /** Returns an account's balance from its home server, including what can be spent now. */
-  balance(account: AccountId, options: CallOptions = {}): Promise<AccountBalance> {
-    warnOfUnknownOptions('balance', options, callOptions);
-    return this.#atHome(account, options, (calls, rest) => calls.balance(account, rest));
+  balance(account: AccountId, options: AccountReadOptions = {}): Promise<AccountBalance> {
+    warnOfUnknownOptions('balance', options, accountReadOptions);
+    const { requireMajority } = options;
+    return this.#atHome(account, options, (calls, rest) => calls.balance(account, { ...rest, requireMajority }));
   }
 
   /**
@@ -311,10 +313,4 @@ export class LedgerClient {
     const asked = memo === '' ? { id, from, to, amount } : { id, from, to, amount, memo };
     return { type: 'transfer', transfer: asked, short, durability, gather };
   }
-}
-
-/** Throws `SynodError` `invalid_argument`. */
-function mustBeWhole(name: string, value: number | undefined, least: number): void {
-  if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
-  throw new SynodError('invalid_argument', `${name}: must be a whole number of at least ${least}, got ${value}`);
 }

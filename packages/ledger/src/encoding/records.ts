@@ -12,10 +12,16 @@ export type LedgerRecord =
   | OutcomeRecord
   /** The accounts that one block, or one snapshot, has opened. */
   | { readonly kind: 'opened'; readonly accounts: readonly NewAccount[] }
-  /** Every member was seen to read memos and openings. */
+  /** Every member was seen to read a format: memos and openings, or times, as its key says. */
   | { readonly kind: 'upgraded' }
   /** The statements cover the blocks up to `height`, and this many entries of the next one. */
-  | { readonly kind: 'indexed'; readonly height: number; readonly entries: number }
+  | {
+      readonly kind: 'indexed';
+      readonly height: number;
+      readonly entries: number;
+      /** The time of the first of them that has one. */
+      readonly firstTime?: number | undefined;
+    }
   | MovementsRecord;
 
 /** One page of an account's statement. `count` and `balance` are the number of its last movement and the balance then. */
@@ -71,7 +77,17 @@ export const ledgerKeys = {
 
 /** Kind numbers from here on are the ledger's; below are those of Paxos. */
 const firstKind = 64;
-const kinds = ['account', 'pending', 'outcome', 'balances', 'opened', 'upgraded', 'indexed', 'movements'] as const;
+const kinds = [
+  'account',
+  'pending',
+  'outcome',
+  'balances',
+  'opened',
+  'upgraded',
+  'indexed',
+  'movements',
+  'dated-index',
+] as const;
 const statuses = ['local', 'consensus', 'rejected'] as const;
 
 /** Narrows the ledger's records to those that Paxos wrote. */
@@ -110,9 +126,10 @@ export const ledgerRecordCodec: RecordCodec<LedgerRecord> = {
         break;
       case 'indexed':
         writer
-          .number(firstKind + 6)
+          .number(record.firstTime === undefined ? firstKind + 6 : firstKind + 8)
           .number(record.height)
           .number(record.entries);
+        if (record.firstTime !== undefined) writer.number(record.firstTime);
         break;
       case 'movements':
         writer
@@ -156,6 +173,8 @@ function readLedgerRecord(reader: ByteReader): LedgerRecord {
       return { kind };
     case 'indexed':
       return { kind, height: reader.number(), entries: reader.number() };
+    case 'dated-index':
+      return { kind: 'indexed', height: reader.number(), entries: reader.number(), firstTime: reader.number() };
     case 'movements':
       return { kind, count: reader.number(), balance: reader.uint64(), bytes: reader.bytes() };
     default:

@@ -41,7 +41,9 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
     return {
       define(self, { role }, random) {
         if (!simulation.disk(self).damaged) for (const record of all(simulation.durable(self))) report(self, record);
-        return ledgerMachine({ self, members: nodes, accounts, genesis, random, replacement: role === 'replacement' });
+        const replacement = role === 'replacement';
+        const wallClock = (): number => simulation.now;
+        return ledgerMachine({ self, members: nodes, accounts, genesis, random, replacement, wallClock });
       },
       // A block counts once it is durable: a disk that lost its only write is still empty.
       observer: (node) => ({ released: ({ persist }) => persist.forEach(({ value }) => report(node, value)) }),

@@ -18,6 +18,7 @@ import type { AccountId, Durability, ShortPolicy } from '../transfer.js';
 import { AccountClients } from './account-clients.js';
 import { Clients } from './clients.js';
 import { describeDisk } from './describe-disk.js';
+import { Readers } from './readers.js';
 import { settle } from './settle.js';
 import { SimulatedBank } from './simulated-bank.js';
 
@@ -36,6 +37,10 @@ export type LedgerOperation =
   /** A client asks `server` to open an account, and then the other servers until it has an answer. */
   | { readonly type: 'open'; readonly account: AccountId; readonly home: NodeId; readonly server: NodeId }
   | { readonly type: 'statement'; readonly account: AccountId }
+  /** Clients read the accounts that the next block pays, as soon as one server has committed it. */
+  | { readonly type: 'read-next-block' }
+  /** The server runs release 0.3.0 until now. */
+  | { readonly type: 'upgrade'; readonly server: NodeId }
   | { readonly type: 'repeat'; readonly id: string }
   /** An operator replaces a server that is dead, or cut off and back at the end; the replacement crashes meanwhile. */
   | { readonly type: 'replace'; readonly server: NodeId; readonly cutOff: boolean; readonly rebootMs: number };
@@ -43,6 +48,7 @@ export type LedgerOperation =
 /** In 30 s. */
 const transfers = 200;
 const openings = 6;
+const reads = 12;
 /** How often, in virtual ms, the order of execution is judged while the run goes on. */
 const judgeMs = 5000;
 
@@ -50,18 +56,27 @@ const judgeMs = 5000;
  * A ledger. In all runs: one chain, without gaps, each (owner, sequence) once; no balance below 0 at any prefix, and a
  * constant sum; what was acknowledged is durable, what was refused is never applied, a repeat is answer the same; each
  * account's transfers are executed as they arrived; after healing all chains are equal, and no queue's head is covered.
- * An account has the home of its first opening and is never denied afterwards; statements agree with the chain.
+ * An account has the home of its first opening and is never denied afterwards. Statements agree with the chain, and one
+ * that does not warn holds every transfer committed before its call. Times never fall, and no single clock raises them.
  */
 export const ledgerSystem: System<LedgerOperation> = {
   name: 'ledger',
-  operations: ['transfer', 'repeat', 'replace', 'open', 'statement'] satisfies LedgerOperation['type'][],
+  operations: [
+    'transfer',
+    'repeat',
+    'replace',
+    'open',
+    'statement',
+    'read-next-block',
+    'upgrade',
+  ] satisfies LedgerOperation['type'][],
   survives: faultKinds.filter((kind) => kind !== 'lost-write'), // which nobody can notice
   messages: messageTypes,
   subjectOf(message) {
     const { ballot, height } = message as LedgerProtocol['message'];
     return `ballot ${showBallot(ballot)}, height ${height}`;
   },
-  answers: ['local', 'consensus', 'pending', 'rejected', 'replaced', 'opened', 'exists', 'statement'],
+  answers: ['local', 'consensus', 'pending', 'rejected', 'replaced', 'opened', 'exists', 'statement', 'unconfirmed'],
   plan(seed, options = {}) {
     const pages: Record<string, number> = seed % 7 === 0 ? { gatherEntries: 3, pageEntries: 4 } : {};
     const snapshots: Record<string, number> = seed % 4 === 3 ? {} : { snapshotEntries: seed % 5 };
@@ -70,6 +85,8 @@ export const ledgerSystem: System<LedgerOperation> = {
       ...drawOperations(draw, accountsOf(draw, limits)),
       ...drawReplacements(draw, seed),
       ...(seed % 11 < 4 ? [] : drawOpenings(draw)),
+      ...drawReads(draw),
+      ...(seed % 13 < 4 ? drawUpgrades(draw) : []),
     ]);
   },
   start(
@@ -78,10 +95,12 @@ export const ledgerSystem: System<LedgerOperation> = {
   ) {
     const accounts = accountsOf({ nodes }, { accountsPerServer });
     const replacements = operations.flatMap((operation) => (operation.type === 'replace' ? [operation.server] : []));
+    const outdated = operations.flatMap((operation) => (operation.type === 'upgrade' ? [operation.server] : []));
     const bank = new SimulatedBank({
       seed,
       servers: nodes,
       replacements,
+      outdated,
       accounts,
       network,
       disk,
@@ -93,6 +112,7 @@ export const ledgerSystem: System<LedgerOperation> = {
     const answers: Record<string, number> = clients.answers;
     const count = (answer: string): void => void (answers[answer] = (answers[answer] ?? 0) + 1);
     const customers = new AccountClients(bank, count);
+    const readers = new Readers(bank, count);
     const { simulation } = bank;
     for (let ms = judgeMs; ms < forMs; ms += judgeMs) simulation.after(ms, () => clients.checkOrder());
     return {
@@ -102,7 +122,7 @@ export const ledgerSystem: System<LedgerOperation> = {
       operate: (operation) =>
         operation.type === 'replace'
           ? bank.replace(operation.server, operation, () => count('replaced'))
-          : operate(bank, clients, customers, operation),
+          : operate(bank, { clients, customers, readers }, operation),
       settle() {
         simulation.runUntil(() => bank.allReplaced, { within: 20_000, goal: 'that every replacement is ready' });
         simulation.runUntil(() => customers.allAnswered, { within: 20_000, goal: 'that every account is opened' });
@@ -110,7 +130,7 @@ export const ledgerSystem: System<LedgerOperation> = {
         settle(bank, 60_000);
         clients.repeatAll();
         clients.checkOrder();
-        customers.readAll();
+        readers.readAll([...nodes, ...customers.asked]);
       },
       describe: (node) => describeDisk(simulation.durable(node)),
     } satisfies RunningSystem<LedgerOperation>;
@@ -144,12 +164,16 @@ function isPromised(fault: Fault, bank: SimulatedBank): boolean {
 
 function operate(
   bank: SimulatedBank,
-  clients: Clients,
-  customers: AccountClients,
+  { clients, customers, readers }: { clients: Clients; customers: AccountClients; readers: Readers },
   operation: Exclude<LedgerOperation, { type: 'replace' }>,
 ): boolean {
   if (operation.type === 'repeat') return clients.repeat(operation.id);
-  if (operation.type === 'statement') return customers.read(operation.account);
+  if (operation.type === 'statement') return readers.read(operation.account);
+  if (operation.type === 'upgrade') return bank.upgrade(operation.server);
+  if (operation.type === 'read-next-block') {
+    readers.readNextBlock();
+    return true;
+  }
   if (operation.type === 'open') {
     customers.open({ id: operation.account, home: operation.home }, operation.server);
     return true;
@@ -219,6 +243,18 @@ function drawOpenings({ random, nodes, scaled, moment }: OperationDraw): Timed<L
       { at: moment(), type: 'statement', account: anyNode() },
     ];
   }).flat();
+}
+
+function drawReads({ random, nodes, scaled, moment }: OperationDraw): Timed<LedgerOperation>[] {
+  return Array.from({ length: scaled(reads) }, (): Timed<LedgerOperation>[] => [
+    { at: moment(), type: 'statement', account: nodes[drawIndex(random, nodes.length)]! },
+    { at: moment(), type: 'read-next-block' },
+  ]).flat();
+}
+
+/** A rolling upgrade from 0.3.0. */
+function drawUpgrades({ nodes, moment }: OperationDraw): Timed<LedgerOperation>[] {
+  return nodes.map((server) => ({ at: moment(), type: 'upgrade', server }));
 }
 
 /** In two runs of three one server is replaced, in one of six two are. */

@@ -1,4 +1,4 @@
-import { invariant, quorumSize, SynodError, type NodeId, type Random } from '@synod/kernel';
+import { invariant, quorumSize, SynodError, type MachineDefinition, type NodeId, type Random } from '@synod/kernel';
 import { noBallot, paxosKeys } from '@synod/paxos';
 import { ledgerRecordCodec, type LedgerRecord } from '../encoding/records.js';
 import { nodesUpTo, Simulation, type SimulationOptions } from '@synod/simulator';
@@ -8,6 +8,8 @@ import { ledgerMachine } from '../machine.js';
 import type { LedgerOptions } from '../options.js';
 import type { LedgerBlock, LedgerCommand, LedgerProtocol, LedgerResult, LedgerStatus } from '../protocol.js';
 import type { AccountId } from '../transfer.js';
+import { asEarlierRelease } from './earlier-release.js';
+import { WallClocks } from './wall-clocks.js';
 
 type Result<T extends LedgerResult['type']> = Extract<LedgerResult, { type: T }>;
 
@@ -20,11 +22,16 @@ export interface BankOptions
   readonly servers?: readonly NodeId[];
   /** The servers that will be replaced, in order. Each gets a spare node. */
   readonly replacements?: readonly NodeId[];
+  /** The servers that run release 0.3.0 until `upgrade`. */
+  readonly outdated?: readonly NodeId[];
   /** Default: one account of 100 per server, of its name. */
   readonly accounts?: readonly Account[];
 }
 
 export const genesis = '0'.repeat(64);
+
+/** How long a server is down for its upgrade. */
+const upgradeMs = 20;
 
 /** A simulated ledger with an audit. The first event that breaks an invariant ends the run. */
 export class SimulatedBank {
@@ -32,10 +39,17 @@ export class SimulatedBank {
   readonly accounts: readonly Account[];
   readonly simulation: Simulation<LedgerProtocol>;
   readonly audit: LedgerAudit;
+  readonly clocks: WallClocks;
   /** How often each node has started. */
   readonly lives = new Map<NodeId, number>();
   /** Called when a block first replaces a server. */
   onReplaced: (server: NodeId) => void = () => {};
+  /** Called when the first server commits a block. */
+  onBlock: (block: LedgerBlock) => void = () => {};
+  /** The nodes that have release 0.3.0 installed, and those whose last start was with it. */
+  readonly #outdated: Set<NodeId>;
+  readonly #startedOutdated = new Set<NodeId>();
+  readonly #isAlwaysDated: boolean;
   /** The identity of the disk that each node started with. */
   readonly #identities = new Map<NodeId, string | undefined>();
   /** Which node bears each name, as the longest chain says. */
@@ -48,6 +62,7 @@ export class SimulatedBank {
     seed = 1,
     servers = nodesUpTo(5),
     replacements = [],
+    outdated = [],
     accounts,
     network,
     disk,
@@ -58,6 +73,9 @@ export class SimulatedBank {
     this.servers = servers;
     this.accounts = accounts ?? this.servers.map((id) => ({ id, home: id, initial: 100n }));
     this.audit = new LedgerAudit(this.accounts);
+    this.clocks = new WallClocks(seed, servers, () => this.simulation.now);
+    this.#outdated = new Set(outdated);
+    this.#isAlwaysDated = outdated.length === 0;
     this.simulation = new Simulation<LedgerProtocol>({
       seed,
       nodes: this.servers,
@@ -67,7 +85,7 @@ export class SimulatedBank {
       probe,
       definition: (node, random) => {
         this.lives.set(node, (this.lives.get(node) ?? 0) + 1);
-        return ledgerMachine({
+        return this.#define(node, {
           ...ledger,
           self: this.#nameOf(node),
           members: this.servers,
@@ -79,7 +97,8 @@ export class SimulatedBank {
         });
       },
       observer: (node) => ({
-        stepped: (_input, { persist }) => {
+        stepped: (_input, { persist, send }) => {
+          for (const { message } of send) if (message.type === 'prepare') this.clocks.prepared(message.ballot);
           if (this.#isWorthless(node)) return;
           for (const { value } of persist) {
             if (value?.kind === 'block') this.#committed(node, value.block);
@@ -99,6 +118,35 @@ export class SimulatedBank {
     this.simulation.start();
     while (!this.states().every(({ ready }) => ready)) this.simulation.run({ for: 50 });
     for (const server of servers) this.#identities.set(server, this.#disk(server));
+  }
+
+  #define(node: NodeId, options: LedgerOptions): MachineDefinition<LedgerProtocol> {
+    if (this.#outdated.has(node)) {
+      this.#startedOutdated.add(node);
+      return asEarlierRelease(ledgerMachine(options), () => {
+        invariant(this.nodeOf(options.self) !== node, `${node} is sent a block with a time, which it cannot read`);
+      });
+    }
+    this.#startedOutdated.delete(node);
+    const isUpgraded = (server: NodeId): boolean =>
+      this.isUp(server) && !this.#startedOutdated.has(this.nodeOf(server));
+    return ledgerMachine({
+      ...options,
+      wallClock: () => this.clocks.read(options.self),
+      allReadTimes: () => this.#isAlwaysDated || this.servers.every(isUpgraded),
+    });
+  }
+
+  /** Installs today's release on a server's first node, and restarts it if it runs. Returns whether it was outdated. */
+  upgrade(server: NodeId): boolean {
+    const { simulation } = this;
+    if (!this.#outdated.delete(server)) return false;
+    if (!simulation.isUp(server) || this.#isWorthless(server)) return true;
+    this.#crash(server, upgradeMs);
+    simulation.after(upgradeMs, () => {
+      if (simulation.isCrashed(server)) simulation.restart(server);
+    });
+    return true;
   }
 
   /**
@@ -213,7 +261,11 @@ export class SimulatedBank {
   #committed(node: NodeId, block: LedgerBlock): void {
     const isNew = block.height > this.audit.chain.length;
     this.audit.committed(this.#nameOf(node), block);
-    if (!block.change || !isNew) return;
+    if (!isNew) return;
+    invariant(block.time !== undefined || !this.#isAlwaysDated, `block ${block.height} has no time`);
+    this.clocks.check(block, quorumSize(this.servers.length));
+    this.onBlock(block);
+    if (!block.change) return;
     this.#current.set(block.change.server, block.change.address);
     this.onReplaced(block.change.server);
   }

@@ -20,6 +20,8 @@ const sliceEntries = 8192;
 const blockCost = 16;
 
 const cursorKey = 'movement/cursor';
+/** Marks a time in place of the height, which is never 0, so that movements without one keep their original encoding. */
+const timeFollows = 0;
 
 /** The last page of an account while a slice appends to it. */
 interface OpenPage {
@@ -46,16 +48,25 @@ export class StatementIndex {
   #entries = 0;
   /** That block, while it is partly indexed. */
   #block: LedgerBlock | undefined;
+  #firstTime: number | undefined;
 
   constructor(context: IndexContext) {
     this.#context = context;
     const cursor = context.reader.get(cursorKey);
-    if (cursor?.kind === 'indexed') ({ height: this.#height, entries: this.#entries } = cursor);
+    if (cursor?.kind !== 'indexed') return;
+    this.#height = cursor.height;
+    this.#entries = cursor.entries;
+    this.#firstTime = cursor.firstTime;
   }
 
   /** The blocks up to this height are indexed. */
   get height(): number {
     return this.#height;
+  }
+
+  /** The time of the first indexed block that has one. */
+  get firstTime(): number | undefined {
+    return this.#firstTime;
   }
 
   /** Whether the next block is stored. It is not at the end of the chain, nor where a snapshot left a gap. */
@@ -69,11 +80,12 @@ export class StatementIndex {
     const pages = new Map<AccountId, OpenPage>();
     for (let left = sliceEntries; left > 0 && this.canAdvance;) {
       const block = this.#block ?? this.#context.consensus.blocks(this.#height + 1, 1)[0]!;
+      this.#firstTime ??= block.time;
       const entries = block.entries.slice(this.#entries, this.#entries + left);
       for (const { value } of entries) {
         if (value.opensAt !== undefined) continue;
-        this.#append(true, value, block.height, pages, effects);
-        this.#append(false, value, block.height, pages, effects);
+        this.#append(true, value, block, pages, effects);
+        this.#append(false, value, block, pages, effects);
       }
       left -= entries.length + blockCost;
       this.#entries += entries.length;
@@ -81,12 +93,35 @@ export class StatementIndex {
       if (!this.#block) [this.#height, this.#entries] = [block.height, 0];
     }
     for (const [account, page] of pages) effects.put(lastPageKey(account), recordOf(page));
-    effects.put(cursorKey, { kind: 'indexed', height: this.#height, entries: this.#entries });
+    effects.put(cursorKey, {
+      kind: 'indexed',
+      firstTime: this.#firstTime,
+      height: this.#height,
+      entries: this.#entries,
+    });
   }
 
   /** How many movements of the account are indexed. Like `read`, it does not see a slice of the same step. */
   count(account: AccountId): number {
     return this.#page(lastPageKey(account))?.count ?? 0;
+  }
+
+  /** How many of them are earlier than `time`, or have none. Times never fall, so it is a binary search. */
+  countBefore(account: AccountId, time: number): number {
+    let low = 0;
+    let high = this.count(account);
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      const movement = this.read(account, middle, 1)[0]!;
+      if (movement.time === undefined || movement.time < time) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** The balance after this many movements. */
+  balanceAfter(account: AccountId, count: number): bigint {
+    return count === 0 ? this.#context.accounts.get(account)!.initial : this.read(account, count - 1, 1)[0]!.balance;
   }
 
   /** Up to `limit` indexed movements with numbers above `after`. */
@@ -110,7 +145,7 @@ export class StatementIndex {
   #append(
     isDebit: boolean,
     { id, from, to, amount, memo = '' }: Transfer,
-    height: number,
+    { height, time }: LedgerBlock,
     pages: Map<AccountId, OpenPage>,
     effects: Effects<LedgerProtocol>,
   ): void {
@@ -126,6 +161,7 @@ export class StatementIndex {
       pages.set(account.id, (page = { count, balance, writer: new ByteWriter(bytes.length + 64).raw(bytes) }));
     }
     page.balance += isDebit ? -amount : amount;
+    if (time !== undefined) page.writer.number(timeFollows).number(time);
     page.writer
       .number(height)
       .text(id)
@@ -143,7 +179,9 @@ export class StatementIndex {
 }
 
 function readMovement(reader: ByteReader, number: number): Movement {
-  const head = { number, height: reader.number(), id: reader.text(), other: reader.name() };
+  const first = reader.number();
+  const block = first === timeFollows ? { time: reader.number(), height: reader.number() } : { height: first };
+  const head = { number, ...block, id: reader.text(), other: reader.name() };
   const amount = reader.boolean() ? -reader.uint64() : reader.uint64();
   const [balance, memo] = [reader.uint64(), reader.text()];
   return { ...head, amount, balance, ...(memo !== '' && { memo }) };

@@ -33,7 +33,9 @@ export class Voter<T> {
     const { accepted } = acceptor;
     if (!accepted) options.application.promising?.(effects);
     const { log, more } = accepted ? { log: [], more: false } : own.page(limits);
-    effects.to(from, { type: 'promise', ballot, height, accepted, log, more, ...proposer.shared.promising() });
+    const time = options.application.timeOfDay?.();
+    const rest = { ...proposer.shared.promising(), ...(time !== undefined && { time }) };
+    effects.to(from, { type: 'promise', ballot, height, accepted, log, more, ...rest });
   }
 
   accept(from: NodeId, message: Accept<T>, effects: PaxosEffects<T>, now: Time): void {

@@ -47,6 +47,19 @@ test('every message comes back as it was', () => {
   for (const message of said) expect(codec.decode(codec.encode(message))).toEqual(message);
 });
 
+test('times, polls and their answers come back as they were', () => {
+  const find = (type: string) => said.find((message) => message.type === type);
+  const answer = { poll: 2 ** 52, hasAccepted: true };
+  const messages = [
+    { ...find('promise'), time: 0 },
+    { ...find('snapshot'), time: 1_777_593_600_000 },
+    { ...find('status'), poll: 0 },
+    { ...find('status'), answer },
+    { ...find('status'), poll: 1, answer },
+  ] as PaxosMessage<string>[];
+  for (const message of messages) expect(codec.decode(codec.encode(message))).toEqual(message);
+});
+
 test('bytes that are cut short make an invalid_argument, nothing else', () => {
   for (const message of said.slice(0, 200)) {
     const bytes = codec.encode(message);

@@ -9,7 +9,7 @@ import {
   type Block,
   type ValueCodec,
 } from '../block.js';
-import type { PaxosMessage, RoundCoverage } from '../messages.js';
+import type { PaxosMessage, RoundCoverage, Status } from '../messages.js';
 
 type Type = PaxosMessage<unknown>['type'];
 
@@ -78,7 +78,8 @@ function writeContent<T>(writer: ByteWriter, message: PaxosMessage<T>, values: V
         writeBlock(writer, accepted.block, values);
       }
       writeEntries(writer, log, values);
-      return void writer.boolean(more).boolean(wants).number(asked);
+      writer.boolean(more).boolean(wants).number(asked);
+      return writeTime(writer, message.time);
     }
     case 'nack':
       writeBallot(writer, message.promised);
@@ -90,7 +91,7 @@ function writeContent<T>(writer: ByteWriter, message: PaxosMessage<T>, values: V
       writer.text(message.hash).text(message.next ?? '');
       return writeCoverage(writer, message.survey);
     case 'status':
-      return void writer.text(message.hash);
+      return writePoll(writer.text(message.hash), message);
     case 'fetch':
       return void writer.number(message.entries).boolean(message.whole);
     case 'blocks':
@@ -102,7 +103,7 @@ function writeContent<T>(writer: ByteWriter, message: PaxosMessage<T>, values: V
       writeAll(writer, message.members, ([server, { height, disk, address, sequence }]) =>
         writer.text(server).number(height).text(disk).text(address).number(sequence),
       );
-      return void writer.bytes(message.state);
+      return writeTime(writer.bytes(message.state), message.time);
     case 'introduce':
       return void writer.text(message.identity).boolean(message.established);
     case 'acquainted':
@@ -131,6 +132,7 @@ function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage
         more: reader.boolean(),
         wants: reader.boolean(),
         asked: reader.number(),
+        ...readTime(reader),
       };
     case 'nack':
       return {
@@ -146,7 +148,7 @@ function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage
     case 'commit':
       return { type, ...named, hash: reader.text(), next: reader.text() || undefined, survey: readCoverage(reader) };
     case 'status':
-      return { type, ...named, hash: reader.text() };
+      return { type, ...named, hash: reader.text(), ...readPoll(reader) };
     case 'fetch':
       return { type, ...named, entries: reader.number(), whole: reader.boolean() };
     case 'blocks':
@@ -164,12 +166,37 @@ function readMessage<T>(reader: ByteReader, values: ValueCodec<T>): PaxosMessage
           return [server, { height, disk: reader.text(), address: reader.text(), sequence: reader.number() }] as const;
         }),
         state: reader.bytes(),
+        ...readTime(reader),
       };
     case 'introduce':
       return { type, ...named, identity: reader.text(), established: reader.boolean() };
     case 'acquainted':
       return { type, ...named, identity: reader.text() };
   }
+}
+
+/** Writes an optional time as the last field, so that a message without one keeps its original bytes. */
+function writeTime(writer: ByteWriter, time: number | undefined): void {
+  if (time !== undefined) writer.number(time);
+}
+
+function readTime(reader: ByteReader): { readonly time?: number } {
+  return reader.hasMore ? { time: reader.number() } : {};
+}
+
+/** Writes nothing for a plain status, which so keeps its original bytes. */
+function writePoll(writer: ByteWriter, { poll, answer }: Status): void {
+  if (poll === undefined && answer === undefined) return;
+  writer.boolean(poll !== undefined);
+  if (poll !== undefined) writer.number(poll);
+  if (answer) writer.number(answer.poll).boolean(answer.hasAccepted);
+}
+
+function readPoll(reader: ByteReader): Pick<Status, 'poll' | 'answer'> {
+  if (!reader.hasMore) return {};
+  const question = reader.boolean() ? { poll: reader.number() } : {};
+  if (!reader.hasMore) return question;
+  return { ...question, answer: { poll: reader.number(), hasAccepted: reader.boolean() } };
 }
 
 function writeCoverage(writer: ByteWriter, survey: RoundCoverage | undefined): void {

@@ -26,7 +26,7 @@ export type PaxosRecord<T> =
   | { readonly kind: 'promised'; readonly ballot: Ballot; readonly height: number }
   | { readonly kind: 'accepted'; readonly ballot: Ballot; readonly block: Block<T> }
   /** The end of the committed chain. */
-  | { readonly kind: 'head'; readonly height: number; readonly hash: string }
+  | { readonly kind: 'head'; readonly height: number; readonly hash: string; readonly time?: number | undefined }
   /** The highest sequence of one owner that a block holds. */
   | { readonly kind: 'owner'; readonly sequence: number }
   | EntryRecord<T>
@@ -99,13 +99,15 @@ const kinds = [
   'peer',
   'missing',
   'member',
+  'dated-head',
 ] as const;
 /** Indexed by their stored number. */
 const memberStates: readonly MemberState[] = ['new', 'established', 'replacement'];
 
 /** Writes a record as a kind number and its fields. */
 export function writePaxosRecord<T>(writer: ByteWriter, record: PaxosRecord<T>, codec: ValueCodec<T>): void {
-  writer.number(kinds.indexOf(record.kind));
+  const isDatedHead = record.kind === 'head' && record.time !== undefined;
+  writer.number(kinds.indexOf(isDatedHead ? 'dated-head' : record.kind));
   switch (record.kind) {
     case 'round':
       writer.number(record.round);
@@ -120,6 +122,7 @@ export function writePaxosRecord<T>(writer: ByteWriter, record: PaxosRecord<T>, 
       break;
     case 'head':
       writer.number(record.height).text(record.hash);
+      if (record.time !== undefined) writer.number(record.time);
       break;
     case 'owner':
       writer.number(record.sequence);
@@ -158,6 +161,8 @@ export function readPaxosRecord<T>(reader: ByteReader, codec: ValueCodec<T>): Pa
       return { kind, ballot: readBallot(reader), block: readBlock(reader, codec) };
     case 'head':
       return { kind, height: reader.number(), hash: reader.text() };
+    case 'dated-head':
+      return { kind: 'head', height: reader.number(), hash: reader.text(), time: reader.number() };
     case 'owner':
       return { kind, sequence: reader.number() };
     case 'entry': {

@@ -27,7 +27,7 @@ export function recoverRecord<T>(key: string, record: PaxosRecord<T>, parts: Dur
     case 'accepted':
       return parts.acceptor.recoverAccepted(record.ballot, record.block);
     case 'head':
-      return parts.chain.recoverHead(record.height, record.hash);
+      return parts.chain.recoverHead(record.height, record.hash, record.time);
     case 'owner':
       if (nodeOfKey(key) === parts.log.owner) parts.log.recoverCommitted(record.sequence);
       return parts.chain.recoverOwner(nodeOfKey(key), record.sequence);

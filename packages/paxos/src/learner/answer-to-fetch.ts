@@ -21,11 +21,11 @@ export function answerToFetch<T>(
   { chain, membership, limits, application }: Sources<T>,
   ballot: Ballot,
 ): Blocks<T> | Snapshot {
-  const { height, hash, sequences, missing } = chain;
+  const { height, hash, time, sequences, missing } = chain;
   const isFar = chain.entries - fetch.entries > limits.snapshotEntries;
   const isMissing = missing !== undefined && fetch.height >= missing.from && fetch.height <= missing.to;
   const state = (isFar || isMissing) && !fetch.whole ? application.snapshot() : undefined;
-  return state
-    ? { type: 'snapshot', ballot, height, hash, sequences, members: [...membership.all()], state }
-    : { type: 'blocks', ballot, height, blocks: chain.page(fetch.height, limits) };
+  if (!state) return { type: 'blocks', ballot, height, blocks: chain.page(fetch.height, limits) };
+  const members = [...membership.all()];
+  return { type: 'snapshot', ballot, height, hash, ...(time !== undefined && { time }), sequences, members, state };
 }

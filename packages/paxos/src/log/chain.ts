@@ -22,6 +22,7 @@ export class Chain<T> {
   readonly #genesis: string;
   #height = 0;
   #hash: string;
+  #time: number | undefined;
   #missing: MissingBlocks | undefined;
 
   constructor(genesis: string, codec: ValueCodec<T>, reader: RecordReader<PaxosRecord<T>>) {
@@ -31,9 +32,10 @@ export class Chain<T> {
     this.#reader = reader;
   }
 
-  recoverHead(height: number, hash: string): void {
+  recoverHead(height: number, hash: string, time?: number): void {
     this.#height = height;
     this.#hash = hash;
+    this.#time = time;
   }
 
   recoverOwner(owner: NodeId, sequence: number): void {
@@ -52,6 +54,11 @@ export class Chain<T> {
   /** Hash of the block at `height`, or of the genesis. */
   get hash(): string {
     return this.#hash;
+  }
+
+  /** The time of the block at `height`, if it has one. */
+  get time(): number | undefined {
+    return this.#time;
   }
 
   /** The highest sequence of `owner` that a block holds; 0 if none. */
@@ -93,7 +100,7 @@ export class Chain<T> {
   }
 
   /** Goes on from where another server stands; the blocks up to there are missing from now on. */
-  skipTo(head: Pick<Snapshot, 'height' | 'hash' | 'sequences'>, effects: PaxosEffects<T>): void {
+  skipTo(head: Pick<Snapshot, 'height' | 'hash' | 'time' | 'sequences'>, effects: PaxosEffects<T>): void {
     const from = this.#missing?.from ?? this.#height + 1;
     for (const [owner, sequence] of this.#sequences) {
       const then = head.sequences.find(([other]) => other === owner)?.[1] ?? 0;
@@ -165,13 +172,14 @@ export class Chain<T> {
   }
 
   #moveTo(
-    { height, hash }: { readonly height: number; readonly hash: string },
+    { height, hash, time }: Pick<Snapshot, 'height' | 'hash' | 'time'>,
     sequences: Iterable<readonly [NodeId, number]>,
     effects: PaxosEffects<T>,
   ): void {
     this.#height = height;
     this.#hash = hash;
-    effects.put(paxosKeys.head, { kind: 'head', height, hash });
+    this.#time = time;
+    effects.put(paxosKeys.head, { kind: 'head', height, hash, ...(time !== undefined && { time }) });
     for (const [owner, sequence] of sequences) {
       this.#sequences.set(owner, sequence);
       effects.put(paxosKeys.owner(owner), { kind: 'owner', sequence });

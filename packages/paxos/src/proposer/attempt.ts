@@ -1,7 +1,8 @@
-import { invariant, Quorum, type NodeId, type Time } from '@synod/kernel';
+import { invariant, Quorum, quorumSize, type NodeId, type Time } from '@synod/kernel';
 import { compareBallots, sameBallot, type Ballot } from '../ballot.js';
 import { makeBlock, type Block, type Change, type Entry, type ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';
+import { blockTime } from './block-time.js';
 import type { Accept, Prepare, PromiseMessage, RoundCoverage } from '../messages.js';
 
 /** How often the resend interval of a phase doubles, at most. */
@@ -18,6 +19,8 @@ export class Attempt<T> {
   gather: readonly NodeId[] | undefined;
   /** The highest known request number of each server when the attempt began. */
   readonly asked: ReadonlyMap<NodeId, number>;
+  /** It only finishes a block that was accepted before, and proposes no fresh one. */
+  readonly onlyFinishes: boolean;
   readonly promises = new Map<NodeId, PromiseMessage<T>>();
   /** The servers that have answered the current phase. */
   heard: Quorum;
@@ -38,6 +41,7 @@ export class Attempt<T> {
     height: number;
     gather: readonly NodeId[] | undefined;
     asked: ReadonlyMap<NodeId, number>;
+    onlyFinishes?: boolean;
     members: readonly NodeId[];
     now: Time;
     resendMs: number;
@@ -46,6 +50,7 @@ export class Attempt<T> {
     this.height = fields.height;
     this.gather = fields.gather;
     this.asked = fields.asked;
+    this.onlyFinishes = fields.onlyFinishes ?? false;
     this.#resendMs = fields.resendMs;
     this.resendAt = fields.now + fields.resendMs;
     this.heard = new Quorum(fields.members);
@@ -94,14 +99,16 @@ export class Attempt<T> {
   }
 
   /** Phase 2 begins, with the value that it may ask for. Returns false if there is nothing to propose. */
-  propose({ chain, codec, change, members }: ProposalContext<T>, now: Time): boolean {
+  propose({ chain, codec, change, members, mayDate = false }: ProposalContext<T>, now: Time): boolean {
     const chosen = this.chooseValue((owner) => chain.committedSequence(owner), change);
-    if (!chosen) return false;
+    if (!chosen || (this.onlyFinishes && chosen.kind === 'fresh')) return false;
     const { ballot, height } = this;
     if (chosen.kind === 'accepted') this.proposal = { block: chosen.block, fresh: false };
     else {
       const { entries, change: made } = chosen;
-      const content = { height, previous: chain.hash, ballot, entries, ...(made && { change: made }) };
+      const clocks = [...this.promises.values()].flatMap((promise) => promise.time ?? []);
+      const time = blockTime({ clocks, quorum: quorumSize(members.length), previous: chain.time, mayDate });
+      const content = { height, previous: chain.hash, ballot, entries, time, ...(made && { change: made }) };
       this.proposal = { block: makeBlock(content, codec), fresh: true };
     }
     this.heard = new Quorum(members);
@@ -150,10 +157,12 @@ export class Attempt<T> {
 
 /** What a block is made of, beside the promises. */
 interface ProposalContext<T> {
-  readonly chain: Pick<Chain<T>, 'hash' | 'committedSequence'>;
+  readonly chain: Pick<Chain<T>, 'hash' | 'time' | 'committedSequence'>;
   readonly codec: ValueCodec<T>;
   readonly change: Change | undefined;
   readonly members: readonly NodeId[];
+  /** Whether the block may be the first with a time. */
+  readonly mayDate?: boolean;
 }
 
 export type ChosenValue<T> =

@@ -27,6 +27,11 @@ export class Ballots<T> {
     this.#reserved = round;
   }
 
+  /** Every ballot that this server has made, in this incarnation or before, has at most this round. */
+  get issued(): number {
+    return this.#issued;
+  }
+
   get highestSeen(): Ballot {
     return this.#highestSeen;
   }

@@ -26,6 +26,8 @@ export interface ProposerContext<T> {
   readonly membership: Pick<Membership<T>, 'wanted'>;
   /** Whether this server may vote. Until then it leads no rounds either. */
   ready(): boolean;
+  /** Whether this server may propose the first block with a time. */
+  mayDate(): boolean;
   /** Peers whose links are up. */
   readonly linked: ReadonlySet<NodeId>;
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
@@ -75,6 +77,12 @@ export class Proposer<T> {
   requestRound(gather: readonly NodeId[] | undefined, effects: PaxosEffects<T>, now: Time): void {
     this.#requests.add(gather, now);
     if (this.#attempt?.phase === 'prepare') this.#gathering.limit(this.#attempt, now);
+    this.startIfIdle(effects, now);
+  }
+
+  /** Requests one round that commits the block which was accepted for the open height, if any, and gathers no logs. */
+  requestFinish(effects: PaxosEffects<T>, now: Time): void {
+    this.#requests.addFinish(now);
     this.startIfIdle(effects, now);
   }
 
@@ -172,7 +180,7 @@ export class Proposer<T> {
     attempt.grown ||= message.more;
     if (!attempt.heard.add(from) || !attempt.heard.reached) return;
     const { ballot, height, proposal } = attempt;
-    const next = this.shared.next(attempt);
+    const next = attempt.onlyFinishes ? undefined : this.shared.next(attempt);
     const survey = proposal.fresh ? attempt.survey : undefined;
     effects.toAll(this.#context.members, { type: 'commit', ballot, height, hash: proposal.block.hash, next, survey });
     this.#chosen = attempt;
@@ -253,6 +261,7 @@ export class Proposer<T> {
       height,
       gather,
       asked: this.shared.asked,
+      onlyFinishes: !this.#requests.needLogs,
       members,
       now,
       resendMs: timing.resendMs,
@@ -265,9 +274,11 @@ export class Proposer<T> {
   #propose(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
     const { chain, codec, members, membership } = this.#context;
     this.#requests.gathered(attempt, now);
-    this.shared.led(attempt, now);
-    if (!attempt.propose({ chain, codec, change: membership.wanted, members }, now)) {
+    if (!attempt.onlyFinishes) this.shared.led(attempt, now);
+    const mayDate = this.#context.mayDate();
+    if (!attempt.propose({ chain, codec, change: membership.wanted, members, mayDate }, now)) {
       this.#backoff.won();
+      if (attempt.onlyFinishes) return this.#endWithNothingToFinish(attempt, effects, now);
       return this.#end({ kind: 'empty', ...this.shared.found(attempt) }, effects, now);
     }
     this.#roundTimeout.asked('accepted', attempt.ballot, now);
@@ -295,6 +306,14 @@ export class Proposer<T> {
       this.#backoff.giveTurn(attempt.ballot, attempt.height, now);
     this.#ended(end, effects, now);
     if (next === this.#context.self) this.requestRound(undefined, effects, now);
+  }
+
+  /** The logs may hold entries, so this is no empty round, and requests that have come meanwhile need another one. */
+  #endWithNothingToFinish({ ballot, height }: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
+    this.#sendToOthers({ type: 'withdraw', ballot, height, survey: undefined }, effects);
+    this.#reset();
+    if (this.#requests.needLogs) this.startIfIdle(effects, now);
+    else this.#requests.ended({ kind: 'other' }, now);
   }
 
   #ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void {

@@ -12,10 +12,14 @@ export interface Failure {
   readonly end: (now: Time) => RoundEnd;
 }
 
-/** The pending requests: some need the logs of `gather`, and if `any` is set, some are served by any round. */
+/**
+ * The pending requests: some need the logs of `gather`, and if `any` is set, some are served by any round. With
+ * `onlyFinish`, none needs a log.
+ */
 interface Want {
   readonly gather: readonly NodeId[] | undefined;
   readonly any: boolean;
+  readonly onlyFinish?: true;
 }
 
 /**
@@ -49,8 +53,13 @@ export class RoundRequests {
     return this.#want !== undefined;
   }
 
+  /** Whether a request is pending that needs the logs gathered. */
+  get needLogs(): boolean {
+    return this.exists && !this.#want?.onlyFinish;
+  }
+
   get isNew(): boolean {
-    return this.exists && this.#isNew;
+    return this.needLogs && this.#isNew;
   }
 
   /** Called when this server sends its log with a promise. */
@@ -75,11 +84,19 @@ export class RoundRequests {
   }
 
   add(gather: readonly NodeId[] | undefined, now: Time): void {
+    if (this.#want?.onlyFinish) this.#want = undefined; // a round that gathers also finishes
     if (!this.#want && now !== this.#endedAt) this.#since = now;
     if (gather && !this.#want?.gather && now !== this.#namedEndedAt) this.#nameNone();
     if (gather) this.#namedSince ??= now;
     this.#isNew = true;
     this.#want = { gather: gather ?? this.#want?.gather, any: !gather || this.#want?.any === true };
+  }
+
+  /** Adds a request to finish an undecided block, which any other request includes. */
+  addFinish(now: Time): void {
+    if (this.#want) return;
+    if (now !== this.#endedAt) this.#since = now;
+    this.#want = { gather: undefined, any: true, onlyFinish: true };
   }
 
   /** Clears the requests when a round ends or a block arrives. Those that still wait are added again. */

@@ -51,7 +51,7 @@ export class SharedRounds {
   promising(): Pick<PromiseMessage<never>, 'wants' | 'asked'> {
     const { demand, membership } = this.#context;
     demand.promised();
-    return { wants: demand.exists && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };
+    return { wants: demand.needLogs && (this.#mustLead || membership.wanted !== undefined), asked: this.#open };
   }
 
   /** The fields that it adds to an Accepted. */
@@ -85,7 +85,7 @@ export class SharedRounds {
     const { gathered, more } = survey;
     if (gathered.includes(self)) demand.heard(gathered, now);
     const asked = this.#watermarks.in(survey);
-    if (asked === undefined || !demand.exists) return undefined;
+    if (asked === undefined || !demand.needLogs) return undefined;
     const lacks = (servers: readonly NodeId[]): boolean => servers.some((server) => !gathered.includes(server));
     // A peer counts as slow for only one round timeout, because only this server's own rounds can show that it has
     // recovered.
@@ -118,7 +118,7 @@ export class SharedRounds {
   }
 
   get #open(): number {
-    return this.#context.demand.exists ? this.#watermarks.open : 0;
+    return this.#context.demand.needLogs ? this.#watermarks.open : 0;
   }
 
   #served(finding: LocalCoverage): LocalCoverage {

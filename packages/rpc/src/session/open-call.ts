@@ -4,6 +4,8 @@
  */
 export interface OpenCall {
   readonly cancelled: boolean;
+  /** When the caller gives up; infinity if it never does. */
+  getDeadline?(): Date | number;
   once(event: 'cancelled', listener: () => void): unknown;
   off(event: 'cancelled', listener: () => void): unknown;
 }

@@ -5,18 +5,22 @@ import { checkName } from '@synod/rpc/internal/encoding/name-checks';
 import type { BalanceMapRequest, LedgerServiceServer } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
 import { unary } from '@synod/rpc/internal/host/handlers';
 import { ask } from '@synod/rpc/internal/node/ask';
+import type { OpenCall } from '@synod/rpc/internal/session/open-call';
 import type { LedgerBackend } from './ledger-backend.js';
+import { readOptional, writeOptional } from './ledger-types.js';
 import { writeOutcome } from './transfer-wire.js';
 
 /** The limits that ledger_service.proto sets for one call. */
 const maxAccounts = 10_000;
 const maxMovements = 1000;
+/** The longest that a read waits for a majority and for missing blocks. */
+const longestWaitMs = 30_000;
 
-/** The methods of the ledger's service that open accounts and read their history. */
+/** The methods of the ledger's service that open accounts and read their balances and history. */
 export function accountHandlers(
   backend: LedgerBackend,
   mutes: () => boolean,
-): Pick<LedgerServiceServer, 'openAccounts' | 'lookup' | 'statement'> {
+): Pick<LedgerServiceServer, 'openAccounts' | 'balance' | 'lookup' | 'statement'> {
   return {
     openAccounts: unary(async ({ accounts }, call) => {
       checkCount(accounts.length);
@@ -28,24 +32,43 @@ export function accountHandlers(
       const opened = await ask(backend, { type: 'open', accounts }, 'opened');
       return { accounts: [...opened.accounts] };
     }, mutes),
-    lookup: unary(async ({ account, id }, call) => {
+    balance: unary(async ({ account, requireMajority }, call) => {
+      rightsOf(call).demand('balance', account);
+      const majority = requireMajority && { requireMajority, waitMs: waitMsOf(call) };
+      const command = { type: 'balance', account: checkName(account, 'account'), ...majority } as const;
+      const { balance } = await ask(backend, command, 'balance');
+      return { balance, confirmed: requireMajority };
+    }, mutes),
+    lookup: unary(async ({ account, id, requireMajority }, call) => {
       rightsOf(call).demand('debit', account);
       const command = { type: 'lookup', account: checkName(account, 'account'), id: checkName(id, 'id') } as const;
-      const { transfer } = await ask(backend, command, 'found');
-      return { transfer, outcome: transfer && writeOutcome(transfer) };
+      const majority = requireMajority && { requireMajority, waitMs: waitMsOf(call) };
+      const { transfer } = await ask(backend, { ...command, ...majority }, 'found');
+      return { transfer, outcome: transfer && writeOutcome(transfer), confirmed: requireMajority };
     }, mutes),
-    statement: unary(async ({ account, after, last, limit }, call) => {
+    statement: unary(async ({ account, after, last, limit, since, until, requireMajority, laterPage }, call) => {
       rightsOf(call).demand('statement', account);
-      const page = { after, last, limit: Math.min(limit || maxMovements, maxMovements) };
-      const command = { type: 'statement', account: checkName(account, 'account'), ...page } as const;
-      const { movements, more } = await ask(backend, command, 'statement');
+      const page = {
+        after,
+        last,
+        since: readOptional(since),
+        until: readOptional(until),
+        limit: Math.min(limit || maxMovements, maxMovements),
+      };
+      const majority = { requireMajority, isLaterPage: laterPage, waitMs: waitMsOf(call) };
+      const command = { type: 'statement', account: checkName(account, 'account'), ...page, ...majority } as const;
+      const { movements, more, confirmed, openingBalance, undated } = await ask(backend, command, 'statement');
       return {
-        movements: movements.map(({ amount, ...rest }) => ({
+        movements: movements.map(({ amount, time, ...rest }) => ({
           ...rest,
+          time: writeOptional(time),
           amount: amount < 0n ? -amount : amount,
           debit: amount < 0n,
         })),
         more,
+        confirmed,
+        openingBalance,
+        undated: writeOptional(undated),
       };
     }, mutes),
   };
@@ -59,6 +82,12 @@ export function readSelection(
   if (limit === undefined && accounts.length === 0) return {};
   checkCount(Math.max(limit ?? 0, accounts.length));
   return { limit, after, catchUp, accounts: accounts.filter((account) => rights.allows('balance', account)) };
+}
+
+/** Half of the time that the caller has left, so that an answer without a majority still reaches it. */
+function waitMsOf(call: OpenCall): number {
+  const deadline = Number(call.getDeadline?.() ?? Number.POSITIVE_INFINITY);
+  return Math.min(longestWaitMs, Math.max(0, deadline - Date.now()) / 2);
 }
 
 function checkCount(accounts: number): void {

@@ -7,6 +7,7 @@ import type {
   FoundTransfer,
   GatherFrom,
   LedgerBlock,
+  LedgerCommand,
   LocalLog,
   Movement,
   NewAccount,
@@ -19,6 +20,7 @@ import { ServiceConnection } from '@synod/rpc/internal/connection/service-connec
 import { watchLatest } from '@synod/rpc/internal/connection/watch-latest';
 import {
   LedgerServiceService as methods,
+  type Movement as WireMovement,
   type TransferRequest,
   type TransferResult as WireTransferResult,
 } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
@@ -26,12 +28,15 @@ import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/int
 import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
 import { checkName } from '@synod/rpc/internal/encoding/name-checks';
 import { ledgerSession } from './ledger-session-frames.js';
+import { readOptional, readTime, writeOptional } from './ledger-types.js';
 import { readBlocks, readLog } from './page-wire.js';
 import { readBalance, readReport } from './report-wire.js';
 import { readOutcome, readResult, writeGather, writeTransferRequest, type TransferResult } from './transfer-wire.js';
 
 /** One stream of transfers to one server. */
 export type LedgerSession = Session<TransferCommand, TransferOutcome>;
+
+type ReadOptions = CallOptions & { readonly requireMajority?: boolean | undefined };
 
 const read = { readOnly: true };
 const change = { readOnly: false };
@@ -53,9 +58,11 @@ export class LedgerConnection extends ServiceConnection {
     return commands.map((_, i) => readResult(results[i]));
   }
 
-  async balance(account: AccountId, options?: CallOptions): Promise<AccountBalance> {
-    const { balance } = await this.connection.unary(methods.balance, { account }, { ...options, ...read });
-    return readBalance(balance);
+  async balance(account: AccountId, options?: ReadOptions): Promise<AccountBalance> {
+    const request = { account, requireMajority: options?.requireMajority };
+    const response = await this.connection.unary(methods.balance, request, { ...options, ...read });
+    demandConfirmation(request, response);
+    return readBalance(response.balance);
   }
 
   /** A server up to 0.2.0 ignores the selection, and answers with all accounts and no `total`. */
@@ -79,39 +86,35 @@ export class LedgerConnection extends ServiceConnection {
       .catch(explainOldServer);
   }
 
-  async lookup(account: AccountId, id: string, options?: CallOptions): Promise<FoundTransfer | undefined> {
-    const request = { account, id: checkName(id, 'id') };
-    const { transfer, outcome } = await this.connection
+  async lookup(account: AccountId, id: string, options?: ReadOptions): Promise<FoundTransfer | undefined> {
+    const request = { account, id: checkName(id, 'id'), requireMajority: options?.requireMajority };
+    const { transfer, outcome, confirmed } = await this.connection
       .unary(methods.lookup, request, { ...options, ...read })
       .catch(explainOldServer);
+    demandConfirmation(request, { confirmed });
     if (!transfer) return undefined;
     const { from, to, amount, memo } = transfer;
     return { ...readOutcome(outcome), from, to, amount, ...(memo !== undefined && { memo }) };
   }
 
-  /** One page of at most 1,000 movements, and whether more follow. */
+  /**
+   * One page of at most 1,000 movements, and whether more follow. A server up to 0.3.0 confirms nothing and has no
+   * opening balance; asked for a period, it makes this reject with `refused`.
+   */
   async statement(
     account: AccountId,
-    page: { readonly after: number; readonly limit: number; readonly last?: number | undefined },
+    page: Omit<Extract<LedgerCommand, { type: 'statement' }>, 'type' | 'account' | 'waitMs'>,
     options?: CallOptions,
-  ): Promise<{ movements: Movement[]; more: boolean }> {
-    const { movements, more } = await this.connection
-      .unary(methods.statement, { account, ...page, last: toUint32(page.last) }, { ...options, ...read })
+  ): Promise<{ movements: Movement[]; more: boolean; confirmed?: boolean; openingBalance?: bigint; undated?: number }> {
+    const period = { since: writeOptional(page.since), until: writeOptional(page.until) };
+    const request = { account, ...page, ...period, last: toUint32(page.last), laterPage: page.isLaterPage };
+    const response = await this.connection
+      .unary(methods.statement, request, { ...options, ...read })
       .catch(explainOldServer);
-    return {
-      movements: movements.map(({ number, height, id, other, amount, debit, balance, memo }) => {
-        return {
-          number,
-          height,
-          id,
-          other,
-          amount: debit ? -amount : amount,
-          balance,
-          ...(memo !== undefined && { memo }),
-        };
-      }),
-      more,
-    };
+    demandConfirmation(page, response);
+    const hasPeriod = page.since !== undefined || page.until !== undefined;
+    if (hasPeriod && response.openingBalance === undefined) throw needsUpgrade('a statement of a period');
+    return { ...response, movements: response.movements.map(readMovement), undated: readOptional(response.undated) };
   }
 
   /** The local log, without the entries up to the sequence `after` (default 0), and what is pending. */
@@ -156,6 +159,35 @@ export class LedgerConnection extends ServiceConnection {
 
 function toUint32(count: number | undefined): number | undefined {
   return count && Math.min(count, 2 ** 32 - 1);
+}
+
+function readMovement({ number, height, time, id, other, amount, debit, balance, memo }: WireMovement): Movement {
+  const signed = debit ? -amount : amount;
+  return {
+    number,
+    height,
+    ...readTime({ time }),
+    id,
+    other,
+    amount: signed,
+    balance,
+    ...(memo !== undefined && { memo }),
+  };
+}
+
+/** A server up to 0.3.0 ignores `requireMajority`, and answers without asking anybody. */
+function demandConfirmation(
+  { requireMajority }: ReadOptions,
+  { confirmed }: { confirmed?: boolean | undefined },
+): void {
+  if (requireMajority && !confirmed) throw needsUpgrade('a read that requires a majority');
+}
+
+function needsUpgrade(what: string): SynodError {
+  return new SynodError(
+    'refused',
+    `${what} needs a ledger server of a release after 0.3.0: upgrade the account's home`,
+  );
 }
 
 /** Rewords the error of a server that does not know a method which was added after 0.2.0. */

@@ -88,12 +88,6 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
       const { outcome } = await ask(backend, command, 'outcome');
       return { outcome: writeOutcome(outcome) };
     }, mutes),
-    balance: unary(async ({ account }, call) => {
-      rightsOf(call).demand('balance', account);
-      const command = { type: 'balance', account: checkName(account, 'account') } as const;
-      const { balance } = await ask(backend, command, 'balance');
-      return { balance };
-    }, mutes),
     ...accountHandlers(backend, mutes),
     balanceMap: unary(async (request, call) => {
       const rights = rightsOf(call);

@@ -72,6 +72,7 @@ export function writeBlock(block: LedgerBlock): wire.Block {
     entries: block.entries.map(writeEntry),
     hash: unhex(block.hash, hashLength),
     change: block.change,
+    time: writeOptional(block.time),
   };
 }
 
@@ -83,15 +84,32 @@ export function readChange(from: wire.Change | undefined): { change?: Change } {
   return { change: { server, disk, address: nonEmpty(from.address, 'change.address') } };
 }
 
+/** To be spread into a block, message or movement, which has no such field without a time. */
+export function readTime({ time }: { readonly time?: bigint | undefined }): { time?: number } {
+  if (time === undefined) return {};
+  if (time > Number.MAX_SAFE_INTEGER) reject('time', 'is above 2^53-1');
+  return { time: Number(time) };
+}
+
+/** An optional `uint64` is a `bigint`, because ts-proto cannot encode one that has `jstype = JS_NUMBER`. */
+export function writeOptional(number: number | undefined): bigint | undefined {
+  return number === undefined ? undefined : BigInt(number);
+}
+
+export function readOptional(number: bigint | undefined): number | undefined {
+  return number === undefined ? undefined : Number(number);
+}
+
 /** Whether the block has the hash it claims is for the protocol to check. */
 export function readBlock(from: wire.Block | undefined): LedgerBlock {
-  const { height, previous, ballot, entries, change, hash } = required(from, 'block');
+  const { height, previous, ballot, entries, change, time, hash } = required(from, 'block');
   return checkBlock({
     height,
     previous: hex(previous, hashLength, 'block.previous'),
     ballot: required(ballot, 'block.ballot'),
     entries: entries.map(uncheckedEntry),
     ...(change && { change }),
+    ...readTime({ time }),
     hash: hex(hash, hashLength, 'block.hash'),
   });
 }

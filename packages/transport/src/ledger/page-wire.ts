@@ -2,7 +2,16 @@ import type { LedgerBlock, LocalLog, LoggedTransfer, Transfer } from '@synod/led
 import { inPages } from '@synod/rpc/internal/encoding/pages';
 import { hex, positive, reject, unhex } from '@synod/rpc/internal/encoding/wire-checks';
 import type { BlockPart, BlocksResponse, LogResponse } from '@synod/rpc/internal/gen/synod/ledger/v1/ledger_service';
-import { hashLength, readBallot, readChange, readEntry, readTransfer, writeEntry } from './ledger-types.js';
+import {
+  hashLength,
+  readBallot,
+  readChange,
+  readEntry,
+  readTime,
+  readTransfer,
+  writeEntry,
+  writeOptional,
+} from './ledger-types.js';
 
 /*
  * Long logs and blocks in pages, so that a client needs no message longer than 4 MiB, the default limit of gRPC.
@@ -61,11 +70,12 @@ function split(block: LedgerBlock): BlockPart[] {
     totalEntries: block.entries.length,
     entries: entries.map(writeEntry),
     change: block.change,
+    time: writeOptional(block.time),
   }));
 }
 
 function join(parts: readonly BlockPart[]): LedgerBlock {
-  const { height, previous, ballot, hash, totalEntries, change } = parts[0]!;
+  const { height, previous, ballot, hash, totalEntries, change, time } = parts[0]!;
   const entries = parts.flatMap((part) => part.entries.map(readEntry));
   if (parts.some((part) => part.height !== height)) reject('block', 'has parts of several heights');
   if (entries.length !== totalEntries) reject('block.entries', 'are too many');
@@ -75,6 +85,7 @@ function join(parts: readonly BlockPart[]): LedgerBlock {
     ballot: readBallot(ballot, 'block.ballot'),
     entries,
     ...readChange(change),
+    ...readTime({ time }),
     hash: hex(hash, hashLength, 'block.hash'),
   };
 }

@@ -21,11 +21,13 @@ const ballotOrNone = fc.oneof(fc.constant(noBallot), ballot);
 const transfer: fc.Arbitrary<Transfer> = fc.record({ id: name, from: name, to: name, amount });
 const entry: fc.Arbitrary<Entry<Transfer>> = fc.record({ owner: name, sequence: counter, value: transfer });
 const entries = fc.array(entry, { maxLength: 5 });
+const time = fc.option(height, { nil: undefined });
 const block: fc.Arbitrary<Block<Transfer>> = fc.record({
   height: counter,
   previous: hash,
   ballot,
   entries: fc.array(entry, { minLength: 1, maxLength: 5 }),
+  time,
   hash,
 });
 const blocks = fc.array(block, { maxLength: 3 });
@@ -51,6 +53,7 @@ const message: fc.Arbitrary<PaxosMessage<Transfer>> = fc.oneof(
     log: entries,
     more: fc.boolean(),
     wants: fc.boolean(),
+    time,
     asked: height,
   }),
   fc.record({
@@ -63,7 +66,13 @@ const message: fc.Arbitrary<PaxosMessage<Transfer>> = fc.oneof(
   }),
   fc.record({ type: fc.constant('accept'), ...proposal, block }),
   fc.record({ type: fc.constant('commit'), ...proposal, hash, next: fc.option(name, { nil: undefined }), survey }),
-  fc.record({ type: fc.constant('status'), ...standing, hash }),
+  fc.record({
+    type: fc.constant('status'),
+    ...standing,
+    hash,
+    poll: fc.option(height, { nil: undefined }),
+    answer: fc.option(fc.record({ poll: height, hasAccepted: fc.boolean() }), { nil: undefined }),
+  }),
   fc.record({
     type: fc.constant('fetch'),
     ballot: ballotOrNone,
@@ -73,6 +82,7 @@ const message: fc.Arbitrary<PaxosMessage<Transfer>> = fc.oneof(
   }),
   fc.record({
     type: fc.constant('snapshot'),
+    time,
     ballot: ballotOrNone,
     height: counter,
     hash,

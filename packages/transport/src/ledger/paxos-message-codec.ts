@@ -1,13 +1,21 @@
 import type { NodeId } from '@synod/kernel';
 import type { Transfer } from '@synod/ledger';
-import type { Member, PaxosMessage, RoundCoverage } from '@synod/paxos';
+import type { Member, PaxosMessage, RoundCoverage, Status } from '@synod/paxos';
 import type * as ledger from '@synod/rpc/internal/gen/synod/ledger/v1/types';
 import * as wire from '@synod/rpc/internal/gen/synod/paxos/v1/messages';
 import { asBuffer } from '@synod/rpc/internal/encoding/as-buffer';
 import type { MessageCodec } from '@synod/rpc/internal/encoding/message-codec';
 import { parseMessage } from '@synod/rpc/internal/encoding/parse-message';
 import { hex, nonEmpty, positive, required, unhex } from '@synod/rpc/internal/encoding/wire-checks';
-import { hashLength, readBallot, readBallotOrNone, readBlock, writeBlock } from './ledger-types.js';
+import {
+  hashLength,
+  readBallot,
+  readBallotOrNone,
+  readBlock,
+  readTime,
+  writeBlock,
+  writeOptional,
+} from './ledger-types.js';
 import { packBlock, packLog, unpackBlock, unpackLog } from './packed-blocks.js';
 
 type Content = NonNullable<wire.Message['content']>;
@@ -38,7 +46,16 @@ function toContent(message: PaxosMessage<Transfer>): Content {
       const acceptedBlock = accepted && { ballot: accepted.ballot, block: writeBlock(accepted.block) };
       return {
         $case: type,
-        value: { ballot, height, accepted: acceptedBlock, log: packLog(log), more, wants, asked },
+        value: {
+          ballot,
+          height,
+          accepted: acceptedBlock,
+          log: packLog(log),
+          more,
+          wants,
+          asked,
+          time: writeOptional(message.time),
+        },
       };
     }
     case 'nack': {
@@ -55,18 +72,26 @@ function toContent(message: PaxosMessage<Transfer>): Content {
       const survey = writeCoverage(message.survey);
       return { $case: type, value: { ballot, height, hash: unhex(hash, hashLength), next, survey } };
     }
-    case 'status':
-      return { $case: type, value: { ballot, height, hash: unhex(message.hash, hashLength) } };
+    case 'status': {
+      const { answer } = message;
+      const poll = writeOptional(message.poll);
+      const hash = unhex(message.hash, hashLength);
+      return {
+        $case: type,
+        value: { ballot, height, hash, poll, answers: writeOptional(answer?.poll), hasAccepted: answer?.hasAccepted },
+      };
+    }
     case 'blocks':
     case 'history':
       return { $case: type, value: { ballot, height, blocks: message.blocks.map(writeBlock) } };
     case 'snapshot': {
       const { hash, state } = message;
+      const time = writeOptional(message.time);
       const sequences = message.sequences.map(([owner, sequence]) => ({ owner, sequence }));
       const members = message.members.map(([server, member]) => ({ server, ...member }));
       return {
         $case: type,
-        value: { ballot, height, hash: unhex(hash, hashLength), sequences, members, state: asBuffer(state) },
+        value: { ballot, height, hash: unhex(hash, hashLength), time, sequences, members, state: asBuffer(state) },
       };
     }
     case 'introduce': {
@@ -101,6 +126,7 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
         more,
         wants,
         asked,
+        ...readTime(value),
       };
     }
     case 'nack': {
@@ -129,7 +155,7 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
       };
     }
     case 'status':
-      return { type, ballot, height, hash: hex(value.hash, hashLength, 'hash') };
+      return { type, ballot, height, hash: hex(value.hash, hashLength, 'hash'), ...readPoll(value) };
     case 'fetch':
       return {
         type,
@@ -150,6 +176,7 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
         sequences: sequences.map(readSequence),
         members: members.map(readMember),
         state,
+        ...readTime(value),
       };
     }
     case 'backfill':
@@ -168,6 +195,13 @@ function fromContent({ $case: type, value }: Content): PaxosMessage<Transfer> {
     case 'acquainted':
       return { type, ballot, height, identity: hex(value.identity, identityLength, 'identity') };
   }
+}
+
+function readPoll({ poll, answers, hasAccepted = false }: wire.Status): Pick<Status, 'poll' | 'answer'> {
+  return {
+    ...(poll !== undefined && { poll: Number(poll) }),
+    ...(answers !== undefined && { answer: { poll: Number(answers), hasAccepted } }),
+  };
 }
 
 function writeCoverage(survey: RoundCoverage | undefined): wire.Survey | undefined {

@@ -34,18 +34,37 @@ export function renderTransfer({
   return [escapeLine(`${id}  ${from} → ${to}: ${amount}${note}  ${status}${place}${reason && `: ${reason}`}`)];
 }
 
-export function renderStatement(account: string, movements: readonly Movement[]): string[] {
-  if (movements.length === 0) return [`${account} has no committed movements in this range`];
-  const rows = movements.map((movement) => columns.map((column) => escapeLine(String(movement[column] ?? ''))));
-  return table(columns, rows, [0, 1, 4, 5]);
+interface Statement {
+  readonly account: string;
+  readonly movements: readonly Movement[];
+  /** Undefined if the home runs a release up to 0.3.0. */
+  readonly openingBalance: bigint | undefined;
+  readonly closingBalance: bigint | undefined;
 }
 
-/** The byte order mark makes spreadsheets read the file as UTF-8. */
-export const csvHeader = `\uFEFF${columns.join()}\r\n`;
+export function renderStatement({ account, movements, openingBalance, closingBalance }: Statement): string[] {
+  const rows = movements.map((movement) => [
+    showTime(movement),
+    ...columns.map((column) => escapeLine(String(movement[column] ?? ''))),
+  ]);
+  const lines =
+    rows.length > 0
+      ? table(['time', ...columns], rows, [1, 2, 5, 6])
+      : [`${account} has no committed movements in this range`];
+  if (openingBalance === undefined) return lines;
+  return [`opening balance: ${openingBalance}`, ...lines, `closing balance: ${closingBalance}`];
+}
+
+function showTime({ time }: Movement): string {
+  return time === undefined ? '' : new Date(time).toISOString();
+}
+
+/** The byte order mark makes spreadsheets read the file as UTF-8. The time is last, so that no column has moved. */
+export const csvHeader = `\uFEFF${columns.join()},time\r\n`;
 
 export function csvRow(movement: Movement): string {
   const cells = columns.map((column) => movement[column] ?? '');
-  return `${cells.map((cell) => (typeof cell === 'string' ? csvText(cell) : cell)).join()}\r\n`;
+  return `${cells.map((cell) => (typeof cell === 'string' ? csvText(cell) : cell)).join()},${showTime(movement)}\r\n`;
 }
 
 /** An apostrophe keeps a spreadsheet from running the text as a formula, or from reading it as a number or date. */

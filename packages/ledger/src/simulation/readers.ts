@@ -1,0 +1,173 @@
+import { invariant, type NodeId, type Random } from '@synod/kernel';
+import { drawIndex } from '@synod/simulator';
+import type { LedgerBlock, LedgerCommand, LedgerResult, Movement, StatementPage } from '../protocol.js';
+import type { AccountId } from '../transfer.js';
+import type { SimulatedBank } from './simulated-bank.js';
+
+/** Not a multiple of the index's page size. */
+const pageSize = 21;
+/** More than any account has in a run. */
+const allMovements = 10_000;
+
+interface Period {
+  readonly since?: number | undefined;
+  readonly until?: number | undefined;
+}
+
+/**
+ * Clients that read statements, balances and transfers, and compare each answer with the audit's chain. An answer that
+ * a majority has confirmed must cover every block that any server had committed before the call.
+ */
+export class Readers {
+  readonly #bank: SimulatedBank;
+  readonly #count: (answer: string) => void;
+  readonly #random: Random;
+  /** How many of the next blocks are read as soon as one server has committed them. */
+  #blocksToRead = 0;
+
+  /** `count` is called with the kind of each answer. */
+  constructor(bank: SimulatedBank, count: (answer: string) => void) {
+    this.#bank = bank;
+    this.#count = count;
+    this.#random = bank.simulation.random('readers');
+    bank.onBlock = (block) => this.#committed(block);
+  }
+
+  /** Reads an account while the run goes on. Returns whether it exists and its home is up. */
+  read(account: AccountId): boolean {
+    const home = this.#bank.audit.homeOf(account);
+    if (home === undefined || !this.#bank.isUp(home) || this.#bank.isLost(home)) return false;
+    this.#readStatement(home, account, {});
+    this.#readStatement(home, account, this.#drawPeriod());
+    this.#readBalance(home, account);
+    return true;
+  }
+
+  /** Reads the accounts that the next block pays, when their homes are most likely to lack it. */
+  readNextBlock(): void {
+    this.#blocksToRead++;
+  }
+
+  /** Reads the statements page by page. The servers must be at rest, so a majority must confirm each. */
+  readAll(accounts: Iterable<AccountId>): void {
+    const bank = this.#bank;
+    for (const account of accounts) {
+      const home = bank.home(account);
+      if (bank.isLost(home)) continue;
+      const height = bank.audit.chain.length;
+      const command = { type: 'statement', account, after: 0, limit: pageSize } as const;
+      const first = bank.ask(home, command, 'statement');
+      invariant(first.confirmed, `no majority confirms the statement of ${account}, although all is calm`);
+      const movements = [...first.movements];
+      for (let { more } = first; more;) {
+        const page = bank.ask(home, { ...command, after: movements.length, isLaterPage: true }, 'statement');
+        movements.push(...page.movements);
+        ({ more } = page);
+      }
+      this.#check(account, { ...first, movements }, {}, height);
+    }
+  }
+
+  #committed({ entries }: LedgerBlock): void {
+    if (this.#blocksToRead === 0) return;
+    this.#blocksToRead--;
+    const payees = new Set(entries.map(({ value }) => value.to));
+    this.#bank.simulation.after(0, () => payees.forEach((account) => this.read(account)));
+  }
+
+  #readStatement(home: NodeId, account: AccountId, period: Period): void {
+    const committed = this.#bank.audit.chain.length;
+    let held = 0;
+    this.#invoke(home, { type: 'status' }, (result) => {
+      if (result.type === 'status') held = result.status.height;
+    });
+    this.#invoke(home, { type: 'statement', account, after: 0, limit: allMovements, ...period }, (result) => {
+      const isDenied = result.type === 'error' && result.error.code === 'unknown_account';
+      invariant(!isDenied, `${home} denies ${account}, which a block had opened before`);
+      if (result.type !== 'statement') return;
+      const warns = result.confirmed === false;
+      this.#check(account, result, period, warns ? held : committed);
+      this.#count(warns ? 'unconfirmed' : 'statement');
+    });
+  }
+
+  #readBalance(home: NodeId, account: AccountId): void {
+    const height = this.#bank.audit.chain.length;
+    this.#invoke(home, { type: 'balance', account, requireMajority: true }, (result) => {
+      if (result.type !== 'balance') return;
+      const history = this.#history(account);
+      const before = history.findLast((movement) => movement.height <= height)?.balance ?? this.#initial(account);
+      const since = history.filter((movement) => movement.height > height).map(({ balance }) => balance);
+      const { committed } = result.balance;
+      invariant([before, ...since].includes(committed), `the confirmed balance of ${account}, ${committed}, is stale`);
+    });
+  }
+
+  /** Ignores what a disk answers that has lost data meanwhile. */
+  #invoke(home: NodeId, command: LedgerCommand, take: (result: LedgerResult) => void): void {
+    this.#bank.simulation.invoke(this.#bank.nodeOf(home), command, (result) => {
+      if (!this.#bank.isLost(home)) take(result);
+    });
+  }
+
+  /** Bounds are the times of blocks, or next to them, or left out. */
+  #drawPeriod(): Period {
+    const { audit, clocks } = this.#bank;
+    const draw = (): number => {
+      const time = audit.chain[drawIndex(this.#random, audit.chain.length + 1)]?.time ?? clocks.now;
+      return time + drawIndex(this.#random, 3) - 1;
+    };
+    const bounds = [draw(), draw()];
+    return {
+      since: this.#random() < 0.7 ? Math.min(...bounds) : undefined,
+      until: this.#random() < 0.7 ? Math.max(...bounds) : undefined,
+    };
+  }
+
+  /** The movements must be a prefix of the account's history in the period that covers the blocks up to `height`. */
+  #check(account: AccountId, page: StatementPage, { since, until }: Period, height: number): void {
+    const history = this.#history(account);
+    const isInPeriod = ({ time = Number.NEGATIVE_INFINITY }: Movement): boolean =>
+      (since === undefined || time >= since) && (until === undefined || time < until);
+    const expected = history.filter(isInPeriod);
+    for (const [i, movement] of page.movements.entries()) {
+      const shown = showMovement(movement);
+      const correct = expected[i] && showMovement(expected[i]);
+      invariant(shown === correct, `the statement of ${account} has ${shown} in place of ${correct}`);
+    }
+    const omitted = expected[page.movements.length];
+    invariant(
+      omitted === undefined || omitted.height > height,
+      `the statement of ${account} omits ${omitted?.id} of block ${omitted?.height}, and must cover ${height} blocks`,
+    );
+    const [first] = page.movements;
+    const opening = first ? first.balance - first.amount : page.openingBalance;
+    invariant(page.openingBalance === opening, `the statement of ${account} opens with ${page.openingBalance}`);
+  }
+
+  /** All movements of an account in the audit's chain. */
+  #history(account: AccountId): Movement[] {
+    const movements: Movement[] = [];
+    let balance = this.#initial(account);
+    for (const { height, time, entries } of this.#bank.audit.chain) {
+      for (const { value } of entries) {
+        if (value.opensAt !== undefined || (value.from !== account && value.to !== account)) continue;
+        const isDebit = value.from === account;
+        const other = isDebit ? value.to : value.from;
+        const amount = isDebit ? -value.amount : value.amount;
+        balance += amount;
+        const { id, memo } = value;
+        movements.push({ number: movements.length + 1, height, time, id, other, amount, balance, memo });
+      }
+    }
+    return movements;
+  }
+
+  #initial(account: AccountId): bigint {
+    return this.#bank.accounts.find(({ id }) => id === account)?.initial ?? 0n;
+  }
+}
+
+function showMovement({ number, height, time, id, other, amount, balance, memo }: Movement): string {
+  return [number, height, time, id, other, amount, balance, memo].join();
+}

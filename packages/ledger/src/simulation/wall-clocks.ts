@@ -1,0 +1,55 @@
+import { invariant, type NodeId } from '@synod/kernel';
+import { showBallot, type Ballot } from '@synod/paxos';
+import { drawFrom, drawIndex, seededRandom } from '@synod/simulator';
+import type { LedgerBlock } from '../protocol.js';
+
+/** The true time at which a run begins: 1 May 2026. */
+const epoch = 1_777_593_600_000;
+/** How far a sound clock is off at most. */
+const skewMs = 400;
+const yearMs = 365 * 86_400_000;
+
+/**
+ * The servers' times of day, and the check of the times in blocks. Every reading is skewed anew, so clocks also step
+ * back. In two runs of three, one server's clock is a year ahead or behind.
+ */
+export class WallClocks {
+  readonly #elapsed: () => number;
+  readonly #random: () => number;
+  readonly #wrongServer: NodeId;
+  readonly #wrongByMs: number;
+  /** The true time at which each ballot was first sent. */
+  readonly #began = new Map<string, number>();
+
+  constructor(seed: number, servers: readonly NodeId[], elapsed: () => number) {
+    this.#elapsed = elapsed;
+    this.#random = seededRandom(seed, 'wall clocks');
+    this.#wrongServer = servers[drawIndex(this.#random, servers.length)]!;
+    this.#wrongByMs = [0, yearMs, -yearMs][drawIndex(this.#random, 3)]!;
+  }
+
+  /** The true time, in Unix milliseconds. */
+  get now(): number {
+    return epoch + Math.floor(this.#elapsed());
+  }
+
+  read(server: NodeId): number {
+    const skew = Math.trunc(drawFrom(this.#random, [-skewMs, skewMs]));
+    return this.now + skew + (server === this.#wrongServer ? this.#wrongByMs : 0);
+  }
+
+  /** A Prepare of this ballot is sent. */
+  prepared(ballot: Ballot): void {
+    if (!this.#began.has(showBallot(ballot))) this.#began.set(showBallot(ballot), this.now);
+  }
+
+  /** The time of a newly committed block must lie between its first proposal and now, as far as sound clocks can tell. */
+  check({ height, ballot, time }: LedgerBlock, quorum: number): void {
+    if (time === undefined) return;
+    invariant(time <= this.now + skewMs, `block ${height} is dated ${time - this.now} ms ahead`);
+    // Two promises cannot show which clock is wrong, and the earlier time is taken.
+    if (this.#wrongByMs < 0 && quorum < 3) return;
+    const began = this.#began.get(showBallot(ballot))!;
+    invariant(time >= began - skewMs, `block ${height} is dated ${began - time} ms before its round`);
+  }
+}
