@@ -235,8 +235,8 @@ export const mutants = [
     name: 'an index that repeats the beginning of a block after a crash',
     rule: 'a statement has each movement once',
     file: 'src/state/statement-index.ts',
-    find: 'height: this.#height, entries: this.#entries });',
-    replace: 'height: this.#height, entries: 0 });',
+    find: '      entries: this.#entries,\n',
+    replace: '      entries: 0,\n',
     killedBy: { file: statements, test: 'after a crash in the middle of a block' },
   },
   {

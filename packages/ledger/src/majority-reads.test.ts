@@ -44,8 +44,10 @@ describe('a statement', () => {
     home.ask(statement);
     home.answerPoll('S2', { hasAccepted: true });
     expect(home.wait(200)).toEqual(['round 1']);
-    home.promiseWith('S2', { accepted: { ballot, block: undecided }, asked: 7 });
-    expect(home.accept('S2')).toEqual([expect.stringContaining('block 1')]);
+    home.promiseWith('S2', { accepted: { ballot, block: undecided } });
+    // A round that gathers would be followed by another one for this request.
+    const accepted = { type: 'accepted', ballot: { round: 1, server: 'S1' }, height: 1, asked: 7, more: true } as const;
+    expect(home.deliver('S2', accepted)).toEqual([expect.stringContaining('block 1')]);
     expectStatement(home, ['order'], true);
     expect(home.wait(5000)).toEqual([]);
   });

@@ -134,9 +134,10 @@ test('a restored ledger has the opened accounts, and a transaction file can use 
   });
   expect(await runMain('check', '--ledger', dump!)).toMatchObject({ code: 0 });
   // A hash covers the time of its block, so the restore has kept that.
-  const { value: first } = await bank.local.ledger.blocks('S1', { limit: 1 }).next();
-  expect(first.time).toEqual(expect.any(Number));
-  expect(await readFile(dump!, 'utf8')).toContain(first.hash);
+  const blocks = [];
+  for await (const block of bank.local.ledger.blocks('S1', { limit: 1 })) blocks.push(block);
+  expect(blocks).toMatchObject([{ time: expect.any(Number) }]);
+  expect(await readFile(dump!, 'utf8')).toContain(blocks[0]!.hash);
 }, 120_000);
 
 test('without a majority a covered transfer with a memo succeeds, and no account is called unknown (large)', async () => {
