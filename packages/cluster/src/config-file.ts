@@ -21,6 +21,7 @@ export async function loadText(path: string): Promise<string> {
  * Throws `SynodError` `config` with line and column; also if there are more than `most` documents.
  */
 export function readYaml(text: string, file: string, { most }: { readonly most: number }): unknown[] {
+  const source = text.replace(/\r(?!\n)/g, '\n');
   const lines = new LineCounter();
   const refuse = (offset: number, what: string) => {
     const { line, col } = lines.linePos(offset);
@@ -29,7 +30,7 @@ export function readYaml(text: string, file: string, { most }: { readonly most: 
   const values = new YamlValues(refuse);
   try {
     // Duplicate keys are found by `YamlValues`: the parser's own check takes quadratic time.
-    const documents = parseAllDocuments(text.replace(/\r(?!\n)/g, '\n'), {
+    const documents = parseAllDocuments(source, {
       schema: 'failsafe',
       stringKeys: true,
       uniqueKeys: false,
@@ -39,7 +40,7 @@ export function readYaml(text: string, file: string, { most }: { readonly most: 
     return Array.from(documents).flatMap((document, i) => {
       const problem = document.errors[0] ?? document.warnings[0];
       if (problem?.code === 'RESOURCE_EXHAUSTION') throw refuse(problem.pos[0], tooDeep);
-      if (problem) throw refuse(problem.pos[0], pastedCause(text, problem.pos[0]) ?? problem.message);
+      if (problem) throw refuse(problem.pos[0], hiddenCause(source, problem.pos[0]) ?? problem.message);
       const value = values.of(document.contents);
       if (i < most) return [value];
       if (value === '' || value === null) return []; // after a last `---`
@@ -53,9 +54,11 @@ export function readYaml(text: string, file: string, { most }: { readonly most: 
   }
 }
 
-/** What copying from a web page or a document left in the line at `offset`. The parser's message would not show it. */
-function pastedCause(text: string, offset: number): string | undefined {
-  const line = text.slice(text.lastIndexOf('\n', offset) + 1).split('\n', 1)[0]!;
+/** What an editor, or copying from a web page, left in the line at `offset`. The parser's message may not show it. */
+function hiddenCause(text: string, offset: number): string | undefined {
+  const start = text.slice(0, offset).lastIndexOf('\n') + 1;
+  const line = text.slice(start).split('\n', 1)[0]!;
+  if (/^\uFEFF?[ -]*\t\s*[^\s#]/.test(line)) return 'this line is indented with a tab: YAML allows only spaces there';
   if (line.startsWith('```')) return 'this is a Markdown code fence: remove the lines with ```';
   return line.includes('\u00a0')
     ? 'this line contains a no-break space (U+00A0): replace it with an ordinary space'

@@ -72,3 +72,22 @@ test.each([
 ])('%s is named as the cause', (cause, text) => {
   expect(() => read(text)).toThrow(cause);
 });
+
+test.each([
+  ['the keys of an item', '- token: 1\n\twriter: a:1\n\treaders: [b:1]', 2],
+  ['a key after a list in brackets', '- readers: [b:1]\n\twriter: a:1\n\ttoken: 1', 2],
+  ['a key after a quoted value', '- token: "1"\n\twriter: a:1', 2],
+  ['the items of a list', 'token: 1\nwriter: a:1\nreaders:\n\t- b:1', 4],
+  ['the second line of a list in brackets', 'token: 1\nwriter: a:1\nreaders: [b:1,\n\tc:1]', 4],
+  ['a key after spaces', '- token: "1"\n \twriter: a:1', 2],
+  ['a key after a dash', '-\ttoken: 1\n  writer: a:1', 1],
+  ['a line of a file with carriage returns', '- token: "1"\r\twriter: a:1\r', 2],
+])('a tab that indents %s is named, with its line', (_, text, line) => {
+  expect(() => read(text)).toThrow(new RegExp(`line ${line}, column \\d+: this line is indented with a tab`));
+});
+
+test('a tab that YAML allows is accepted, and is not blamed for another error', () => {
+  const text = 'token:\tx\n\t# a comment\nwriter: a:1\t# another\n\t\n';
+  expect(read(text).tokens).toHaveLength(1);
+  expect(() => read(`${text}readers:\t[b:1] c:1`)).toThrow('Unexpected scalar');
+});
