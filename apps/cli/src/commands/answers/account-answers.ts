@@ -67,8 +67,17 @@ export function csvRow(movement: Movement): string {
   return `${cells.map((cell) => (typeof cell === 'string' ? csvText(cell) : cell)).join()},${showTime(movement)}\r\n`;
 }
 
+/**
+ * The signs that start a formula if a spreadsheet splits the row at another separator than the comma, as it does where
+ * the comma is the decimal mark. Quotes do not protect the text then, because they no longer begin a cell.
+ */
+const signAfterSeparator = /(?<=[,;:|\t][\s"]*)[=+\-@＝＋－＠]/gu;
+/** The same for a row that is split at spaces. A sign between two spaces would be a cell by itself, and no formula. */
+const signAfterSpace = /(?<= [\s"]*)[=+\-@＝＋－＠](?! )/gu;
+
 /** An apostrophe keeps a spreadsheet from running the text as a formula, or from reading it as a number or date. */
 function csvText(text: string): string {
   const isRisky = /^[\t\r\n]|^\s*[=+\-@＝＋－＠]|^\s*\.?\d[\d\s.,:/%eE+-]*$/u.test(text);
-  return `"${isRisky ? "'" : ''}${escapeLine(text).replaceAll('"', '""')}"`;
+  const escaped = escapeLine(text).replace(signAfterSeparator, "'$&").replace(signAfterSpace, "'$&");
+  return `"${isRisky ? "'" : ''}${escaped.replaceAll('"', '""')}"`;
 }
