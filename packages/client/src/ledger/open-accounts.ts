@@ -27,6 +27,7 @@ export async function openAccounts(
   let definite = true;
   let problem: SynodError | undefined;
   for (let turn = 0; opened.length < accounts.length;) {
+    core.servers.discover();
     const links = core.servers.all;
     const { calls } = chosen ?? links[turn % links.length]!;
     try {

@@ -10,6 +10,7 @@ import {
 } from '@synod/transport/client';
 import type { Deadline } from '../calls/deadline.js';
 import type { ConnectOptions } from '../options.js';
+import { firstAnswer } from './first-answer.js';
 import { ServerLink } from './server-link.js';
 
 /** A server that does not identify itself within this time counts as silent. */
@@ -36,6 +37,8 @@ export class Servers {
   #seekAt = 0;
   readonly #byId = new Map<NodeId, ServerLink>();
   #meeting: Promise<unknown> | undefined;
+  #isDiscovering = false;
+  #knowsMembers = false;
   #closed = false;
 
   /** Throws `SynodError` `invalid_argument`. */
@@ -115,6 +118,24 @@ export class Servers {
     this.#hear(addresses);
   }
 
+  /**
+   * Learns the other servers in the background, unless that is done. It must happen while the caller's servers answer:
+   * once they are gone, nobody is left to ask.
+   */
+  discover(): void {
+    if (this.#knowsMembers || this.#isDiscovering || this.#closed) return;
+    this.#isDiscovering = true;
+    firstAnswer(this.all, { timeoutMs: waitLimitMs }, (link, rest) => this.#meet(link, rest))
+      .then(async ({ servers }) => {
+        await this.areAt(servers);
+        this.#knowsMembers = true;
+      })
+      .catch(() => {}) // the call that needs a server reports the problem, and its next try asks again
+      .finally(() => {
+        this.#isDiscovering = false;
+      });
+  }
+
   /** Asks the caller's servers that are still unidentified for their ids. Never rejects. */
   async meetStrangers(): Promise<void> {
     const strangers = this.#given.filter(({ id }) => id === undefined);
@@ -174,6 +195,7 @@ export class Servers {
   }
 
   #hear(addresses: readonly ServerAddress[]): void {
+    if (this.#closed) return;
     for (const link of this.#learn(addresses)) void this.#follow(link, addresses);
   }
 
