@@ -118,9 +118,11 @@ describe('a ledger with an access section', () => {
     await expect(home.transfer(command('unary', 'B'))).rejects.toEqual(denied);
     expect(await home.transferBatch([command('batch', 'B')])).toEqual([denied]);
     await expect(home.withdraw('B', 'any')).rejects.toEqual(denied);
+    await expect(home.pending('B', 0)).rejects.toEqual(denied);
+    expect(await at('S1', 'alice').ledger.pending('A', 0)).toEqual({ transfers: [] });
     await expect(home.attemptQueue('B', undefined)).rejects.toEqual(denied);
     const line = expect.objectContaining({ caller: 'alice', address: expect.stringContaining('127.0.0.1') });
-    expect(lines.filter(({ kind }) => kind === 'access-denied')).toEqual(Array(5).fill(line));
+    expect(lines.filter(({ kind }) => kind === 'access-denied')).toEqual(Array(6).fill(line));
     const admin = at('S2', 'ops').ledger;
     expect(await admin.log()).toMatchObject({ height: 0, entries: [], pending: [] });
     expect(await admin.balance('B')).toMatchObject({ committed: 100n });

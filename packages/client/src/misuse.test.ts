@@ -57,6 +57,7 @@ const calls: Record<string, (options: object) => unknown> = {
   blocksRange: (o) => ledger.blocks('S', o).next(),
   attemptQueue: (o) => ledger.attemptQueue('A', undefined, o),
   withdraw: (o) => ledger.withdraw('A', 'id', o),
+  pending: (o) => ledger.pending('A', o).next(),
   ledgerStatus: (o) => ledger.status('S', o),
   readMany: (o) => registers.readMany([], o),
   writeMany: (o) => registers.writeMany([], o),

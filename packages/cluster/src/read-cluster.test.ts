@@ -399,3 +399,16 @@ describe('loads', () => {
       );
     }));
 });
+
+test('an account and its rights may be spelled with a zero-width non-joiner, but not a name in ASCII', () => {
+  const file = (name: string): string => `${three}
+ledger: { accounts: [{ id: ${name}, home: S1 }] }
+tls: { ca: ca.pem, cert: cert.pem, key: key.pem }
+access: { clients: { shop: { debit: [${name}] } } }`;
+  const persian = 'کتاب\u200cها';
+  expect(read(file(persian))).toMatchObject({
+    ledger: { accounts: [{ id: persian }] },
+    access: { clients: { shop: { debit: [persian] } } },
+  });
+  expect(refusal(file('sh\u200cop'))).toContain('is not a name');
+});

@@ -10,6 +10,14 @@ export const maxServers = 99;
 // No control, format or surrogate characters, slashes or outer spaces; a letter or digit, so that `..` is no name.
 const namePattern = /^(?=.*[\p{L}\p{N}])(?!\s)[^\p{C}\p{Zl}\p{Zp}/\\]{1,64}(?<!\s)$/u;
 
+/** A zero-width non-joiner or joiner after a character outside ASCII. Persian and Indic words are spelled with them. */
+const joiner = String.raw`(?<=[^\p{ASCII}\p{C}])\p{Join_Control}`;
+const accountPattern = new RegExp(
+  String.raw`^(?=.*[\p{L}\p{N}])(?!\s)(?:[^\p{C}\p{Zl}\p{Zp}/\\]|${joiner}){1,64}(?<!\s)$`,
+  'u',
+);
+const rulePattern = new RegExp(String.raw`^(?:[^\p{C}*]|${joiner}){1,512}\*?$|^\*$`, 'u');
+
 /** A name, or what a certificate may have in its place: a DNS name, which can be longer, or a URI. */
 const holderPattern = new RegExp(
   `${namePattern.source}|^\\w[\\w.-]{64,252}$|^[A-Za-z][A-Za-z0-9+.-]*:[!-~]{1,2048}$`,
@@ -32,9 +40,9 @@ function text(pattern: RegExp, what: string, example: string) {
  * The published schema says a little less than the pattern: YAML readers that guess types see some names as numbers,
  * and few validators know Unicode classes.
  */
-function name(example: string) {
+function name(example: string, pattern = namePattern) {
   const what = 'a name (1 to 64 characters, at least one letter or digit, no slash, control character or outer space)';
-  return text(namePattern, what, example).meta({ type: ['string', 'number'], pattern: '^[^/\\\\]{1,64}$' });
+  return text(pattern, what, example).meta({ type: ['string', 'number'], pattern: '^[^/\\\\]{1,64}$' });
 }
 
 function address(example: string) {
@@ -92,7 +100,7 @@ const server = mapping({
 });
 
 const account = mapping({
-  id: name('alice').describe('Unique name of the account'),
+  id: name('alice', accountPattern).describe('Unique name of the account'),
   home: name('S1').describe('The server that executes its outgoing transfers'),
   initial: balance().optional().describe('Initial balance; ledger.initial by default'),
 });
@@ -114,7 +122,7 @@ const register = mapping({
 
 /** A list of names, or of prefixes followed by `*`. */
 function rules(what: string, example: string) {
-  const rule = text(/^[^\p{C}*]{1,512}\*?$|^\*$/u, `${what}, or a prefix followed by *`, example);
+  const rule = text(rulePattern, `${what}, or a prefix followed by *`, example);
   return list(
     rule.meta({ type: ['string', 'number'], pattern: '^[^*]{1,512}\\*?$|^\\*$' }),
     `["${example}"]`,

@@ -9,7 +9,7 @@ import {
   validateOpening,
   wrongHome,
 } from './checks.js';
-import type { LedgerCommand, LedgerProtocol } from './protocol.js';
+import type { LedgerCommand, LedgerProtocol, LedgerResult } from './protocol.js';
 import type { AccountWaiters } from './rounds/account-waiters.js';
 import type { MajorityReads } from './rounds/majority-reads.js';
 import type { Shortage } from './rounds/shortage.js';
@@ -35,6 +35,8 @@ interface RequestContext {
   readonly reads: MajorityReads;
   readonly statements: Statements;
   readonly upgrade: Upgrade;
+  /** The peers whose links are up. */
+  readonly linked: () => ReadonlySet<NodeId>;
   /** The error for requests while this server is not ready; undefined if it is. */
   readonly unready: () => SynodError | undefined;
 }
@@ -53,6 +55,12 @@ export class AccountRequests {
     if (error) effects.answer(id, { type: 'error', error });
   }
 
+  pending(command: Command<'pending'>): LedgerResult {
+    const { inspection, unready } = this.#context;
+    const error = this.validateOwner(command.account) ?? unready();
+    return error ? { type: 'error', error } : { type: 'pending', ...inspection.pending(command) };
+  }
+
   /** Returns an error unless this server is the account's home. */
   validateOwner(id: AccountId): SynodError | undefined {
     const { self, state } = this.#context;
@@ -69,17 +77,18 @@ export class AccountRequests {
 
   /** Logs the openings and waits for their block. It runs again then, and finds that all accounts exist. */
   #open(id: OperationId, command: Command<'open'>, effects: LedgerEffects, now: Time): SynodError | undefined {
-    const { self, members, pendingEntries, state, waiters, upgrade, unready } = this.#context;
-    const invalid = command.accounts.map((account) => validateOpening(account, members)).find(Boolean);
+    const { self, members, pendingEntries, state, waiters, upgrade, linked, unready } = this.#context;
+    const invalid = command.accounts.map((account) => validateOpening(account, state.accounts, members)).find(Boolean);
     if (invalid) return invalid;
     if (!waiters.mustWait(command)) {
-      const accounts = command.accounts.map(({ id: name }) => ({ id: name, home: state.accounts.get(name)!.home }));
+      const found = command.accounts.map(({ id: name }) => state.accounts.find(name)!);
+      const accounts = found.map((account) => ({ id: account.id, home: account.home }));
       effects.answer(id, { type: 'opened', accounts });
       return undefined;
     }
-    const rejection = unready() ?? (upgrade.check(effects) ? undefined : notUpgraded(self));
+    const rejection = unready() ?? (upgrade.check(effects) ? undefined : notUpgraded(self, members, linked()));
     if (rejection) return rejection;
-    const isRepeat = command.accounts.every(({ id: name }) => state.accounts.get(name) ?? state.opening.has(name));
+    const isRepeat = command.accounts.every(({ id: name }) => state.isTaken(name));
     if (!isRepeat && state.opening.size >= pendingEntries) return tooManyOpenings(self);
     for (const account of command.accounts) state.open(account, effects);
     waiters.add(id, command, effects, now);

@@ -1,5 +1,6 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import type { Consensus } from '@synod/paxos';
+import { whyNoNewName } from './account-names.js';
 import type { Account, Accounts } from './state/accounts.js';
 import type { GatherFrom, NewAccount, Transfer } from './transfer.js';
 
@@ -10,9 +11,6 @@ export const maxIdLength = 128;
 export const maxAmount = 0xffff_ffff_ffff_ffffn;
 
 const maxMemoBytes = 256;
-
-/** The rule for names in `cluster.yaml`. */
-const accountName = /^(?!(?:all|any)$)(?=.*[\p{L}\p{N}])(?!\s)[^\p{C}\p{Zl}\p{Zp}/\\]{1,64}(?<!\s)$/iu;
 
 /**
  * What is refused and never logged: a transfer that could not be executed whatever the balances become.
@@ -38,16 +36,14 @@ export function validate(transfer: Transfer, accounts: Accounts, self: NodeId): 
   return sender.home === self ? undefined : wrongHome(sender, self);
 }
 
-/** Whether an account of this name can be opened. */
-export function isAccountName(name: string): boolean {
-  return accountName.test(name);
-}
-
-export function validateOpening({ id, home }: NewAccount, members: readonly NodeId[]): SynodError | undefined {
-  if (!isAccountName(id)) {
-    const rule = '1 to 64 characters, at least one letter or digit, no slash, control character or outer space';
-    return invalid(`id: ${JSON.stringify(id)} is not a name for an account (${rule}; not "all" or "any")`);
-  }
+/** An account that exists may be opened again, even if a new one could not have its name. */
+export function validateOpening(
+  { id, home }: NewAccount,
+  accounts: Accounts,
+  members: readonly NodeId[],
+): SynodError | undefined {
+  const problem = accounts.find(id) ? undefined : whyNoNewName(id);
+  if (problem) return invalid(`id: ${JSON.stringify(id)} is not a name for an account (${problem})`);
   if (members.includes(home)) return undefined;
   return new SynodError(
     'unknown_server',
@@ -80,9 +76,14 @@ export function unknownAccount(field: string, account: string): SynodError {
   return new SynodError('unknown_account', `${field}: there is no account ${JSON.stringify(account)}`);
 }
 
-export function notUpgraded(self: NodeId): SynodError {
-  const problem = `${self} has not yet seen every server run a release after 0.2.0, which memos and new accounts need`;
-  return new SynodError('not_ready', `${problem}: upgrade and start all servers; nothing was done`);
+/** A server cannot know the release of a peer that is not `linked`, so it asks for an upgrade only if all are. */
+export function notUpgraded(self: NodeId, members: readonly NodeId[], linked: ReadonlySet<NodeId>): SynodError {
+  const absent = members.filter((server) => server !== self && !linked.has(server)).join(', ');
+  const problem =
+    absent === ''
+      ? `memos and new accounts need a release after 0.2.0, and a peer of ${self} runs an older one: upgrade all servers`
+      : `before the first memo or new account, ${self} must be connected to all servers once: start or reconnect ${absent}`;
+  return new SynodError('not_ready', `${problem}; nothing was done`);
 }
 
 export function tooManyOpenings(self: NodeId): SynodError {

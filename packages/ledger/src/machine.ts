@@ -134,7 +134,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       reads: this.#reads,
     };
     const rules = { self, members, pendingEntries, upgrade: this.#upgrade, unready: () => this.#unready };
-    this.#requests = new AccountRequests({ ...parts, ...rules, statements: this.#statements });
+    const linked = (): ReadonlySet<NodeId> => this.#consensus.linked;
+    this.#requests = new AccountRequests({ ...parts, ...rules, linked, statements: this.#statements });
   }
 
   /** Restores one stored record. */
@@ -262,7 +263,7 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     const effects = this.#effects;
     switch (command.type) {
       case 'transfer':
-        return this.#transfer(id, command, now);
+        return this.#transfer(id, this.#withExactReceiver(command), now);
       case 'attempt-queue': {
         const rejection =
           this.#requests.validateOwner(command.account) ?? validateGather(command.gather, this.#members);
@@ -271,6 +272,8 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
       }
       case 'withdraw':
         return this.#withdraw(id, command.account, command.id);
+      case 'pending':
+        return effects.answer(id, this.#requests.pending(command));
       case 'open':
       case 'balance':
       case 'lookup':
@@ -287,6 +290,16 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     }
   }
 
+  /**
+   * Spells the receiver as the chain does, if the caller wrote another Unicode form. The sender is left as it is written,
+   * because the caller's rights were checked for that name.
+   */
+  #withExactReceiver(command: TransferCommand): TransferCommand {
+    const { transfer } = command;
+    const to = this.#state.accounts.find(transfer.to)?.id ?? transfer.to;
+    return to === transfer.to ? command : { ...command, transfer: { ...transfer, to } };
+  }
+
   /** Decides at most once by id, in order of arrival, and locally as long as the money suffices. */
   #transfer(id: OperationId, command: TransferCommand, now: Time): void {
     const { transfer } = command;
@@ -297,7 +310,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     if (this.#repeat(id, command, now)) return;
 
     const effects = this.#effects;
-    if (transfer.memo && !this.#upgrade.check(effects)) return this.#refuse(id, notUpgraded(this.#self));
+    if (transfer.memo && !this.#upgrade.check(effects)) {
+      return this.#refuse(id, notUpgraded(this.#self, this.#members, this.#consensus.linked));
+    }
     const isBehindOthers = this.#shortage.undecided.lengthOf(transfer.from) > 0;
     if (!isBehindOthers && this.#state.canExecute(transfer)) {
       const outcome = this.#state.execute(transfer, 'local', effects);

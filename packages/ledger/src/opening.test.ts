@@ -90,7 +90,7 @@ describe('a memo', () => {
   test('is refused, like an opening, until all servers were seen upgraded, and never again', () => {
     let isUpgraded = false;
     const home = new LoneHome({ allUpgraded: () => isUpgraded });
-    const refused = [expect.stringMatching(/not_ready: .*after 0\.2\.0/)];
+    const refused = [expect.stringMatching(/not_ready: .*new account/)];
     expect(home.ask({ ...covered, transfer: withMemo('a', 'rent') })).toEqual(refused);
     expect(home.ask({ type: 'open', accounts: [cy] })).toEqual(refused);
     isUpgraded = true;
@@ -98,6 +98,21 @@ describe('a memo', () => {
     isUpgraded = false;
     home.restart();
     expect(home.ask({ ...covered, transfer: withMemo('a', 'rent') })).toContain('3: local 1');
+  });
+
+  test('is refused with the servers to start, and with an upgrade only when all are connected', () => {
+    const home = new LoneHome({ allUpgraded: () => false });
+    const refusals = (): string[] => [
+      ...home.ask({ ...covered, transfer: withMemo('a', 'rent') }),
+      ...home.ask({ type: 'open', accounts: [cy] }),
+    ];
+    home.link('S2');
+    home.link('S3', false);
+    const absent = refusals();
+    expect(absent).toEqual(Array(2).fill(expect.stringContaining('start or reconnect S3;')));
+    expect(absent.join()).not.toMatch(/upgrade|release/);
+    home.link('S3');
+    expect(refusals()).toEqual(Array(2).fill(expect.stringContaining('upgrade all servers')));
   });
 
   test('has at most 256 bytes, and belongs to the content of its id', () => {

@@ -98,6 +98,20 @@ describe('the queue of an account', () => {
     expect(home.keys('state/queue/')).toEqual([]);
   });
 
+  test('is listed in pages, which skip nothing when transfers leave it meanwhile', () => {
+    const home = new LoneHome({ queueRounds: 'on-request' });
+    home.transfer('a', '150 to S2');
+    home.wait(2999);
+    for (const id of ['b', 'c', 'd']) home.transfer(id, '120 to S2');
+    home.ask({ type: 'pending', account: 'S1', after: 0, limit: 2 });
+    expect(home.last).toMatchObject({ transfers: [{ id: 'a' }, { id: 'b' }], next: 2 });
+    for (const id of ['a', 'b']) home.ask({ type: 'withdraw', account: 'S1', id });
+    home.ask({ type: 'pending', account: 'S1', after: 2, limit: 2 });
+    expect(home.last).toMatchObject({ transfers: [{ id: 'c' }, { id: 'd' }], next: undefined });
+    home.ask({ type: 'pending', account: 'S2', after: 0, limit: 2 });
+    expect(home.last).toMatchObject({ error: { code: 'wrong_home' } });
+  });
+
   test('a block looks at the queues of those that it credits, however many others wait', () => {
     const accounts = ['S1', 'S2', 'S3', 'a', 'b', 'c', 'd'].map((id) => ({
       id,

@@ -30,6 +30,7 @@ export type LedgerCommand =
    * is.
    */
   | { readonly type: 'withdraw'; readonly account: AccountId; readonly id: string }
+  | PendingCommand
   | ({ readonly type: 'balance'; readonly account: AccountId } & MajorityOptions)
   /** Every account as this server knows it; `home`: only the accounts of that server. */
   | ({ readonly type: 'balance-map'; readonly home?: NodeId } & AccountSelection)
@@ -57,7 +58,7 @@ export interface AccountSelection {
   readonly limit?: number | undefined;
   /** How many accounts come before the page. Default 0. */
   readonly after?: number | undefined;
-  /** Those of these accounts that exist are listed too. */
+  /** Those of these accounts that exist, in this or another Unicode form, are listed too. */
   readonly accounts?: readonly AccountId[] | undefined;
   /** The server catches up with a majority before it leaves out one of `accounts`. */
   readonly catchUp?: boolean | undefined;
@@ -142,14 +143,31 @@ export interface AttemptQueueCommand {
   readonly gather: GatherFrom;
 }
 
+/** Asks the home of an account for one page of its queue. */
+export interface PendingCommand {
+  readonly type: 'pending';
+  readonly account: AccountId;
+  /** The `next` of the page before; 0 for the first page. */
+  readonly after: number;
+  readonly limit: number;
+}
+
+/** Pending transfers of one account, in the order in which they will be paid. */
+export interface PendingPage {
+  readonly transfers: readonly Transfer[];
+  /** Where the next page begins, even if transfers leave the queue meanwhile; undefined on the last page. */
+  readonly next: number | undefined;
+}
+
 /** The answer to a command, or `error` if the command failed. */
 export type LedgerResult =
   | { readonly type: 'outcome'; readonly outcome: TransferOutcome }
   | { readonly type: 'queue'; readonly executed: readonly string[]; readonly height: number }
+  | ({ readonly type: 'pending' } & PendingPage)
   | { readonly type: 'balance'; readonly balance: AccountBalance }
   | { readonly type: 'balance-map'; readonly map: BalanceMap }
   | ({ readonly type: 'own' } & Pick<ServerReport, 'own' | 'totals'>)
-  /** The accounts as they exist, in the order of the command. One that was opened before may have another home. */
+  /** The accounts as they exist, in the order of the command. One may have another home, or another Unicode form. */
   | { readonly type: 'opened'; readonly accounts: readonly NewAccount[] }
   | { readonly type: 'found'; readonly transfer: FoundTransfer | undefined }
   | StatementPage

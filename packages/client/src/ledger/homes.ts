@@ -21,6 +21,8 @@ const maxNameLength = 128;
 export class Homes {
   readonly #servers: Servers;
   readonly #homes = new Map<AccountId, NodeId>();
+  /** The exact names of the accounts that the caller writes in another Unicode form. */
+  readonly #exactNames = new Map<string, AccountId>();
   readonly #patience = new LookupTimeout();
   readonly #known = new AccountBatches((accounts) => {
     const limit = this.#homes.size === 0 ? firstPage : undefined;
@@ -38,9 +40,14 @@ export class Homes {
     this.#servers = servers;
   }
 
+  /** An account's name as the ledger spells it. It is known once its home is. */
+  exactName(account: AccountId): AccountId {
+    return this.#exactNames.get(account) ?? account;
+  }
+
   /** The home of an account, if it is known already. */
   known(account: AccountId): ServerLink | undefined {
-    const home = this.#homes.get(account);
+    const home = this.#homeOf(account);
     return home === undefined ? undefined : this.#servers.at(home);
   }
 
@@ -50,13 +57,19 @@ export class Homes {
    */
   async of(account: AccountId): Promise<ServerLink> {
     let home: NodeId | undefined;
-    if (!this.#homes.has(account) && typeof account === 'string' && account.length <= maxNameLength) {
+    if (this.#homeOf(account) === undefined && typeof account === 'string' && account.length <= maxNameLength) {
       let map = await this.#known.join(account);
       // That server may lack the block which opened it. Only this second request needs a majority.
-      if (!this.#homes.has(account) && !map.partial && map.total !== undefined) map = await this.#caughtUp.ask(account);
+      const mayBeVisible = !map.partial || inAnotherForm(account, map) !== undefined;
+      if (!this.#homes.has(account) && mayBeVisible && map.total !== undefined) {
+        map = await this.#caughtUp.ask(account);
+        // Only now is it certain that no account has exactly this name. Earlier releases could open both forms.
+        const meant = this.#homes.has(account) ? undefined : inAnotherForm(account, map);
+        if (meant !== undefined) this.#exactNames.set(account, meant);
+      }
       if (map.partial) home = map.server;
     }
-    home = this.#homes.get(account) ?? home;
+    home = this.#homeOf(account) ?? home;
     if (home === undefined) throw new SynodError('unknown_account', `there is no account '${account}'`);
     return this.#servers.at(home) ?? this.#find(home);
   }
@@ -66,12 +79,15 @@ export class Homes {
     this.#remember(link, await link.calls.ledger.balanceMap({ timeoutMs: waitLimitMs }, { accounts: [account] }));
   }
 
-  learn({ id, home }: NewAccount): void {
+  /** Records the account with which an opening of the name `asked` was answered. */
+  learn({ id, home }: NewAccount, asked: string): void {
     this.#homes.set(id, home);
+    if (id !== asked) this.#exactNames.set(asked, id);
   }
 
   /** Every account, or a selection, as the first server knows it that answers. */
   async anyBalanceMap(options: CallOptions, selection?: AccountSelection): Promise<BalanceMap> {
+    this.#servers.discover();
     let noQuorum: SynodError | undefined;
     try {
       return await firstAnswer(this.#servers.all, options, async (link, rest) => {
@@ -114,6 +130,10 @@ export class Homes {
     return known === 'passed' ? undefined : known;
   }
 
+  #homeOf(account: AccountId): NodeId | undefined {
+    return this.#homes.get(this.exactName(account));
+  }
+
   #find(home: NodeId): Promise<ServerLink> {
     let looking = this.#looking.get(home);
     if (!looking) {
@@ -129,4 +149,11 @@ export class Homes {
     this.#servers.isCalled(link, server);
     for (const { account, home } of balances) this.#homes.set(account, home);
   }
+}
+
+/** The account in the map whose name differs only in its Unicode form. Like a server, it prefers NFC. */
+function inAnotherForm(name: string, { balances }: BalanceMap): AccountId | undefined {
+  const normal = name.normalize('NFC');
+  const names = balances.map(({ account }) => account);
+  return names.includes(normal) ? normal : names.find((account) => account.normalize('NFC') === normal);
 }

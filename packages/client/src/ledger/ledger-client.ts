@@ -11,6 +11,7 @@ import type {
   Movement,
   NewAccount,
   ServerReport,
+  Transfer,
   TransferCommand,
   TransferOutcome,
 } from '@synod/ledger';
@@ -111,6 +112,7 @@ export class LedgerClient {
 
   /**
    * Opens an account with a balance of 0, and resolves once a block holds it. Repeating it with the same home succeeds.
+   * A new account gets its name in Unicode NFC; calls may write it in any form.
    *
    * @param options - `server` is the only server to ask. By default one after the other is asked.
    * @throws {@link SynodError} `exists` if the account has another home. With `definite: false` it may still be opened.
@@ -139,7 +141,7 @@ export class LedgerClient {
     }
     const opened = await openAccounts(this.#core, accounts, this.#core.deadline(options), options.server);
     return opened.map((account, i) => {
-      this.#homes.learn(account);
+      this.#homes.learn(account, accounts[i]!.id);
       if (account.home === accounts[i]!.home) return account;
       return new SynodError(
         'exists',
@@ -168,7 +170,9 @@ export class LedgerClient {
   lookup(account: AccountId, id: string, options: AccountReadOptions = {}): Promise<FoundTransfer | undefined> {
     warnOfUnknownOptions('lookup', options, accountReadOptions);
     const { requireMajority } = options;
-    return this.#atHome(account, options, (calls, rest) => calls.lookup(account, id, { ...rest, requireMajority }));
+    return this.#atHome(account, options, (calls, rest) =>
+      calls.lookup(this.#homes.exactName(account), id, { ...rest, requireMajority }),
+    );
   }
 
   /**
@@ -180,7 +184,7 @@ export class LedgerClient {
   async *statement(account: AccountId, options: StatementOptions = {}): AsyncGenerator<Movement> {
     warnOfUnknownOptions('statement', options, statementOptions);
     yield* readStatement(account, options, (page) =>
-      this.#atHome(account, options, (calls, rest) => calls.statement(account, page, rest)),
+      this.#atHome(account, options, (calls, rest) => calls.statement(this.#homes.exactName(account), page, rest)),
     );
   }
 
@@ -188,7 +192,9 @@ export class LedgerClient {
   balance(account: AccountId, options: AccountReadOptions = {}): Promise<AccountBalance> {
     warnOfUnknownOptions('balance', options, accountReadOptions);
     const { requireMajority } = options;
-    return this.#atHome(account, options, (calls, rest) => calls.balance(account, { ...rest, requireMajority }));
+    return this.#atHome(account, options, (calls, rest) =>
+      calls.balance(this.#homes.exactName(account), { ...rest, requireMajority }),
+    );
   }
 
   /**
@@ -244,7 +250,26 @@ export class LedgerClient {
     options: CallOptions = {},
   ): Promise<{ readonly executed: readonly string[]; readonly height: number }> {
     warnOfUnknownOptions('attemptQueue', options, callOptions);
-    return this.#atHome(account, options, (calls, rest) => calls.attemptQueue(account, gather, rest));
+    return this.#atHome(account, options, (calls, rest) =>
+      calls.attemptQueue(this.#homes.exactName(account), gather, rest),
+    );
+  }
+
+  /**
+   * Streams an account's pending transfers from its home, in the order in which they will be paid. Each page has the
+   * time limit to itself.
+   */
+  async *pending(account: AccountId, options: CallOptions = {}): AsyncGenerator<Omit<Transfer, 'opensAt'>> {
+    warnOfUnknownOptions('pending', options, callOptions);
+    let after = 0;
+    for (;;) {
+      const { transfers, next } = await this.#atHome(account, options, (calls, rest) =>
+        calls.pending(this.#homes.exactName(account), after, rest),
+      );
+      yield* transfers;
+      if (next === undefined) return;
+      after = next;
+    }
   }
 
   /**
@@ -256,7 +281,7 @@ export class LedgerClient {
    */
   withdraw(account: AccountId, id: string, options: CallOptions = {}): Promise<TransferOutcome> {
     warnOfUnknownOptions('withdraw', options, callOptions);
-    return this.#atHome(account, options, (calls, rest) => calls.withdraw(account, id, rest));
+    return this.#atHome(account, options, (calls, rest) => calls.withdraw(this.#homes.exactName(account), id, rest));
   }
 
   /** Returns a server's status report. */

@@ -109,13 +109,22 @@ export class TransferCall implements Timed {
     if (this.#refusalMs !== undefined && !this.#unanswered && !this.#deadline.allowsRetry(sentAt, this.#refusalMs))
       return;
     this.#home = home;
-    this.#submission = home.transfers.submit(this.#command, (result) => {
+    this.#submission = home.transfers.submit(this.#withExactNames(), (result) => {
       this.#submission = undefined;
       if (isRefusal(result)) this.#refusalMs = cachedNow() - sentAt;
       if (!(result instanceof SynodError)) this.#settle(result);
       else if (result.code === 'wrong_home' && this.#redirects < maxRedirects) this.#redirect(home);
       else this.#failed(result);
     });
+  }
+
+  /** The command, with its accounts as the ledger spells them. */
+  #withExactNames(): TransferCommand {
+    const { transfer } = this.#command;
+    const from = this.#homes.exactName(transfer.from);
+    const to = this.#homes.exactName(transfer.to);
+    if (from === transfer.from && to === transfer.to) return this.#command;
+    return { ...this.#command, transfer: { ...transfer, from, to } };
   }
 
   #redirect(from: ServerLink): void {

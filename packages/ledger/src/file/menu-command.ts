@@ -1,4 +1,4 @@
-import { isAccountName } from '../checks.js';
+import { isAccountName, normalName, whyNoNewName } from '../account-names.js';
 import type { AccountId } from '../transfer.js';
 import type { NodeId } from '@synod/kernel';
 import type { CsvRecord } from './csv.js';
@@ -106,11 +106,18 @@ export class CommandReader {
     problems: Problems,
   ): FileCommand | undefined {
     const words = written.length === 1 ? written[0]!.split(/\s+(?=\S+$)/) : written;
-    const [account = '', server = ''] = words;
-    if (words.length !== 2 || !isAccountName(account) || /[,()[\]"]/.test(account)) {
+    const [asked = '', server = ''] = words;
+    if (words.length !== 2 || !isAccountName(asked) || /[,()[\]"]/.test(asked)) {
       problems.add(line, `${name} takes the name of a new account and its home, as in ${name} cy S2`);
       return undefined;
     }
+    const existing = this.#names.account.inAnyForm(asked);
+    const problem = existing === undefined ? whyNoNewName(asked) : undefined;
+    if (problem) {
+      problems.add(line, `${quote(asked)} is not a name for an account (${problem})`);
+      return undefined;
+    }
+    const account = existing ?? normalName(asked);
     this.#names.account.add(account);
     this.#names['server or account'].add(account);
     const home = this.#names.server.resolve(server, line, problems);

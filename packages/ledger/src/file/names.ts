@@ -1,5 +1,6 @@
 import { compareNatural } from '@synod/kernel';
 import { foldName } from '@synod/kernel/text';
+import { normalName } from '../account-names.js';
 import { quote, type Problems } from './problems.js';
 
 const listedAtMost = 10;
@@ -32,6 +33,12 @@ export class Names {
 
   has(written: string): boolean {
     return this.#exact.has(written) || this.#folded.has(foldName(written));
+  }
+
+  /** The name as it is known: exactly, or else in another Unicode form. Case counts. */
+  inAnyForm(written: string): string | undefined {
+    if (this.#exact.has(written)) return written;
+    return this.#folded.get(foldName(written))?.find((name) => normalName(name) === normalName(written));
   }
 
   /**

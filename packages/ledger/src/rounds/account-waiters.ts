@@ -1,6 +1,6 @@
 import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import type { Consensus, RoundEnd } from '@synod/paxos';
-import { isAccountName } from '../checks.js';
+import { isAccountName } from '../account-names.js';
 import type { LedgerCommand, LedgerProtocol } from '../protocol.js';
 import type { Accounts } from '../state/accounts.js';
 import type { AccountId, Transfer } from '../transfer.js';
@@ -78,9 +78,14 @@ export class AccountWaiters {
     this.#transfers.set(from, (this.#transfers.get(from) ?? new Set<string>()).add(id));
   }
 
-  /** A name that no block can open is not worth a round. */
+  /**
+   * A name that no block can open is not worth a round. Any Unicode form of its name ends the wait of an opening. Other
+   * commands wait for the exact name: earlier releases opened both forms, and money must not reach the wrong one.
+   */
   #unknownIn(command: LedgerCommand): AccountId | undefined {
-    return namesIn(command).find((name) => !this.#context.accounts.get(name) && isAccountName(name));
+    const { accounts } = this.#context;
+    if (command.type === 'open') return namesIn(command).find((name) => !accounts.find(name));
+    return namesIn(command).find((name) => !accounts.get(name) && isAccountName(name));
   }
 
   #failure(command: LedgerCommand, end: RoundEnd, unknown: AccountId | undefined): SynodError {

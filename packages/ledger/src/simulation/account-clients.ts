@@ -36,11 +36,13 @@ export class AccountClients {
   /** Asks `server`, and then one server after the other, until one says which home the account has. */
   open(account: NewAccount, server: NodeId): void {
     const bank = this.#bank;
+    const name = account.id.normalize('NFC');
     let isAnswered = false;
     const take = (result: LedgerResult): void => {
       if (result.type !== 'opened') return;
-      const { home } = result.accounts[0]!;
-      invariant(home === bank.audit.homeOf(account.id), `${account.id} is said to be open at ${home}`);
+      const { id, home } = result.accounts[0]!;
+      invariant(id === name, `the opening of ${name} in another Unicode form is answered with a second account`);
+      invariant(home === bank.audit.homeOf(id), `${id} is said to be open at ${home}`);
       this.#count(home === account.home ? 'opened' : 'exists');
       if (!isAnswered) this.#unanswered--;
       isAnswered = true;
@@ -52,7 +54,7 @@ export class AccountClients {
       if (isUsable) bank.simulation.invoke(bank.nodeOf(next), { type: 'open', accounts: [account] }, take);
       bank.simulation.after(timeoutMs, () => ask(turn + 1));
     };
-    this.#asked.add(account.id);
+    this.#asked.add(name);
     this.#unanswered++;
     ask(bank.servers.indexOf(server));
   }

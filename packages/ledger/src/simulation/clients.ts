@@ -15,6 +15,8 @@ interface Submission {
   life: number | undefined;
   /** Its home was replaced or was not ready, so its place in the order is unknown. */
   replaced: boolean;
+  /** A withdrawal was sent, so it may be rejected although it was pending. */
+  mayBeWithdrawn: boolean;
 }
 
 /**
@@ -39,7 +41,14 @@ export class Clients {
   }
 
   submit(command: TransferCommand): void {
-    const submission: Submission = { command, answer: undefined, arrival: undefined, life: undefined, replaced: false };
+    const submission: Submission = {
+      command,
+      answer: undefined,
+      arrival: undefined,
+      life: undefined,
+      replaced: false,
+      mayBeWithdrawn: false,
+    };
     this.#submissions.push(submission);
     this.#untilAnswered(submission);
   }
@@ -49,6 +58,28 @@ export class Clients {
     const submission = this.#submissions.find(({ command }) => command.transfer.id === id);
     if (submission) this.#send(submission);
     return submission !== undefined;
+  }
+
+  /**
+   * Asks once to withdraw something that was submitted before, and returns whether it did. The answer is a final outcome
+   * like any other, so the audit notices a transfer that is both withdrawn and paid.
+   */
+  withdraw(id: string, count: (answer: string) => void): boolean {
+    const bank = this.#bank;
+    const submission = this.#submissions.find(({ command }) => command.transfer.id === id);
+    if (!submission) return false;
+    const home = this.#homeOf(submission);
+    const node = bank.nodeOf(home);
+    if (!bank.simulation.isUp(node)) return false;
+    submission.mayBeWithdrawn = true;
+    bank.simulation.invoke(node, { type: 'withdraw', account: submission.command.transfer.from, id }, (result) => {
+      if (bank.nodeOf(home) !== node || bank.isLost(home) || result.type !== 'outcome') return;
+      invariant(result.outcome.status !== 'pending', `${id} is pending after its withdrawal`);
+      count(result.outcome.status === 'rejected' ? 'withdrawn' : 'too late');
+      // Unlike a repeat, a withdrawal does not wait for a block.
+      this.#take(submission, result.outcome, 'local');
+    });
+    return true;
   }
 
   /** Asks again for everything, and waits for the answers: each must agree with the one before. */
@@ -123,18 +154,19 @@ export class Clients {
     });
   }
 
-  #take(submission: Submission, outcome: TransferOutcome): void {
+  #take(submission: Submission, outcome: TransferOutcome, durability = submission.command.durability): void {
     const { audit } = this.#bank;
     const { transfer } = submission.command;
     const before = submission.answer;
     const decided = before && before.status !== 'pending';
+    const isWithdrawn = submission.mayBeWithdrawn && outcome.status === 'rejected';
     const agrees = decided
       ? outcome.status === before.status && outcome.sequence === before.sequence
-      : outcome.status === 'pending' || !before || outcome.status === 'consensus';
+      : outcome.status === 'pending' || !before || outcome.status === 'consensus' || isWithdrawn;
     invariant(agrees, `${transfer.id} is ${before?.status} ${before?.sequence}, then ${outcome.status}`);
     submission.answer = outcome;
     this.answers[outcome.status] = (this.answers[outcome.status] ?? 0) + 1;
-    const owedABlock = submission.command.durability === 'committed' && outcome.sequence > 0;
+    const owedABlock = durability === 'committed' && outcome.sequence > 0;
     invariant(!owedABlock || outcome.committed || outcome.reason !== '', `${transfer.id} is answered before its block`);
     const owner = this.#homeOf(submission);
     if (outcome.status === 'rejected') audit.refused(transfer);

@@ -42,6 +42,7 @@ export type LedgerOperation =
   /** The server runs release 0.3.0 until now. */
   | { readonly type: 'upgrade'; readonly server: NodeId }
   | { readonly type: 'repeat'; readonly id: string }
+  | { readonly type: 'withdraw'; readonly id: string }
   /** An operator replaces a server that is dead, or cut off and back at the end; the replacement crashes meanwhile. */
   | { readonly type: 'replace'; readonly server: NodeId; readonly cutOff: boolean; readonly rebootMs: number };
 
@@ -64,6 +65,7 @@ export const ledgerSystem: System<LedgerOperation> = {
   operations: [
     'transfer',
     'repeat',
+    'withdraw',
     'replace',
     'open',
     'statement',
@@ -76,13 +78,25 @@ export const ledgerSystem: System<LedgerOperation> = {
     const { ballot, height } = message as LedgerProtocol['message'];
     return `ballot ${showBallot(ballot)}, height ${height}`;
   },
-  answers: ['local', 'consensus', 'pending', 'rejected', 'replaced', 'opened', 'exists', 'statement', 'unconfirmed'],
+  answers: [
+    'local',
+    'consensus',
+    'pending',
+    'rejected',
+    'replaced',
+    'opened',
+    'exists',
+    'statement',
+    'unconfirmed',
+    'withdrawn',
+    'too late',
+  ],
   plan(seed, options = {}) {
     const pages: Record<string, number> = seed % 7 === 0 ? { gatherEntries: 3, pageEntries: 4 } : {};
     const snapshots: Record<string, number> = seed % 4 === 3 ? {} : { snapshotEntries: seed % 5 };
     const limits = { accountsPerServer: seed % 3 === 0 ? 2 : 1, ...pages, ...snapshots };
     return drawSchedule(ledgerSystem, seed, options, limits, (draw) => [
-      ...drawOperations(draw, accountsOf(draw, limits)),
+      ...withWithdrawals(drawOperations(draw, accountsOf(draw, limits)), seed),
       ...drawReplacements(draw, seed),
       ...(seed % 11 < 4 ? [] : drawOpenings(draw)),
       ...drawReads(draw),
@@ -122,7 +136,7 @@ export const ledgerSystem: System<LedgerOperation> = {
       operate: (operation) =>
         operation.type === 'replace'
           ? bank.replace(operation.server, operation, () => count('replaced'))
-          : operate(bank, { clients, customers, readers }, operation),
+          : operate(bank, { clients, customers, readers }, count, operation),
       settle() {
         simulation.runUntil(() => bank.allReplaced, { within: 20_000, goal: 'that every replacement is ready' });
         simulation.runUntil(() => customers.allAnswered, { within: 20_000, goal: 'that every account is opened' });
@@ -165,9 +179,11 @@ function isPromised(fault: Fault, bank: SimulatedBank): boolean {
 function operate(
   bank: SimulatedBank,
   { clients, customers, readers }: { clients: Clients; customers: AccountClients; readers: Readers },
+  count: (answer: string) => void,
   operation: Exclude<LedgerOperation, { type: 'replace' }>,
 ): boolean {
   if (operation.type === 'repeat') return clients.repeat(operation.id);
+  if (operation.type === 'withdraw') return clients.withdraw(operation.id, count);
   if (operation.type === 'statement') return readers.read(operation.account);
   if (operation.type === 'upgrade') return bank.upgrade(operation.server);
   if (operation.type === 'read-next-block') {
@@ -212,11 +228,24 @@ function drawOperations(
   }).flat();
 }
 
-/** Each name is opened twice at nearly the same time, and used from then on, also before it exists. */
+/** In two runs of five, the large transfers that may be queued are withdrawn: some at once, some after seconds. */
+function withWithdrawals(operations: Timed<LedgerOperation>[], seed: number): Timed<LedgerOperation>[] {
+  if (seed % 5 >= 2) return operations;
+  const withdrawals = operations.flatMap((operation, i): Timed<LedgerOperation>[] => {
+    if (operation.type !== 'transfer' || operation.short !== 'queue' || operation.amount < 30) return [];
+    return [{ at: operation.at + 2 ** (i % 13), type: 'withdraw', id: operation.id }];
+  });
+  return [...operations, ...withdrawals];
+}
+
+/**
+ * Each name is opened twice at nearly the same time, and used from then on, also before it exists. Every other name has
+ * two Unicode forms, and its second opening writes the decomposed one.
+ */
 function drawOpenings({ random, nodes, scaled, moment }: OperationDraw): Timed<LedgerOperation>[] {
   const anyNode = (): NodeId => nodes[drawIndex(random, nodes.length)]!;
   return Array.from({ length: scaled(openings) }, (_, i): Timed<LedgerOperation>[] => {
-    const account = `N${i + 1}`;
+    const account = i % 2 === 0 ? `N${i + 1}` : `Ñ${i + 1}`;
     const opened = moment();
     const later = (): number => (random() < 0.5 ? opened + random() * 1500 : Math.max(opened, moment()));
     const transfer = (n: number): Timed<LedgerOperation> => {
@@ -237,7 +266,13 @@ function drawOpenings({ random, nodes, scaled, moment }: OperationDraw): Timed<L
     };
     return [
       { at: opened, type: 'open', account, home: anyNode(), server: anyNode() },
-      { at: opened + random() * 20, type: 'open', account, home: anyNode(), server: anyNode() },
+      {
+        at: opened + random() * 20,
+        type: 'open',
+        account: account.normalize('NFD'),
+        home: anyNode(),
+        server: anyNode(),
+      },
       ...Array.from({ length: 6 }, (_, n) => transfer(n)),
       { at: later(), type: 'statement', account },
       { at: moment(), type: 'statement', account: anyNode() },

@@ -1,4 +1,5 @@
 import { compareNatural, invariant, SynodError, stringInterner, type NodeId } from '@synod/kernel';
+import { normalName } from '../account-names.js';
 import type { LedgerBlock } from '../protocol.js';
 import type { Balance } from '../encoding/records.js';
 import type { AccountId, LoggedTransfer, NewAccount, Transfer } from '../transfer.js';
@@ -39,6 +40,8 @@ export class Accounts {
   /** The sum of all balances: no transfer changes it. */
   readonly total: bigint;
   readonly #holdings = new Map<AccountId, Holding>();
+  /** The accounts whose names are not in the normal spelling, by that spelling. Few ledgers have any. */
+  readonly #irregular = new Map<AccountId, Holding>();
   /** The configured accounts, then the others in the order of their opening, which is the same on every server. */
   readonly #listed: Holding[] = [];
   /** The same in natural order. It lags behind until `all` is called. */
@@ -127,6 +130,17 @@ export class Accounts {
     return this.#holdings.get(account);
   }
 
+  /**
+   * The account that a caller means: the one of exactly this name, or else one whose name differs only in its Unicode
+   * form. Never for the entries of a block, which name their accounts exactly.
+   */
+  find(name: string): Account | undefined {
+    const exact = this.#holdings.get(name);
+    if (exact) return exact;
+    const normal = normalName(name);
+    return this.#holdings.get(normal) ?? this.#irregular.get(normal);
+  }
+
   /** The same transfer between the accounts as they are known here: to rest in memory it needs no names of its own. */
   named({ id, from, to, amount, memo }: Transfer): Transfer {
     const transfer = { id, from: this.#holding(from).id, to: this.#holding(to).id, amount };
@@ -210,6 +224,8 @@ export class Accounts {
     const ofHome = this.#home(account.home);
     const holding = newHolding(account, ofHome);
     this.#holdings.set(holding.id, holding);
+    const normal = normalName(holding.id);
+    if (normal !== holding.id && !this.#irregular.has(normal)) this.#irregular.set(normal, holding);
     this.#listed.push(holding);
     ofHome.accounts.push(holding);
     ofHome.committed += account.initial;

@@ -12,6 +12,8 @@ import type {
   LedgerResult,
   LedgerStatus,
   LocalLog,
+  PendingCommand,
+  PendingPage,
   ServerReport,
 } from '../protocol.js';
 import type { AccountId, Transfer } from '../transfer.js';
@@ -71,7 +73,7 @@ export class Inspection {
   balanceMap(home?: NodeId, { after = 0, limit, accounts: names }: AccountSelection = {}): BalanceMap {
     const { accounts } = this.#state;
     const isAll = limit === undefined && names === undefined;
-    const named = names?.flatMap((name) => accounts.get(name) ?? []) ?? [];
+    const named = names?.flatMap((name) => accounts.find(name) ?? []) ?? [];
     const selected = isAll ? accounts.all() : new Set([...accounts.page(after, limit ?? 0), ...named]);
     const asked = [...selected].filter((account) => home === undefined || account.home === home);
     const balances = asked.map((account) => this.balance(account));
@@ -92,6 +94,19 @@ export class Inspection {
     const { status, sequence, reason } =
       outcome ?? ({ status: 'pending', sequence: 0, reason: 'still pending' } as const);
     return { ...transfer, status, sequence, reason, committed: sequence > 0 && !log.has(sequence), height };
+  }
+
+  /** One page of the queue of an own account. */
+  pending({ account, after, limit }: PendingCommand): PendingPage {
+    const transfers: Transfer[] = [];
+    let last = after;
+    for (const { number, transfer } of this.#state.queues.of(account)) {
+      if (number <= after) continue;
+      if (transfers.length === limit) return { transfers, next: last };
+      transfers.push(transfer);
+      last = number;
+    }
+    return { transfers, next: undefined };
   }
 
   log(after = 0): LocalLog {

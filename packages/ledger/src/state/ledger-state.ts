@@ -1,5 +1,6 @@
 import { invariant, type Effects, type NodeId, type RecordReader } from '@synod/kernel';
 import { entriesOf, type Consensus } from '@synod/paxos';
+import { normalName } from '../account-names.js';
 import { Accounts, type Account } from './accounts.js';
 import { Outcomes } from './outcomes.js';
 import type { LedgerBlock, LedgerProtocol } from '../protocol.js';
@@ -94,11 +95,20 @@ export class LedgerState {
     return this.outcomes.add({ transfer, status, sequence, reason: '' }, effects);
   }
 
-  /** Logs an opening, unless an earlier one of that name would win anyway. The account exists once a block holds it. */
-  open(account: NewAccount, effects: LedgerEffects): void {
-    if (this.accounts.get(account.id) || this.opening.has(account.id)) return;
-    this.opening.add(account.id);
-    this.#consensus.append(openingOf(account), effects);
+  /** Whether an account has this name, in any Unicode form, or will have it once the local log is committed. */
+  isTaken(name: string): boolean {
+    return this.accounts.find(name) !== undefined || this.opening.has(name) || this.opening.has(normalName(name));
+  }
+
+  /**
+   * Logs an opening, unless an earlier one of that name would win anyway. The account exists once a block holds it.
+   * Every server logs the normal spelling, so that openings of two spellings meet in the chain as one name.
+   */
+  open({ id: name, home }: NewAccount, effects: LedgerEffects): void {
+    if (this.isTaken(name)) return;
+    const id = normalName(name);
+    this.opening.add(id);
+    this.#consensus.append(openingOf({ id, home }), effects);
   }
 
   reject(asked: Transfer, reason: string, effects: LedgerEffects): Outcome {

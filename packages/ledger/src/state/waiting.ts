@@ -26,6 +26,11 @@ export class Waiting<T extends { readonly transfer: Transfer }> {
     return this.#lines.get(account)?.first;
   }
 
+  /** The line of one account, first in first out. */
+  of(account: AccountId): Iterable<T> {
+    return this.#lines.get(account)?.all() ?? [];
+  }
+
   push(item: T): void {
     const { from, id } = item.transfer;
     let line = this.#lines.get(from);

@@ -27,6 +27,7 @@ const services: Readonly<Record<string, Partial<Record<MethodRule, readonly stri
       'Session',
       'AttemptQueue',
       'Withdraw',
+      'Pending',
       'Balance',
       'BalanceMap',
       'OpenAccounts',

@@ -12,6 +12,7 @@ import type {
   Movement,
   NewAccount,
   ServerReport,
+  Transfer,
   TransferCommand,
   TransferOutcome,
 } from '@synod/ledger';
@@ -140,6 +141,21 @@ export class LedgerConnection extends ServiceConnection {
     return this.connection.change(methods.withdraw, { account, id }, ({ outcome }) => readOutcome(outcome), options);
   }
 
+  /** One page of an account's queue. `after` is the `next` of the page before, or 0. */
+  async pending(
+    account: AccountId,
+    after: number,
+    options?: CallOptions,
+  ): Promise<{ transfers: Transfer[]; next: number | undefined }> {
+    const page = await this.connection
+      .unary(methods.pending, { account, after }, { ...options, ...read })
+      .catch((error: unknown) => explainOldServer(error, '0.3.0'));
+    const transfers = page.transfers.map(({ id, from, to, amount, memo }) => {
+      return { id, from, to, amount, ...(memo !== undefined && { memo }) };
+    });
+    return { transfers, next: page.next === 0 ? undefined : page.next };
+  }
+
   async status(options?: CallOptions): Promise<ServerReport> {
     const { report } = await this.connection.unary(methods.status, {}, { ...options, ...read });
     return readReport(report);
@@ -190,10 +206,10 @@ function needsUpgrade(what: string): SynodError {
   );
 }
 
-/** Rewords the error of a server that does not know a method which was added after 0.2.0. */
-function explainOldServer(error: unknown): never {
+/** Rewords the error of a server that does not know a method which was added after `release`. */
+function explainOldServer(error: unknown, release = '0.2.0'): never {
   if (!(error instanceof SynodError) || !error.message.startsWith('this server does not serve ledger')) throw error;
-  const message = 'this call needs ledger servers of a release after 0.2.0: upgrade all of them; nothing was done';
+  const message = `this call needs ledger servers of a release after ${release}: upgrade all of them; nothing was done`;
   throw new SynodError('refused', message, { cause: error });
 }
 

@@ -47,6 +47,9 @@ const pageBytes = 192 * 1024;
 /** About what an answer holds for each entry of a log, for each transfer of a block and for each account, bytes. */
 const [entryBytes, transferBytes, accountBytes] = [64, 256, 256];
 
+/** Transfers on a page of a queue. */
+const pendingPage = 1000;
+
 /** Items of a `TransferBatch`, at most. */
 const maxBatch = 10_000;
 
@@ -87,6 +90,12 @@ export function ledgerService(backend: LedgerBackend, options: LedgerServiceOpti
       const command = { type: 'withdraw', account: checkName(account, 'account'), id } as const;
       const { outcome } = await ask(backend, command, 'outcome');
       return { outcome: writeOutcome(outcome) };
+    }, mutes),
+    pending: unary(async ({ account, after }, call) => {
+      rightsOf(call).demand('debit', account);
+      const command = { type: 'pending', account: checkName(account, 'account'), after, limit: pendingPage } as const;
+      const { transfers, next } = await ask(backend, command, 'pending');
+      return { transfers: [...transfers], next: next ?? 0 };
     }, mutes),
     ...accountHandlers(backend, mutes),
     balanceMap: unary(async (request, call) => {
