@@ -80,7 +80,7 @@ test("the ledger's tutorial opens an account, pays it and prints its statement",
   for await (const line of createInterface({ input: child.stdout })) if (line.includes('PrintBalance')) break;
   child.stdout.resume();
 
-  const [session] = blocks(section, 'console');
+  const session = blocks(section, 'console').join('');
   let transcript = '';
   for (const [line, command] of session.matchAll(/^\$ (.*)\n/gm)) transcript += line + (await run(command));
   const withoutTimes = (text) => text.replaceAll(/\d{4}-[\d-]{5}T[\d:.]{12}Z/g, 'TIME');
@@ -165,7 +165,8 @@ async function run(command) {
   }
   if (command.startsWith('npx synod ')) {
     const args = [join(root, 'apps/cli/bin/synod.js'), ...command.split(' ').slice(2)];
-    return (await promisify(execFile)(process.execPath, args, { cwd: folder })).stdout;
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { cwd: folder });
+    return stdout + stderr;
   }
   if (!command.startsWith('kill -9 ')) throw new Error(`this test cannot run: ${command}`);
   await Promise.all(command.split(' ').slice(2).map(kill));

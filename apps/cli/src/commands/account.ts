@@ -1,6 +1,5 @@
-import { randomUUID } from 'node:crypto';
 import { Option, type Command } from 'commander';
-import { connect, type LedgerClient, type StatementWarning, type TransferOptions } from '@synod/client';
+import { connect, type LedgerClient, type StatementWarning } from '@synod/client';
 import { escapeLine, SynodError } from '@synod/kernel';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
 import {
@@ -15,6 +14,7 @@ import { amount, countOf, milliseconds, wholeNumber } from './arguments.js';
 import { isoDate } from './iso-date.js';
 import { request } from './request.js';
 import { namedIn, type ClusterChoices } from './target-options.js';
+import { committing, pending, transfer, withdraw } from './transfers.js';
 import { writeErr, writeFound, writeOut } from './write-out.js';
 
 type End = (code: ExitCode) => void;
@@ -38,17 +38,12 @@ interface StatementChoices extends ReadChoices {
   readonly csv?: true;
 }
 
-interface TransferChoices extends Choices, Pick<TransferOptions, 'short' | 'durability'> {
-  readonly id?: string;
-  readonly memo?: string;
-}
-
 /** Characters of CSV per write. */
 const csvChunk = 1 << 16;
 
 /** `synod account …` and `synod transfer`: requests to a running ledger. */
 export function addAccount(program: Command, end: End): void {
-  const account = program.command('account').description('open, list and read the accounts of a ledger');
+  const account = program.command('account').description('open and read accounts, and withdraw pending transfers');
   const opening = account
     .command('open')
     .description('open accounts with a balance of 0; repeating it is safe')
@@ -77,6 +72,17 @@ export function addAccount(program: Command, end: End): void {
     .argument('<id>', 'id of the transfer')
     .addOption(majorityOption());
   withLedger(finding, end, lookup);
+  const queueing = account
+    .command('pending')
+    .description('list the transfers that wait for money, in the order in which they will be paid')
+    .argument('<account>', 'the account that pays');
+  withLedger(queueing, end, pending);
+  const withdrawing = account
+    .command('withdraw')
+    .description('take back a pending transfer; fails if it was already paid')
+    .argument('<account>', 'the account that pays')
+    .argument('<id>', 'id of the transfer');
+  withLedger(withdrawing, end, withdraw);
   const paying = program
     .command('transfer')
     .description('transfer money between two accounts of a ledger')
@@ -94,6 +100,12 @@ export function addAccount(program: Command, end: End): void {
       new Option('--durability <level>', "wait for the home's disk, or for a block, which credits the receiver")
         .choices(['local', 'committed'])
         .default('local'),
+    )
+    .addOption(
+      new Option(
+        '--require-commit',
+        'exit with 0 only if a block holds the transfer; implies --short reject and --durability committed',
+      ).implies(committing),
     );
   withLedger(paying, end, transfer);
 }
@@ -200,22 +212,6 @@ async function lookup(ledger: LedgerClient, choices: ReadChoices, account: strin
   const found = await ledger.lookup(account, id, { requireMajority });
   const render = (): string[] => (found ? renderTransfer(found) : [`${account} has no transfer ${JSON.stringify(id)}`]);
   await writeFound({ transfer: found ?? null }, { json, render });
-}
-
-async function transfer(
-  ledger: LedgerClient,
-  choices: TransferChoices,
-  from: string,
-  to: string,
-  units: bigint,
-): Promise<void> {
-  const { id = randomUUID(), memo, short, durability, json } = choices;
-  const asked = { id, from, to, amount: units, memo };
-  const outcome = await ledger.transfer(asked, { short, durability }).catch((error: unknown) => {
-    if (!(error instanceof SynodError) || error.definite) throw error;
-    throw new SynodError(error.code, `${error.message}; repeat it with --id ${id}`, { definite: false, cause: error });
-  });
-  await writeFound({ ...asked, ...outcome }, { json, render: renderTransfer });
 }
 
 async function collect<T>(stream: AsyncIterable<T>): Promise<T[]> {

@@ -17,6 +17,15 @@ export function renderAccounts(accounts: readonly Pick<AccountBalance, 'account'
   return table(['account', 'home', 'committed'], rows, [2]);
 }
 
+export function renderPending(
+  account: string,
+  transfers: readonly Pick<FoundTransfer, 'id' | 'to' | 'amount' | 'memo'>[],
+): string[] {
+  if (transfers.length === 0) return [`${account} has no pending transfers`];
+  const rows = transfers.map(({ id, to, amount, memo = '' }) => [id, to, String(amount), memo].map(escapeLine));
+  return table(['id', 'to', 'amount', 'memo'], rows, [2]);
+}
+
 /** `rent  S1 → cy: 45 "May"  local, in a block` */
 export function renderTransfer({
   id,

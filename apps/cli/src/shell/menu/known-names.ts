@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import { foldName } from '@synod/kernel/text';
 import type { AccountId } from '@synod/ledger';
 
 /** The type of an argument: the name of something that exists, or free text. */
@@ -52,7 +53,7 @@ export function choicesFor(kind: ArgumentKind, { ledger, registers }: KnownNames
 }
 
 /**
- * Resolves a word to a name, ignoring case unless there is an exact match. Returns undefined if no name or several
+ * Resolves a word to a name, ignoring case and Unicode form unless there is an exact match. Returns undefined if no name or several
  * match. `clientN` and `serverN` mean SN unless such a name is configured.
  */
 export function find(word: string, kind: ArgumentKind, names: KnownNames): string | undefined {
@@ -75,6 +76,6 @@ function atAddress(word: string, registers: RegisterNames | undefined): NodeId |
 
 function among(word: string, choices: readonly string[]): string | undefined {
   if (choices.includes(word)) return word;
-  const [meant, ...others] = choices.filter((name) => name.toLowerCase() === word.toLowerCase());
+  const [meant, ...others] = choices.filter((name) => foldName(name) === foldName(word));
   return others.length > 0 ? undefined : meant;
 }
