@@ -87,7 +87,7 @@ test.each([
 });
 
 test('a tab that YAML allows is accepted, and is not blamed for another error', () => {
-  const text = 'token:\tx\n\t# a comment\nwriter: a:1\t# another\n\t\n';
+  const text = 'token:\tx\n\t# a comment\nwriter: a:1\t# another\n\t\nreaders:\t[b:1]';
   expect(read(text).tokens).toHaveLength(1);
-  expect(() => read(`${text}readers:\t[b:1] c:1`)).toThrow('Unexpected scalar');
+  expect(() => read(`${text} c:1`)).toThrow('Unexpected scalar');
 });
