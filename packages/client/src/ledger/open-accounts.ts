@@ -41,7 +41,8 @@ export async function openAccounts(
       if (!problem || !isAbsence) problem = error;
       const mayPass = isAbsence || isPassing(error) || error.code === 'no_quorum' || error.code === 'replaced';
       if (mayPass) await pause(deadline.rest(backoff.next()).timeoutMs, deadline.signal, core.closed).catch(() => {});
-      if (!mayPass || deadline.passed)
+      // A try that has no time to be answered would turn a definite refusal into an unknown outcome.
+      if (!mayPass || !deadline.allowsRetry(performance.now()))
         throw new SynodError(problem.code, problem.message, { definite, cause: problem });
       turn++;
     }
