@@ -4,6 +4,8 @@ import { LineCounter, parseAllDocuments } from 'yaml';
 import { configError } from './config-error.js';
 import { tooDeep, YamlValues } from './yaml-values.js';
 
+const tabAsIndent = 'Tabs are not allowed as indentation';
+
 /** The text of a configuration file. Throws `SynodError` `config` if it cannot be read, is too large or is not text. */
 export async function loadText(path: string): Promise<string> {
   try {
@@ -58,7 +60,7 @@ export function readYaml(text: string, file: string, { most }: { readonly most: 
 function hiddenCause(text: string, offset: number): string | undefined {
   const start = text.slice(0, offset).lastIndexOf('\n') + 1;
   const line = text.slice(start).split('\n', 1)[0]!;
-  if (/^\uFEFF?[ -]*\t\s*[^\s#]/.test(line)) return 'this line is indented with a tab: YAML allows only spaces there';
+  if (/^\uFEFF?[ -]*\t\s*[^\s#]/.test(line)) return tabAsIndent;
   if (line.startsWith('```')) return 'this is a Markdown code fence: remove the lines with ```';
   return line.includes('\u00a0')
     ? 'this line contains a no-break space (U+00A0): replace it with an ordinary space'

@@ -338,7 +338,7 @@ describe('refuses', () => {
     [
       'a tab as indentation',
       'cluster: c\nservers:\n\t- id: S1',
-      'line 3, column 1: this line is indented with a tab: YAML allows only spaces there',
+      'line 3, column 1: Tabs are not allowed as indentation',
     ],
     [
       'a second document',

@@ -83,7 +83,7 @@ test.each([
   ['a key after a dash', '-\ttoken: 1\n  writer: a:1', 1],
   ['a line of a file with carriage returns', '- token: "1"\r\twriter: a:1\r', 2],
 ])('a tab that indents %s is named, with its line', (_, text, line) => {
-  expect(() => read(text)).toThrow(new RegExp(`line ${line}, column \\d+: this line is indented with a tab`));
+  expect(() => read(text)).toThrow(new RegExp(`line ${line}, column \\d+: Tabs are not allowed as indentation`));
 });
 
 test('a tab that YAML allows is accepted, and is not blamed for another error', () => {
