@@ -53,8 +53,8 @@ export function choicesFor(kind: ArgumentKind, { ledger, registers }: KnownNames
 }
 
 /**
- * Resolves a word to a name, ignoring case and Unicode form unless there is an exact match. Returns undefined if no name or several
- * match. `clientN` and `serverN` mean SN unless such a name is configured.
+ * Resolves a word to a name, ignoring case and Unicode form unless there is an exact match. Returns undefined if no
+ * name or several match. `clientN` and `serverN` mean SN unless such a name is configured.
  */
 export function find(word: string, kind: ArgumentKind, names: KnownNames): string | undefined {
   const choices = choicesFor(kind, names);
