@@ -29,6 +29,6 @@ test.each(separators)('no text starts a formula in a row that is split at %j', (
 test.each(['rent - May', 'a+b=c', 'cy@example.org', 'one; two, three', 'order 2026-05-01', 'say "hi"'])(
   'the harmless text %j is not changed',
   (text) => {
-    expect(cellsOf(rowWith(text), ',').slice(-2)).toEqual([text, '']);
+    expect(cellsOf(rowWith(text), ',').slice(0, 7)).toEqual(['1', '1', text, text, '5', '5', text]);
   },
 );
