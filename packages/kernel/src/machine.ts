@@ -15,6 +15,11 @@ export interface Admission {
   readonly identity: string;
   /** The peers that admitted it. */
   readonly by: readonly NodeId[];
+  /**
+   * Peers with which it may serve although they have not admitted it, because a configuration names it. They count its
+   * messages as those of this disk, but never refuse it for good: they may only have missed its admission.
+   */
+  readonly namedTo?: readonly NodeId[];
 }
 
 /** What a machine knows about its cluster. The loop needs it to keep the histories of a cluster name apart. */

@@ -39,13 +39,15 @@ export class PeerDisks {
   /** Judges the disk of a peer that asks for a link. Returns why it is refused, in which case nothing has changed. */
   greet(peer: NodeId, standing: DiskState): string | undefined {
     const { self, detector, machine } = this.#options;
-    const claim = standing.admission?.by.includes(self) ? standing.admission.identity : undefined;
-    if (claim !== undefined && machine.isSuperseded?.(peer, claim)) {
-      return `${self} remembers that another disk of ${peer} has superseded this one (${claim})`;
+    const { admission } = standing;
+    const isAdmitted = admission?.by.includes(self);
+    if (admission && isAdmitted && machine.isSuperseded?.(peer, admission.identity)) {
+      return `${self} remembers that another disk of ${peer} has superseded this one (${admission.identity})`;
     }
     const remembered = detector.greet(peer, standing);
     if (remembered !== undefined) return `${self} remembers ${remembered}`;
-    this.#claims.set(peer, claim);
+    const mayServe = isAdmitted || admission?.namedTo?.includes(self);
+    this.#claims.set(peer, mayServe ? admission?.identity : undefined);
     this.#forgetStrangers();
     return undefined;
   }
@@ -60,7 +62,7 @@ export class PeerDisks {
     return this.#options.detector.hasNews || this.#options.history?.hasNews === true;
   }
 
-  /** The identity under which a peer claimed, in its last hello, that this node has admitted its disk. */
+  /** The identity under which a peer claimed, in its last hello, that its disk may serve with this node. */
   claimOf(peer: NodeId): string | undefined {
     return this.#claims.get(peer);
   }

@@ -49,12 +49,15 @@ export function helloTo(
     ...(admission && { identity: admission.identity }),
     address,
     admittedBy: [...(admission?.by ?? [])],
+    namedTo: [...(admission?.namedTo ?? [])],
   };
 }
 
 /** The disk state in a peer's hello. */
-export function diskStateIn({ disk, incarnation, recovered, earlier, identity, admittedBy }: Hello): DiskState {
+export function diskStateIn(hello: Hello): DiskState {
+  const { disk, incarnation, recovered, earlier, identity, admittedBy, namedTo = [] } = hello;
   const standing = { disk, incarnation, recovered, earlier };
+  if (namedTo.length > 0) return { ...standing, admission: { identity, by: admittedBy, namedTo } };
   return admittedBy.length > 0 ? { ...standing, admission: { identity, by: admittedBy } } : standing;
 }
 
