@@ -38,6 +38,17 @@ tests:
             exp_annotations: { summary: S2 does not respond to S1 }
   - interval: 1m
     input_series:
+      - { series: 'synod_layout_changing{server="S1"}', values: 0 1x30 }
+      - { series: 'synod_layout_changing{server="S2"}', values: 0 1 1 0x30 }
+    alert_rule_test:
+      - { alertname: SynodLayoutChangeUnfinished, eval_time: 2m }
+      - alertname: SynodLayoutChangeUnfinished
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: S1 }
+            exp_annotations: { summary: 'S1 has not finished a change of layout: synod status says why' }
+  - interval: 1m
+    input_series:
       - { series: 'synod_other_history_peers{server="S1"}', values: 0 0 1 0x30 }
       - { series: 'synod_other_history_peers{server="S2"}', values: 0x30 }
     alert_rule_test:

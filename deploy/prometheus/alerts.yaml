@@ -28,6 +28,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.peer }} does not respond to {{ $labels.server }}'
+      - alert: SynodLayoutChangeUnfinished
+        expr: last_over_time(synod_layout_changing[2m]) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.server }} has not finished a change of layout: synod status says why'
       - alert: SynodFarBehind
         expr: quantile_over_time(0.5, synod_lag_blocks[3m]) > 100
         for: 5m

@@ -5,7 +5,7 @@ import type { Application, Instruments } from '@synod/server';
 import { ServerConnection } from '@synod/transport/client';
 
 type PeerAccess = Parameters<NonNullable<Application<RegisterProtocol>['beforeRecovery']>>[0];
-type LayoutState = Awaited<ReturnType<ServerConnection['registers']['fetchLayout']>>;
+export type LayoutState = Awaited<ReturnType<ServerConnection['registers']['fetchLayout']>>;
 
 /** How long a start waits for peers that do not answer. It must cover a first TLS connection on a busy machine. */
 const fetchMs = 5_000;
@@ -44,19 +44,17 @@ export class LayoutFollower {
   /** Resolves at the first answer that knows this node's file, or when all peers have answered or failed. */
   async fetch(): Promise<void> {
     const { server, members } = this.#instruments;
-    const { storage, tls } = this.#access!;
+    const { storage } = this.#access!;
     const isEmpty = this.history.generation === '' && isWaitingOrNew(storage);
     const peers = members.addresses.filter(({ id }) => id !== server);
-    const connections = peers.map(
-      ({ address }) => new ServerConnection(address, { cluster: this.#cluster, useProxy: false, tls }),
-    );
+    const connections = peers.map(({ address }) => this.connect(address));
     let isUnknown = false;
     const answers = connections.map(async ({ registers }) => {
       const state = await registers.fetchLayout({ timeoutMs: fetchMs }).catch((error: unknown) => {
         isUnknown ||= error instanceof SynodError && error.code === 'permission_denied';
         throw error;
       });
-      const isOfCluster = !state.isEmpty && (isEmpty || this.#sharesHistory(state));
+      const isOfCluster = !state.isEmpty && (isEmpty || this.sharesHistory(state));
       if (isOfCluster && state.layout.fingerprints.includes(this.#fingerprint)) return state.layout;
       isUnknown ||= isOfCluster;
       throw new SynodError('refused', 'it does not know this configuration');
@@ -67,7 +65,12 @@ export class LayoutFollower {
     this.isNewNode = isEmpty && !layout && isUnknown;
   }
 
-  #sharesHistory({ generation, founding }: LayoutState): boolean {
+  /** The caller closes it. */
+  connect(address: string): ServerConnection {
+    return new ServerConnection(address, { cluster: this.#cluster, useProxy: false, tls: this.#access!.tls });
+  }
+
+  sharesHistory({ generation, founding }: LayoutState): boolean {
     const own = this.history;
     return generation === own.generation && !historyRecord.differ(founding, own.founding);
   }

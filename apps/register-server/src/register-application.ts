@@ -1,6 +1,6 @@
 import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/register';
-import { nodesIn, numberOf, stageOf, type Layout } from '@synod/register/internal/layouts';
+import { numberOf, stageOf, type Layout } from '@synod/register/internal/layouts';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import {
   LoopRegisters,
@@ -22,11 +22,13 @@ import {
 } from '@synod/transport/server/registers';
 import { failpointTypes } from './failpoint-types.js';
 import { writeInitial } from './initial-writes.js';
+import { LayoutFinisher } from './layout-finisher.js';
 import { LayoutFollower } from './layout-follower.js';
 import { Adoptions } from './observation/adoptions.js';
 import { MembershipEvents } from './observation/membership-events.js';
 import { RegisterObserver } from './observation/register-observer.js';
 import { checkInitial, type RegisterServerOptions } from './options.js';
+import { PeerAddresses } from './peer-addresses.js';
 import { RegisterHandler } from './register-handler.js';
 import { storeConfiguration } from './store-configuration.js';
 import { TokenHandler } from './token-handler.js';
@@ -46,6 +48,8 @@ export function registerApplication(
   const fingerprint = registerFingerprint(file, pool.maxRange);
   const follower = new LayoutFollower(instruments, file.id, fingerprint);
   const gate = new RegisterHandler(instruments, { config, adoptions, sizes, maxRange: pool.maxRange, follower });
+  const finisher = new LayoutFinisher(instruments, follower, gate);
+  const addresses = new PeerAddresses(members);
   checkInitial(config, pool);
   const registers = new LoopRegisters(gate.invokeForTokens);
   const tokens = new TokenManager({ self, scheme: config, registers, pool });
@@ -57,13 +61,14 @@ export function registerApplication(
     const isNews = stageOf(next) !== stageOf(layout);
     [layout, config] = [next, { ...file, ...keysIn(next, file) }];
     members.setFingerprint(next.fingerprints[0]!);
-    members.setPeers(nodesIn(next, next.previous));
+    addresses.setLayout(next);
     gate.setKeys(config);
     tokens.setTokens(
       config.tokens,
       new Set(config.tokens.filter((_, i) => next.tokens[i]!.isHandedOver).map(({ id }) => id)),
     );
     tokenHandler.refresh();
+    if (isStarted) finisher.follow(next);
     if (!isNews) return;
     reportLayout(next, instruments);
     if (isStarted && !next.previous) setImmediate(() => void writeInitial(tokens, events, ending.signal));
@@ -109,11 +114,7 @@ export function registerApplication(
           members.setDisk(disk);
           if (disk.since > 0) tokens.succeeds();
         },
-        onReplacements: (replacements) => {
-          for (const { node, version, disk, address } of replacements) {
-            members.setMember(node, { since: version, disk, address });
-          }
-        },
+        onReplacements: (replacements) => addresses.setReplacements(replacements),
       }),
     ),
     codec: registerMessageCodec,
@@ -140,7 +141,7 @@ export function registerApplication(
       },
       async barrier() {
         if (layout?.previous)
-          throw new SynodError('not_ready', 'the layout is changing: finish `synod cluster apply` first');
+          throw new SynodError('not_ready', 'the layout is changing: wait until `synod status` shows no warning');
       },
       async isEmpty() {
         const report = await gate.report();
@@ -148,16 +149,28 @@ export function registerApplication(
       },
     },
     ready,
-    progress: (responds) => ({
-      hasMajority: replicaSetsOf(self, config).every((set) => set.filter(responds).length >= quorumSize(set.length)),
-    }),
+    async progress(responds) {
+      const { layoutChange, cells } = await gate.report();
+      const number = layout ? numberOf(layout) : 0;
+      const warnings = {
+        sealed: `layout ${number} is not open yet, so the keys that move are paused: ${finisher.obstacle}`,
+        copying: `it is still copying the keys of layout ${number}, and holds ${cells} so far`,
+      };
+      return {
+        hasMajority: replicaSetsOf(self, config).every((set) => set.filter(responds).length >= quorumSize(set.length)),
+        warning: layoutChange && warnings[layoutChange],
+        layout: { number, isChanging: layoutChange !== undefined },
+      };
+    },
     recovered: () => recovered(gate, instruments),
     started() {
       isStarted = true;
+      if (layout) finisher.follow(layout);
       void writeInitial(tokens, events, ending.signal);
     },
     close: () => {
       ending.abort();
+      finisher.close();
       return pool.close();
     },
   };

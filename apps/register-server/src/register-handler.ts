@@ -1,5 +1,5 @@
 import { SynodError, cachedNow } from '@synod/kernel';
-import type { RegisterCommand, RegisterProtocol, RegisterResult } from '@synod/register';
+import type { RegisterCommand, RegisterProtocol, RegisterResult, RegisterStatus } from '@synod/register';
 import type { Placement } from '@synod/register/internal/layouts';
 import { RequestGate, type Instruments } from '@synod/server';
 import { tokenKey, type InvokeRegister, type RegisterConfig } from '@synod/tokens';
@@ -100,12 +100,15 @@ export class RegisterHandler extends RequestGate<RegisterProtocol> implements Re
   }
 
   async report(): Promise<RegisterReport> {
-    const { node, standing, ready, cells, active, peers } = (await this.ask({ type: 'status' }, 'status')).status;
+    const { status } = await this.ask({ type: 'status' }, 'status');
+    const { node, standing, ready, cells, active, peers } = status;
+    const layoutChange = layoutChangeIn(status);
     const { requests, writes, loopDelayMs } = this.instruments.metrics.report({ recent: 0 });
     return {
       node,
       ready,
       recovering: standing !== 'member',
+      ...(layoutChange && { layoutChange }),
       cells,
       active,
       peers: peers.map(({ node, linked, knowsThis }) => ({ node, linked, knowsThis })),
@@ -128,6 +131,11 @@ export class RegisterHandler extends RequestGate<RegisterProtocol> implements Re
       done(result);
     });
   }
+}
+
+function layoutChangeIn({ isSealed, isIncomplete }: RegisterStatus): RegisterReport['layoutChange'] {
+  if (isSealed) return 'sealed';
+  return isIncomplete ? 'copying' : undefined;
 }
 
 function isToken(key: string, token: string): SynodError {

@@ -113,7 +113,7 @@ export function notReady(
   state: MemberState,
 ): SynodError {
   let why = `it must first register with ${set.others.join(', ')} and finish recovery`;
-  if (set.isSealed) why = 'the key is moving to a new layout, which `synod cluster apply` must finish';
+  if (set.isSealed) why = 'the key is moving to a new layout; `synod status` shows what that waits for';
   if (state === 'waiting') {
     const role = replacement ? `the replacement of ${self}` : 'a new node';
     why = `its disk ${identity} is waiting for the operator to accept it as ${role}`;

@@ -311,7 +311,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
 
   get #status(): RegisterStatus {
     const active = new Set([...this.#reader.active, ...this.#writer.active]).size;
-    return { ...this.#membership.status, cells: this.#registers.size, active };
+    return { ...this.#membership.status, ...this.#keeper.status, cells: this.#registers.size, active };
   }
 }
 

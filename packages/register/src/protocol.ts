@@ -3,7 +3,7 @@ import type { QuorumId } from './membership/quorum-id.js';
 import type { Cell, KeyedCell } from './replica/cell.js';
 import type { Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
-import type { Layout } from './layout/layout.js';
+import type { Layout, LayoutNode } from './layout/layout.js';
 import type { VoteState } from './layout/vote.js';
 import type { Peer, RegisterMessage } from './messages.js';
 import type { RegisterRecord, MemberState } from './replica/records.js';
@@ -79,6 +79,16 @@ export interface LayoutReport extends VoteState {
   readonly isReady: boolean;
   /** The layout is sealed, and this node holds all keys that move to it. */
   readonly hasCopied: boolean;
+  /** It has copied all that this layout gives it. Release 0.3.0 reports neither this nor what follows. */
+  readonly isComplete?: boolean | undefined;
+  /** How many cells it holds. */
+  readonly cells?: number | undefined;
+  /** How far it has read through the keys of its peers, while it copies. */
+  readonly copyPosition?: number | undefined;
+  /** The nodes with which it shares registers, and has no link. */
+  readonly unlinked?: readonly NodeId[] | undefined;
+  /** The latest replacement of each node that had one, removed nodes included. */
+  readonly replaced?: readonly LayoutNode[] | undefined;
 }
 
 export interface WriteCommand {
@@ -135,6 +145,10 @@ export interface RegisterStatus {
   readonly standing: MemberState;
   /** Whether it is ready to serve all its registers. */
   readonly ready: boolean;
+  /** Set while its layout is sealed, so that the keys that move are paused. */
+  readonly isSealed?: true;
+  /** Set while it lacks keys that a layout has given it. */
+  readonly isIncomplete?: true;
   /** The replacements that this node knows, in natural order of the nodes. */
   readonly replacements: readonly Replacement[];
   /** How many cells this node holds, tombstones included. */

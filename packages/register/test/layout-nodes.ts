@@ -1,6 +1,7 @@
 import type { NodeId } from '@synod/kernel';
-import { changeLayout, latestLayout, type Poll, type Polls } from '../src/layout/change-layout.js';
+import { changeLayout, latestLayout } from '../src/layout/change-layout.js';
 import { patternsIn, type Layout, type Placement } from '../src/layout/layout.js';
+import type { Poll, Polls } from '../src/layout/polls.js';
 import type { LayoutReport, RegisterCommand, RegisterResult } from '../src/protocol.js';
 import { LoneNode } from './lone-node.js';
 

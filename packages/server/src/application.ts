@@ -100,6 +100,10 @@ export interface Progress {
   readonly hasMajority?: boolean;
   /** Another reason why the server should get no requests, such as being far behind. */
   readonly problem?: string | undefined;
+  /** What needs an operator's attention although the server may get requests. */
+  readonly warning?: string | undefined;
+  /** The number of its layout of registers, and whether the change to it is unfinished here. */
+  readonly layout?: { readonly number: number; readonly isChanging: boolean };
   /** The last block that is committed here. */
   readonly height?: number;
   /** How many committed blocks it knows of and has not applied. */

@@ -27,8 +27,8 @@ export async function clusterStatus(named: NamedServers, timeoutMs: number): Pro
       if (own === 'up' && state === 'waiting')
         return { id, address, state: 'not-ready', problem: 'it waits to be accepted' };
       if (own === 'up') return { id, address, role, state: own };
-      const { problem, hasMajority, height, lag, peers, commonVersion } = own;
-      const details = { problem, hasMajority, height, lag, peers, commonVersion };
+      const { problem, warning, hasMajority, height, lag, peers, commonVersion } = own;
+      const details = { problem, warning, hasMajority, height, lag, peers, commonVersion };
       return { id, address, role, state: problem === undefined ? 'ready' : 'not-ready', ...details };
     }),
   );
@@ -57,5 +57,6 @@ function healthOf(servers: readonly ServerStatus[]): ClusterStatus['health'] {
   );
   if (!hasMajority) return 'no-majority';
   const isLinked = servers.every(({ peers = [] }) => peers.every(({ problem }) => problem === undefined));
-  return working.length === servers.length && isLinked ? 'healthy' : 'degraded';
+  const hasWarning = servers.some(({ warning }) => warning !== undefined);
+  return working.length === servers.length && isLinked && !hasWarning ? 'healthy' : 'degraded';
 }

@@ -2,14 +2,14 @@ import { Option, type Command } from 'commander';
 import { addressPattern, quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import { replaceServer } from '@synod/lab/internal/cluster';
-import type { LayoutPlan } from '@synod/lab/internal/layouts';
-import { renderPlan } from './answers/layout-answer.js';
+import type { ApplyProgress, LayoutPlan } from '@synod/lab/internal/layouts';
+import { renderMissing, renderPlan, renderProgress } from './answers/layout-answer.js';
 import { renderAdded, renderMembers } from './answers/member-answers.js';
 import { renderReplaced } from './answers/replace-answer.js';
 import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
 import { addServer, removeServer } from '../cluster/change-members.js';
 import { listMembers } from '../cluster/list-members.js';
-import { writeFound } from './write-out.js';
+import { writeErr, writeFound } from './write-out.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
 import { addressesIn, namedIn } from './target-options.js';
@@ -38,6 +38,7 @@ interface AddChoices extends ClusterChoices {
 
 interface ApplyChoices extends ClusterChoices {
   readonly dryRun: boolean;
+  readonly allowMissing: boolean;
 }
 
 const maxTimeout = 3_600;
@@ -83,8 +84,11 @@ export function addCluster(program: Command, end: End): void {
     .command('apply')
     .argument('<file>', 'the new cluster.yaml or token scheme')
     .description('take a running cluster of registers and tokens to new nodes, keys, readers or writers')
-    .option('--dry-run', 'print the plan, and change nothing', false);
-  withOptions(withConnect(applying)).action((file: string, choices: ApplyChoices) => apply(file, choices, end));
+    .option('--dry-run', 'print the plan, and change nothing', false)
+    .option('--allow-missing', 'go on without nodes that gain a role and do not answer', false);
+  withOptions(withConnect(applying), 'how long to keep retrying without progress').action(
+    (file: string, choices: ApplyChoices) => apply(file, choices, end),
+  );
 }
 
 function withConnect(command: Command): Command {
@@ -150,7 +154,8 @@ function replace(server: string, address: string, choices: ReplaceChoices, end: 
   );
 }
 
-function apply(file: string, { connect, timeout: timeoutMs, json, dryRun }: ApplyChoices, end: End): Promise<void> {
+function apply(file: string, choices: ApplyChoices, end: End): Promise<void> {
+  const { connect, timeout: timeoutMs, json, dryRun, allowMissing: allowsMissing } = choices;
   return request(
     async () => {
       const [{ loadRegisterConfig }, { applyLayout }] = await Promise.all([
@@ -164,9 +169,12 @@ function apply(file: string, { connect, timeout: timeoutMs, json, dryRun }: Appl
         return !dryRun;
       };
       const config = await loadRegisterConfig(file);
-      const layout = await applyLayout({ config, ask: addressesIn(connect), timeoutMs, confirm });
+      const onProgress = (progress: ApplyProgress): void => writeErr(`${renderProgress(progress)}\n`);
+      const order = { config, ask: addressesIn(connect), timeoutMs, allowsMissing, confirm };
+      const { layout, missing } = await applyLayout(json ? order : { ...order, onProgress });
       const result = dryRun ? 'dry run: nothing was changed' : `layout ${layout} is in force`;
-      await writeFound({ ...plan, layout, dryRun }, { json, render: () => [result] });
+      await writeFound({ ...plan, layout, missing, dryRun }, { json, render: () => [result] });
+      if (missing.length > 0 && !json) writeErr(`${renderMissing(missing)}\n`);
     },
     { json, end },
   );

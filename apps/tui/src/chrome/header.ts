@@ -12,12 +12,14 @@ export function header(model: Model, columns: number): Line {
   const up = states.filter(({ state }) => state === 'up').length;
   const others = states.filter(({ state }) => state !== 'up');
   const { sign, style } = stateSigns.up;
+  const isSealed = servers.some(({ reach, registers }) => reach === 'answers' && registers?.layoutChange === 'sealed');
   const left = join(
     span(' Synod ', 'strong'),
     cluster === '' ? '' : span(`${cluster} `, 'quiet'),
     servers.length === 0
       ? span(' connecting …', 'quiet')
       : span(` ${sign} ${up} of ${servers.length} up`, up === servers.length ? style : 'warn'),
+    isSealed ? span('  ! layout is changing: moving keys are paused', 'warn') : '',
     ...others.map(({ id, state }) => span(`  ${stateSigns[state].sign} ${id} ${state}`, stateSigns[state].style)),
     chain.forks.length > 0 ? span('  ✗ FORK: see Blocks', 'bad') : '',
   );

@@ -71,6 +71,7 @@ export function stateOf(server: ServerModel): ServerState {
   }
   if (isAlone(server)) return 'disconnected';
   if (ledger?.status.catchingUp || registers?.recovering) return 'catching up';
+  if (registers?.layoutChange === 'copying') return 'catching up';
   if (ledger?.status.ready === false || registers?.ready === false) return 'starting';
   return 'up';
 }

@@ -1,1 +1,2 @@
 export { applyLayout, type LayoutPlan } from '../cluster/apply-layout.js';
+export type { ApplyProgress } from '../cluster/layout-nodes.js';

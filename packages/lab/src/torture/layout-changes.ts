@@ -7,7 +7,7 @@ import { drawOne } from '../nemesis/draw-fault.js';
 import { pause } from '../record/pause.js';
 import type { TortureOptions } from './report.js';
 
-/** So short that faults leave some changes unfinished, for the next command. */
+/** So short that faults leave some changes unfinished, for the servers or the next command. */
 const timeoutMs = 3_000;
 const restoreMs = 120_000;
 
@@ -29,7 +29,8 @@ export class LayoutChanges {
     while (!signal.aborted) {
       // The first pattern stays, so that all nodes share a set, as the faults of disks expect.
       const registers = this.#config.registers.map((pattern, i) => (i === 0 ? pattern : this.#moved(pattern)));
-      await this.#apply({ ...this.#config, registers }, timeoutMs).catch(ignoreOutage);
+      const allowsMissing = this.#random() < 0.5;
+      await this.#apply({ ...this.#config, registers }, timeoutMs, allowsMissing).catch(ignoreOutage);
       await pause(drawFrom(this.#random, [1_000, 6_000]), signal);
     }
   }
@@ -46,9 +47,9 @@ export class LayoutChanges {
     return { ...pattern, replicas, writer: drawOne(this.#random, [...replicas, 'any']) };
   }
 
-  async #apply(config: RegisterConfig, timeoutMs: number): Promise<void> {
+  async #apply(config: RegisterConfig, timeoutMs: number, allowsMissing = false): Promise<void> {
     const ask = config.servers.map(({ address }) => address);
-    const number = await applyLayout({ config, ask, timeoutMs, confirm: async () => true });
+    const { layout: number } = await applyLayout({ config, ask, timeoutMs, allowsMissing, confirm: async () => true });
     if (number > this.count) this.#options.log(`layout ${(this.count = number)}`);
   }
 }

@@ -1,5 +1,7 @@
-export { changeLayout, latestLayout, type Poll, type Polls, type Target } from '../layout/change-layout.js';
+export { changeLayout, latestLayout, type Target } from '../layout/change-layout.js';
+export { stepAfterSeal } from '../layout/finish-layout.js';
 export { isSameSet, movesBetween, nodesIn, numberOf, patternsIn, setsIn, stageOf } from '../layout/layout.js';
-export { successorOf, tokenPrefix, validateLayout } from '../layout/layout.js';
-export type { Layout, LayoutPattern, Placement } from '../layout/layout.js';
+export { readdressed, successorOf, tokenPrefix, validateLayout } from '../layout/layout.js';
+export type { Layout, LayoutNode, LayoutPattern, Placement } from '../layout/layout.js';
+export type { CopyProgress, Poll, Polls } from '../layout/polls.js';
 export type { LayoutCommand, LayoutReport } from '../protocol.js';

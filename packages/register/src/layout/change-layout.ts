@@ -1,47 +1,66 @@
-// The proposer of a change of layout. It does no IO, so that the command and the simulator run the same code: it yields
-// a request for some nodes, and gets the reports of those that have answered. It keeps nothing that a rerun would need.
+// The proposer of a change of layout. It keeps nothing that a rerun would need.
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
-import type { LayoutCommand, LayoutReport } from '../protocol.js';
-import { replicasOf } from '../replica-set.js';
-import { hasMajority, nodesIn, numberOf, setsIn, stageOf, successorOf } from './layout.js';
+import type { LayoutReport } from '../protocol.js';
+import { awaitNewRoles, openLayout, spreadLayout } from './finish-layout.js';
+import { gainersOf, nodesIn, numberOf, readdressed, stageOf, successorOf } from './layout.js';
 import type { Layout, LayoutNode, Placement } from './layout.js';
-
-export interface Poll {
-  readonly nodes: readonly LayoutNode[];
-  readonly request: Omit<LayoutCommand, 'type'>;
-  /** Why the last attempt has failed. The caller pauses before it goes on, or gives up. */
-  readonly problem?: string | undefined;
-}
-
-export type Polls<T> = Generator<Poll, T, readonly LayoutReport[]>;
+import { absentFrom, isSame, lackIn, laterThan, showNodes, undisputed, type Polls } from './polls.js';
 
 export interface Target extends Placement {
   readonly fingerprint: string;
+  /** The change goes on without nodes that gain a role and do not answer. */
+  readonly allowsMissing?: boolean | undefined;
 }
 
 /** Finds the latest layout of a cluster, starting from one that it once had. */
 export function* latestLayout(known: Layout, target: Placement): Polls<Layout> {
   for (let layout = known; ;) {
-    const later = laterThan(layout, yield { nodes: nodesIn(layout, layout.previous, target), request: {} });
-    if (!later) return layout;
+    const reports = yield { nodes: nodesIn(layout, layout.previous, target), request: {} };
+    const later = laterThan(layout, reports);
+    if (!later) return withWrongAddresses(layout, target, reports);
     layout = later;
   }
 }
 
 /**
- * Takes a cluster from its latest layout to the target, and returns the open layout. It first finishes a change that is
- * in progress. Throws `SynodError` `refused` if another change was chosen instead.
+ * A server reports the addresses that it dials, and its own file may have corrected one that the others still get wrong.
+ * Returns the layout with those addresses at which some node fails to reach a peer, so that the change corrects them.
+ */
+function withWrongAddresses(layout: Layout, target: Placement, reports: readonly LayoutReport[]): Layout {
+  const wrong = reports
+    .filter((report) => isSame(report.layout, layout))
+    .flatMap((report) => readdressed(target, report.layout).filter(({ id }) => report.unlinked?.includes(id)));
+  const nodes = layout.nodes.map((node) => {
+    const address = wrong.find(({ id }) => id === node.id)?.address ?? node.address;
+    return { ...node, address };
+  });
+  return { ...layout, nodes };
+}
+
+/**
+ * Takes a cluster from its latest layout to the target, and returns the open layout once all its new roles are filled. It
+ * first finishes a change that is in progress. Throws `SynodError` `refused` if another change was chosen instead.
  *
  * @param nonce - Makes the ballots of this run unique.
  */
 export function* changeLayout(latest: Layout, target: Target, nonce: string): Polls<Layout> {
-  const current = latest.previous ? yield* open(latest) : latest;
-  if (current.fingerprints.at(-1) === target.fingerprint) return yield* spread(current, nodesIn(current, target));
-  const chosen = yield* choose(current, target, nonce);
-  const layout = yield* open(chosen);
-  if (layout.fingerprints[numberOf(current) + 1] === target.fingerprint) return layout;
-  const advice = 'this file was not applied; check the new plan and run the command again';
-  throw new SynodError('refused', `another change became layout ${numberOf(current) + 1}: ${advice}`);
+  const { fingerprint, allowsMissing = false } = target;
+  const hasAddresses = (layout: Layout): boolean => readdressed(layout, target).length === 0;
+  let current = latest.previous ? yield* openLayout(latest) : latest;
+  let isApplied = current.fingerprints.at(-1) === fingerprint && hasAddresses(current);
+  if (isApplied) yield* spreadLayout(current, nodesIn(current, target));
+  while (!isApplied) {
+    const number = numberOf(current) + 1;
+    const chosen = yield* choose(current, target, nonce);
+    current = yield* openLayout(chosen);
+    if (current.fingerprints[number] !== fingerprint) {
+      const advice = 'this file was not applied; check the new plan and run the command again';
+      throw new SynodError('refused', `another change became layout ${number}: ${advice}`);
+    }
+    // A fingerprint leaves out the addresses, so the chosen layout may be an earlier attempt with a wrong one.
+    isApplied = numberOf(current) > number || hasAddresses(chosen);
+  }
+  return yield* awaitNewRoles(current, allowsMissing);
 }
 
 /** One instance of Paxos among the nodes of an open layout. Returns a later layout. */
@@ -50,6 +69,7 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     stageOf(layout) === stageOf(learn) && layout.fingerprints[0] === learn.fingerprints[0];
   const voters = (reports: readonly LayoutReport[]): LayoutReport[] =>
     undisputed(reports).filter((report) => report.isReady && isCurrent(report) && lists(learn, report.node));
+  const moved = readdressed(learn, target);
   for (let problem: string | undefined; ; problem ??= `no majority of ${idsOf(learn)} has agreed to the change`) {
     const reports = yield { nodes: nodesIn(learn, target), request: { learn }, problem };
     const later = laterThan(learn, reports);
@@ -57,8 +77,14 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     const newcomers = reports.filter(({ node }) => !lists(learn, node));
     for (const newcomer of newcomers) refuseForeign(newcomer, learn);
     const usable = [...voters(reports), ...newcomers];
+    const atNewAddresses = moved.length > 0 ? yield { nodes: moved, request: { learn } } : [];
+    // A node that its peers dial at a wrong address has no links, so it cannot be ready before the change.
+    const haveMoved = undisputed([...reports, ...atNewAddresses]).filter((report) => atNewAddresses.includes(report));
+    const stay = usable.filter(({ node }) => !moved.some(({ id }) => id === node));
+    const present = [...stay, ...haveMoved];
+    const obstacle = lackIn([learn, target], usable, 'is ready') ?? absenceIn(learn, target, present, reports);
     // A change that was accepted before may need nodes that this one does not, so it is not held back.
-    problem = reports.some(({ accepted }) => accepted) ? undefined : lackIn([learn, target], usable, 'is ready');
+    problem = reports.some(({ accepted }) => accepted) ? undefined : obstacle;
     if (problem) continue;
 
     const round = Math.max(0, ...reports.map(({ promised }) => parseInt(promised) || 0)) + 1;
@@ -67,9 +93,9 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     const promises = voters(replies).filter(({ promised }) => promised === ballot);
     if (!isQuorum(learn, promises)) continue;
     const [highest] = promises.flatMap(({ accepted }) => accepted ?? []).sort((a, b) => (a.ballot < b.ballot ? 1 : -1));
-    problem = highest ? undefined : lackIn([learn, target], usable, 'is ready');
+    problem = highest ? undefined : obstacle;
     if (problem) continue;
-    const proposal = highest?.layout ?? successorOf(learn, withDisks(target, usable), target.fingerprint);
+    const proposal = highest?.layout ?? successorOf(learn, withDisks(learn, target, usable), target.fingerprint);
 
     const nodes = learn.nodes.filter(({ id }) => promises.some(({ node }) => node === id));
     const votes = voters(yield { nodes, request: { learn, ballot, proposal } }).filter(
@@ -79,76 +105,65 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
   }
 }
 
-/** Seals a chosen layout, waits until a majority of each new set has copied, and opens it. */
-function* open(chosen: Layout): Polls<Layout> {
-  const nodes = nodesIn(chosen, chosen.previous);
-  for (let problem: string | undefined; chosen.previous;) {
-    const reports = yield { nodes, request: { learn: chosen }, problem };
-    const later = laterThan(chosen, reports);
-    if (later) return yield* later.previous ? open(later) : spread(later, nodesIn(later, chosen, chosen.previous));
-    const copied = undisputed(reports).filter(({ layout, hasCopied }) => hasCopied && isSame(layout, chosen));
-    problem = lackIn([chosen], copied, 'has copied its keys');
-    if (!problem) break;
-  }
-  return yield* spread({ ...chosen, previous: undefined }, nodes);
-}
-
-/** Teaches an open layout to all nodes that answer, and to at least a majority of each set. */
-function* spread(learn: Layout, nodes: readonly LayoutNode[]): Polls<Layout> {
-  for (let problem: string | undefined; ;) {
-    const reports = yield { nodes, request: { learn }, problem };
-    const informed = reports.filter(({ layout }) => isSame(layout, learn) || isLater(layout, learn));
-    problem = lackIn([learn], informed, `has layout ${numberOf(learn)}`);
-    if (!problem) return learn;
-  }
-}
-
-/** Leaves out the disks that another node does not take for the current ones. They may have been replaced since. */
-function undisputed(reports: readonly LayoutReport[]): LayoutReport[] {
-  const named = reports.flatMap(({ peers }) => peers);
-  return reports.filter(({ node, disk }) => named.every((peer) => peer.node !== node || peer.identity === disk));
-}
-
 function isQuorum({ nodes }: Layout, votes: readonly LayoutReport[]): boolean {
   const remembering = votes.filter(({ mayHaveForgotten }) => !mayHaveForgotten);
   return votes.length === nodes.length || remembering.length >= quorumSize(nodes.length);
 }
 
-/** Describes the first replica set of which these nodes are no majority. */
-function lackIn(placements: readonly Placement[], reports: readonly LayoutReport[], what: string): string | undefined {
-  const nodes = new Set(reports.map(({ node }) => node));
-  const set = setsIn(...placements).find((one) => !hasMajority(one, (node) => nodes.has(node)));
-  if (!set) return undefined;
-  const replicas = replicasOf(set);
-  const missing = replicas.filter((node) => !nodes.has(node)).join(', ');
-  return `no majority of ${replicas.join(', ')}, the replicas of ${JSON.stringify(set.key)}, ${what} (missing: ${missing})`;
+/** Describes the nodes that gain a role, and are not ready for it at their addresses in the target. */
+function absenceIn(
+  current: Layout,
+  target: Target,
+  present: readonly LayoutReport[],
+  reports: readonly LayoutReport[],
+): string | undefined {
+  const absent = absentFrom(present, gainersOf(current, target));
+  // Its peers refuse every disk but the one that replaced it, unless the layout names the new one.
+  const needed = absent.filter(({ id }) => !lists(current, id) && lastReplacementOf(id, reports));
+  if (needed.length > 0)
+    return `no answer from ${showNodes(needed)}: a node that was once replaced must run to be added`;
+  if (absent.length === 0 || target.allowsMissing) return undefined;
+  const advice = 'start it or correct its address, or go on without it by --allow-missing';
+  return `every node that gains a role must be ready (missing: ${showNodes(absent)}): ${advice}`;
 }
 
 /** Names each node's disk as it reports it, or else as its peers know it. */
-function withDisks(target: Placement, reports: readonly LayoutReport[]): Placement {
+function withDisks(current: Layout, target: Placement, reports: readonly LayoutReport[]): Placement {
   const disks = new Map(reports.flatMap(({ peers }) => peers.map(({ node, identity }) => [node, identity] as const)));
   for (const { node, disk } of reports) disks.set(node, disk);
-  return { ...target, nodes: target.nodes.map((node) => ({ ...node, disk: disks.get(node.id) })) };
+  const nodes = target.nodes.map((node): LayoutNode => {
+    const disk = disks.get(node.id);
+    const version = versionOf(node.id, disk, current, reports);
+    return { ...node, disk, ...(version !== undefined && { version }) };
+  });
+  return { ...target, nodes };
+}
+
+/** See `LayoutNode.version`. */
+function versionOf(
+  id: NodeId,
+  disk: string | undefined,
+  current: Layout,
+  reports: readonly LayoutReport[],
+): number | undefined {
+  const listed = current.nodes.find((node) => node.id === id);
+  // The node may first hear of its admission from a later layout.
+  if (listed) return listed.disk === disk ? listed.version : undefined;
+  const replacement = lastReplacementOf(id, reports);
+  // A disk with keys may be one that was replaced, and must stay refused.
+  const isNewDisk = reports.some(({ node, isEmpty, cells }) => node === id && (isEmpty || cells === 0));
+  return replacement && replacement.disk !== disk && isNewDisk ? replacement.version! + 1 : undefined;
+}
+
+function lastReplacementOf(id: NodeId, reports: readonly LayoutReport[]): LayoutNode | undefined {
+  const known = reports.flatMap(({ replaced = [] }) => replaced.filter((node) => node.id === id));
+  return known.sort((a, b) => b.version! - a.version!)[0];
 }
 
 function refuseForeign({ node, isEmpty, layout }: LayoutReport, current: Layout): void {
   if (isEmpty || layout.fingerprints[0] === current.fingerprints[0]) return;
   const advice = 'start it on an empty data directory, with --replacement';
   throw new SynodError('refused', `${node} has founded a cluster of its own: ${advice}`);
-}
-
-function laterThan(layout: Layout, reports: readonly LayoutReport[]): Layout | undefined {
-  const later = reports.map((report) => report.layout).filter((other) => isLater(other, layout));
-  return later.sort((a, b) => stageOf(b) - stageOf(a))[0];
-}
-
-/** A node without a stored layout reports its file as layout 0, although that may be the file of a later one. */
-function isLater(layout: Layout, other: Layout): boolean {
-  return stageOf(layout) > stageOf(other) && layout.fingerprints.includes(other.fingerprints[0]!);
-}
-
-function isSame(a: Layout, b: Layout): boolean {
-  return stageOf(a) === stageOf(b) && a.fingerprints[0] === b.fingerprints[0];
 }
 
 function lists({ nodes }: Placement, node: NodeId): boolean {

@@ -5,7 +5,7 @@ import type { Page } from '../messages.js';
 import type { RegisterProtocol } from '../protocol.js';
 import type { Registers } from '../replica/registers.js';
 import { replicasOf } from '../replica-set.js';
-import { hasMajority, isSameSet, movesBetween, type LayoutPattern, type Placement } from './layout.js';
+import { hasMajority, isSameSet, movesBetween, type Layout, type LayoutPattern } from './layout.js';
 
 export interface HandoverParts extends Omit<RecoveryOptions, 'members'> {
   readonly registers: Registers;
@@ -13,24 +13,31 @@ export interface HandoverParts extends Omit<RecoveryOptions, 'members'> {
 }
 
 /**
- * Copies the keys that move to this node from a majority of each former replica set. The pages carry the mark of the
- * sealed layout, so no former quorum can complete anything that they lack.
+ * Copies the keys that a layout gives this node.
+ *
+ * While the layout is sealed, it copies those that move from a majority of each former replica set. The pages carry the mark
+ * of the sealed layout, so no former quorum can complete anything that they lack.
+ *
+ * Once it is open, a majority of each new set holds them, but nobody remembers which keys have moved. A node that has not
+ * finished by then copies all its keys from a majority of their present sets. It serves meanwhile, as any stale replica does.
  */
 export class Handover {
+  /** Whether it copies all keys of this node, so that it does not matter what the node held before. */
+  readonly coversAll: boolean;
   readonly #parts: HandoverParts;
   readonly #sources: readonly LayoutPattern[];
   readonly #recovery: Recovery;
   #isComplete = false;
 
-  constructor(parts: HandoverParts, from: Placement, to: Placement) {
-    const isOwn = (set: LayoutPattern | undefined): boolean =>
-      set !== undefined && replicasOf(set).includes(parts.self);
+  constructor(parts: HandoverParts, layout: Layout) {
+    const { previous } = layout;
+    const own = movesBetween(previous ?? layout, layout).filter(({ to }) => to && replicasOf(to).includes(parts.self));
+    const copied = previous ? own.filter(({ from, to }) => !isSameSet(from, to)) : own;
+    this.coversAll = copied.length === own.length;
     this.#parts = parts;
-    this.#sources = movesBetween(from, to).flatMap(({ from, to }) =>
-      from && isOwn(to) && !isSameSet(from, to) ? from : [],
-    );
+    this.#sources = copied.flatMap(({ from }) => from ?? []);
     const members = [...new Set(this.#sources.flatMap(replicasOf))];
-    this.#recovery = new Recovery({ ...parts, members, onlySealed: true });
+    this.#recovery = new Recovery({ ...parts, members, onlySealed: previous !== undefined });
   }
 
   get isComplete(): boolean {
@@ -39,6 +46,11 @@ export class Handover {
     const isCopied = (node: NodeId): boolean => (node === self ? membership.isReady : this.#recovery.copied.has(node));
     this.#isComplete ||= membership.isReady && this.#sources.every((set) => hasMajority(set, isCopied));
     return this.#isComplete;
+  }
+
+  /** See `Recovery.position`. */
+  get position(): number {
+    return this.#recovery.position;
   }
 
   /** All pages must come from one configuration. */

@@ -2,7 +2,7 @@ import { SynodError, type Effects, type NodeId, type Time } from '@synod/kernel'
 import type { StoredLayouts } from '../membership/configuration.js';
 import type { ConfigurationMessage, Page } from '../messages.js';
 import type { RegisterOptions } from '../options.js';
-import type { LayoutCommand, LayoutReport, RegisterProtocol, RegisterResult } from '../protocol.js';
+import type { LayoutCommand, LayoutReport, RegisterProtocol, RegisterResult, RegisterStatus } from '../protocol.js';
 import { Handover, type HandoverParts } from './handover.js';
 import { numberOf, stageOf, validateLayout, type Layout } from './layout.js';
 import type { Vote } from './vote.js';
@@ -24,14 +24,25 @@ export class LayoutKeeper {
   }
 
   get isIdle(): boolean {
-    const { layout, isInHistory } = this.#parts.configuration;
-    return !layout || (isInHistory && !layout.previous);
+    return this.#isInformed && this.isComplete;
+  }
+
+  /** Whether this node has copied all that its layout gives it. */
+  get isComplete(): boolean {
+    const { copiedLayout, layoutNumber } = this.#parts.configuration;
+    return copiedLayout >= layoutNumber;
+  }
+
+  get status(): Pick<RegisterStatus, 'isSealed' | 'isIncomplete'> {
+    const isSealed = this.#parts.configuration.layout?.previous !== undefined;
+    return { ...(isSealed && { isSealed }), ...(!this.isComplete && { isIncomplete: true }) };
   }
 
   /** Takes the stored layout, or the later one that the node has fetched before its start. Returns whether there is one. */
   recover(stored: StoredLayouts | undefined, isNewDisk: boolean): boolean {
-    const { layouts, membership, vote } = this.#parts;
+    const { layouts, configuration, membership, vote } = this.#parts;
     vote.stored = stored?.vote;
+    configuration.copiedLayout = stored?.copiedLayout ?? 0;
     const layout = stageOf(layouts?.fetched) > stageOf(stored?.layout) ? layouts!.fetched : stored?.layout;
     if (layout) this.#use(layout, stored?.layout ? stored.isInHistory : !isNewDisk && membership.hasHistory);
     return layout !== undefined;
@@ -51,8 +62,9 @@ export class LayoutKeeper {
   }
 
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
+    this.#noteCopy(effects);
     this.#handover?.tick(this.#linked, effects, now);
-    if (this.isIdle || now - this.#askedAt < this.#parts.resendMs) return;
+    if (this.#isInformed || now - this.#askedAt < this.#parts.resendMs) return;
     // A peer that knows more answers with it.
     this.#askedAt = now;
     effects.toAll(this.#linked, this.#parts.configuration.message);
@@ -60,6 +72,7 @@ export class LayoutKeeper {
 
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
     this.#handover?.paged(from, page, effects, now);
+    this.#noteCopy(effects);
   }
 
   restart(): void {
@@ -96,6 +109,12 @@ export class LayoutKeeper {
     return { type: 'layout', report: this.#report };
   }
 
+  /** Whether it has no reason to expect another layout from its peers. */
+  get #isInformed(): boolean {
+    const { layout, isInHistory } = this.#parts.configuration;
+    return !layout || (isInHistory && !layout.previous);
+  }
+
   get #layout(): Layout {
     return this.#parts.configuration.layout ?? this.#parts.layouts!.first;
   }
@@ -114,7 +133,7 @@ export class LayoutKeeper {
   }
 
   get #report(): LayoutReport {
-    const { self, membership, vote } = this.#parts;
+    const { self, configuration, membership, registers, vote } = this.#parts;
     const layout = this.#layout;
     return {
       node: self,
@@ -123,7 +142,17 @@ export class LayoutKeeper {
       layout,
       isEmpty: this.#isEmpty,
       isReady: membership.isReady,
-      hasCopied: this.#handover?.isComplete ?? false,
+      hasCopied: layout.previous !== undefined && this.#handover!.isComplete,
+      isComplete: this.isComplete,
+      cells: registers.size,
+      copyPosition: this.#handover?.position ?? 0,
+      unlinked: membership.registration.status.flatMap(({ node, linked }) => (linked ? [] : node)),
+      replaced: configuration.replacements.map(({ node, address, disk, version }) => ({
+        id: node,
+        address,
+        disk,
+        version,
+      })),
       ...vote.after(numberOf(layout)),
     };
   }
@@ -139,7 +168,7 @@ export class LayoutKeeper {
     configuration.setLayout(layout, isInHistory);
     registers.setLayout(layout);
     membership.setLayout(layout);
-    this.#handover = layout.previous && new Handover(this.#parts, layout.previous, layout);
+    this.#handover = new Handover(this.#parts, layout);
     layouts?.onLayout?.(layout);
   }
 
@@ -147,5 +176,20 @@ export class LayoutKeeper {
     const { membership } = this.#parts;
     membership.save(effects);
     membership.meetLayout(this.#layout, this.#linked, effects);
+    this.#noteCopy(effects);
+  }
+
+  /** Stores that the copy is complete, so that it is not made again after the layout has opened or the node has restarted. */
+  #noteCopy(effects: Effects<RegisterProtocol>): void {
+    const { configuration, membership } = this.#parts;
+    const { layout, layoutNumber, copiedLayout } = configuration;
+    // The keys that stay in this layout may have been given to the node by an earlier one that it has not finished.
+    const lacksOthers = copiedLayout < layoutNumber - 1 && !this.#handover?.coversAll;
+    if (!this.isComplete && !lacksOthers && this.#handover?.isComplete) {
+      configuration.copiedLayout = layoutNumber;
+      membership.save(effects);
+    }
+    // While the layout is sealed, the handover also says whether this node counts for the opening.
+    if (this.isComplete && !layout?.previous) this.#handover = undefined;
   }
 }

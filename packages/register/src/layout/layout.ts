@@ -1,5 +1,6 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { replicationByPattern, type KeyPattern } from '../key-patterns.js';
+import type { Replacement } from '../membership/configuration.js';
 import type { Incarnation } from '../membership/incarnation.js';
 import { replicasOf, type Replication } from '../replica-set.js';
 
@@ -14,6 +15,13 @@ export interface LayoutNode {
   readonly address: string;
   /** Its disk when the layout was proposed, if that was known. Every node that has the layout knows this disk. */
   readonly disk?: Incarnation | undefined;
+  /**
+   * Set if the node was replaced, removed, and added again with this disk. The layout then counts as its replacement with this
+   * version, because peers never forget the earlier one.
+   */
+  readonly version?: number | undefined;
+  /** Compared with the layout before, it is new, has another address, or holds or writes more keys. */
+  readonly gainsRole?: boolean | undefined;
 }
 
 export interface LayoutPattern extends KeyPattern {
@@ -73,6 +81,13 @@ export function nodesIn(...placements: readonly (Placement | undefined)[]): Layo
   return all.filter(({ id }, i) => all.findIndex((node) => node.id === id) === i);
 }
 
+/** The replacements that a layout stands for. See `LayoutNode.version`. */
+export function admissionsIn({ nodes }: Placement): Replacement[] {
+  return nodes.flatMap(({ id, version, disk, address }) =>
+    version === undefined ? [] : [{ node: id, version, disk: disk!, address, done: true }],
+  );
+}
+
 export function isSameSet(a: Replication | undefined, b: Replication | undefined): boolean {
   if (!a || !b) return a === b;
   return a.writer === b.writer && replicasOf(a).join('\n') === replicasOf(b).join('\n');
@@ -93,6 +108,23 @@ export function movesBetween(from: Placement, to: Placement): Move[] {
   return [...probes].map(([key, probe]) => ({ key, from: before(probe), to: after(probe) }));
 }
 
+/** The nodes of `to` that have another address in `from`. */
+export function readdressed(from: Placement, to: Placement): LayoutNode[] {
+  return to.nodes.filter(({ id, address }) => from.nodes.some((node) => node.id === id && node.address !== address));
+}
+
+/** The nodes of `to` that gain a role. See `LayoutNode.gainsRole`. */
+export function gainersOf(from: Placement, to: Placement): LayoutNode[] {
+  const gainers = new Set(readdressed(from, to).map(({ id }) => id));
+  for (const move of movesBetween(from, to)) {
+    if (!move.to) continue;
+    const before = move.from ? replicasOf(move.from) : [];
+    for (const node of replicasOf(move.to)) if (!before.includes(node)) gainers.add(node);
+    if (move.to.writer !== move.from?.writer) gainers.add(move.to.writer);
+  }
+  return to.nodes.filter(({ id }) => gainers.has(id) || !from.nodes.some((node) => node.id === id));
+}
+
 /**
  * The sealed layout that follows an open one. Throws `SynodError` `invalid_argument` if keys would lose their replica
  * set, because nothing would hold their values, or if it is too large.
@@ -109,8 +141,11 @@ export function successorOf(current: Layout, target: Placement, fingerprint: str
   );
   const marked = (pattern: LayoutPattern): LayoutPattern => ({ ...pattern, isHandedOver: handedOver.has(pattern) });
   const { nodes, registers, tokens } = current;
+  const gainers = gainersOf(current, target);
   const layout = {
-    ...{ nodes: target.nodes, registers: target.registers.map(marked), tokens: target.tokens.map(marked) },
+    nodes: target.nodes.map((node) => (gainers.includes(node) ? { ...node, gainsRole: true } : node)),
+    registers: target.registers.map(marked),
+    tokens: target.tokens.map(marked),
     fingerprints: [...current.fingerprints, fingerprint],
     previous: { nodes, registers, tokens },
   };
@@ -127,6 +162,9 @@ export function validateLayout(layout: Layout): SynodError | undefined {
   for (const placement of layout.previous ? [layout, layout.previous] : [layout]) {
     const ids = new Set(placement.nodes.map(({ id }) => id));
     if (ids.size < placement.nodes.length || ids.has('any') || ids.has('')) return wrong('a node has an invalid name');
+    const isAdmitted = ({ version, disk = '' }: LayoutNode): boolean =>
+      version === undefined || (version >= 1 && /^[0-9a-f]{16}$/.test(disk));
+    if (!placement.nodes.every(isAdmitted)) return wrong('a node with a version needs a disk');
     const isHeld = (set: Replication): boolean => set.replicas.length > 0 && replicasOf(set).every((id) => ids.has(id));
     const unheld = setsIn(placement).find((set) => !isHeld(set));
     if (unheld) return wrong(`the replicas of ${JSON.stringify(unheld.key)} must be among its nodes`);

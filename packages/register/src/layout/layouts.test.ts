@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { LayoutNodes, placement } from '../../test/layout-nodes.js';
-import type { Poll } from './change-layout.js';
 import { movesBetween, successorOf } from './layout.js';
+import type { Poll } from './polls.js';
 
 const isAccept = ({ request }: Poll) => request.proposal !== undefined;
 const isSeal = ({ request }: Poll) => request.learn?.previous !== undefined;

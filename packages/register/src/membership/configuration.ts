@@ -31,6 +31,8 @@ export interface StoredLayouts {
   /** False for a new disk until a peer has sent it the layout, and so the name of the cluster's history. */
   readonly isInHistory: boolean;
   readonly vote: StoredVote | undefined;
+  /** The number of the last layout whose keys the node has all copied. Release 0.3.0 stores none, which reads as 0. */
+  readonly copiedLayout?: number | undefined;
 }
 
 /** Names what quorums consist of: two configurations have the same mark only with the same disks and stage of layout. */
@@ -50,6 +52,8 @@ export class Configuration {
   layout: Layout | undefined;
   /** See `StoredLayouts.isInHistory`. */
   isInHistory = false;
+  /** See `StoredLayouts.copiedLayout`. */
+  copiedLayout = 0;
 
   setLayout(layout: Layout, isInHistory: boolean): void {
     [this.layout, this.isInHistory] = [layout, isInHistory];
@@ -58,8 +62,8 @@ export class Configuration {
 
   /** Nothing without a layout or a vote, so that earlier releases still read the node's record. */
   storedWith(vote: StoredVote | undefined): { layouts?: StoredLayouts } {
-    const { layout, isInHistory } = this;
-    return layout || vote ? { layouts: { layout, isInHistory, vote } } : {};
+    const { layout, isInHistory, copiedLayout } = this;
+    return layout || vote ? { layouts: { layout, isInHistory, vote, copiedLayout } } : {};
   }
 
   get layoutNumber(): number {

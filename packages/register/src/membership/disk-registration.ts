@@ -82,7 +82,9 @@ export class DiskRegistration {
 
   /** Whether this node knew that disk of a peer, and knows another one since. */
   hasSuperseded(peer: NodeId, identity: Incarnation): boolean {
-    return this.#superseded.has(identity) && this.#peers.get(peer) !== identity;
+    // A node that is no peer any more may have taken that disk up again without this one hearing of it.
+    const known = this.#peers.get(peer);
+    return known !== undefined && known !== identity && this.#superseded.has(identity);
   }
 
   get linked(): ReadonlySet<NodeId> {

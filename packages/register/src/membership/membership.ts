@@ -5,7 +5,7 @@ import { DiskRegistration } from './disk-registration.js';
 import { copiesNeeded } from './copies-needed.js';
 import { initialConfigId, type ConfigId, type Configuration, type Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
-import { nodesIn, numberOf, setsIn, type Layout } from '../layout/layout.js';
+import { admissionsIn, nodesIn, numberOf, setsIn, type Layout } from '../layout/layout.js';
 import type { MembershipOptions } from './membership-options.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page } from '../messages.js';
 import type { RegisterProtocol, RegisterStatus, ReplaceCommand } from '../protocol.js';
@@ -67,6 +67,9 @@ export class Membership {
   /** Stores what follows from the layout that was set. A node that has waited for it becomes a member. */
   meetLayout(layout: Layout, linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>): void {
     this.registration.meet(nodesIn(layout, layout.previous), linked, effects);
+    const admissions = admissionsIn(layout);
+    const isNews = ({ node, version }: Replacement): boolean => version > (this.#configuration.of(node)?.version ?? 0);
+    this.#take(admissions.filter(isNews), effects);
     this.registration.renew(this.#configuration.replacements, this.#otherReplicas, effects);
     if (this.#state === 'waiting' && (this.#isNamed || !this.#options.replacement)) this.#enter('member', effects);
     this.#endIfComplete(effects);
@@ -124,10 +127,16 @@ export class Membership {
     return this.#isAdmitted && !set.isSealed && this.#isKnownTo(set.others);
   }
 
-  /** What this disk claims in its hello. A replacement claims nothing, because the mark says which disk counts. */
+  /**
+   * What this disk claims in its hello. A replacement claims nothing, because the mark says which disk counts. A layout that
+   * names this disk lets it serve without an introduction, so it also claims towards all nodes that a layout may admit it to.
+   */
   get admission(): Admission | undefined {
     if (this.#state !== 'member' || this.isReplacement) return undefined;
-    return { identity: this.#identity, by: this.registration.knownTo };
+    const all = nodesIn(this.#configuration.layout, this.#options.layouts?.first).map(({ id }) => id);
+    const namedTo = all.filter((node) => node !== this.#self && (this.#isNamed || !this.isPeer(node)));
+    const admission = { identity: this.#identity, by: this.registration.knownTo };
+    return namedTo.length > 0 ? { ...admission, namedTo } : admission;
   }
 
   /** See `Machine.hasHistory`. Replica sets need not overlap, so a founder must be known to a majority of all nodes. */
@@ -328,9 +337,17 @@ export class Membership {
     const own = this.#configuration.of(this.#self);
     if (own && own.disk !== this.#identity && this.#state !== 'waiting') throw replaced(own, this.#identity);
     // Also one that was the node's before, and does not know what the others did without it.
-    if (own?.disk === this.#identity && own.version !== former?.version) this.#enter('copying', effects);
-    else this.#recovery.begin();
+    const isGivenThisDisk = own?.disk === this.#identity && own.version !== former?.version;
+    if (!isGivenThisDisk) this.#recovery.begin();
+    else if (this.#isAddedWith(own)) this.#enter('member', effects);
+    else this.#enter('copying', effects);
     return true;
+  }
+
+  /** A node that a layout has added again takes the place of no disk that held its keys: the handover brings them. */
+  #isAddedWith({ node, version, disk }: Replacement): boolean {
+    const nodes = this.#configuration.layout?.nodes ?? [];
+    return nodes.some((one) => one.id === node && one.version === version && one.disk === disk);
   }
 
   /**
@@ -386,6 +403,8 @@ export class Membership {
     const nodes = (this.#configuration.layout ?? layouts?.first)?.nodes.map(({ id }) => id);
     const isSure = !nodes || (this.#hasCopied(nodes, copiesNeeded(nodes.length)) && !this.#recovery.isVoting);
     if (!isSure) vote.forget(this.#configuration.layoutNumber);
+    // Under a sealed layout, its peers may not have had the keys that move yet.
+    if (!this.#configuration.layout?.previous) this.#configuration.copiedLayout = this.#configuration.layoutNumber;
     this.#enter('member', effects);
   }
 

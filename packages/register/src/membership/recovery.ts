@@ -61,6 +61,11 @@ export class Recovery {
     return this.#copied;
   }
 
+  /** How far the copies that are still running have come, added up. */
+  get position(): number {
+    return [...this.#sources.values()].reduce((sum, { from }) => sum + from, 0);
+  }
+
   /** Every peer has sent a page, from a disk that the others know: each of them is up and holds what it should. */
   get canCopyFromAll(): boolean {
     return this.#others.every((peer) => this.#disks.has(peer)) && !this.isDisputed;

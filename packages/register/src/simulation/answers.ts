@@ -1,7 +1,7 @@
 // How a simulated run counts and records the results of requests.
 import type { ReadResult, RegisterResult } from '../protocol.js';
 
-/** How requests can end. `agreed`: read from the replicas. `failed`: it did not happen. `unknown`: it may have happened. */
+/** How requests can end. `agreed`: read from the replicas. `failed`: it did not happen. `unknown`: it may have happened. `finished`: a server has opened a layout. */
 export const registerAnswers = [
   'read',
   'agreed',
@@ -11,7 +11,14 @@ export const registerAnswers = [
   'replaced',
   'applied',
   'outvoted',
+  'finished',
 ] as const;
+
+/**
+ * What only some runs count. `readded`: a node that was replaced and removed has come back on an empty disk. `excused`: the
+ * faults have destroyed so many disks that some of the final checks were left out.
+ */
+export type RareAnswer = 'readded' | 'excused';
 
 /** Unique for each state of a register, deleted ones included. */
 export function valueOf({ value, tag }: Omit<ReadResult, 'type'>): string | null {

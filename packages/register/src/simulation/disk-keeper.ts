@@ -1,6 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import type { DiskImage, Simulation } from '@synod/simulator';
 import { setsIn } from '../layout/layout.js';
+import type { StoredLayouts } from '../membership/configuration.js';
 import type { RegisterProtocol } from '../protocol.js';
 import { registerKeys, registerRecordCodec, type RegisterRecord } from '../replica/records.js';
 import { nodeAt, type Place } from './place.js';
@@ -27,6 +28,9 @@ export class DiskKeeper {
   /** Those of them that had begun to recover when the refusal of their handshake arrived. */
   readonly #refused = new Set<string>();
 
+  /** The nodes whose disk a fault or the operator has taken, and that have not filled another one since. */
+  readonly #struck = new Set<NodeId>();
+
   constructor(cluster: Cluster, founders: readonly NodeId[]) {
     this.#cluster = cluster;
     this.#founders = founders;
@@ -37,6 +41,22 @@ export class DiskKeeper {
     if (record?.kind === 'peer' && key === registerKeys.superseded(record.identity))
       this.#superseded.add(record.identity);
     else if (record?.kind === 'healed') this.#superseded.delete(this.#identityAt(place) ?? '');
+  }
+
+  /** A fault or the operator takes the node's disk, or some of what is on it. */
+  strike(node: NodeId): void {
+    this.#struck.add(node);
+  }
+
+  /** The node has answered a peer. It does so only from a disk that holds all that it should. */
+  served(place: Place): void {
+    const node = nodeAt(place);
+    if (this.#struck.has(node) && !this.isRecovering(node)) this.#struck.delete(node);
+  }
+
+  /** Whether the node lacks a disk because of what was done to it. Its own records alone never prove that. */
+  isStruck(node: NodeId): boolean {
+    return this.#struck.has(node) && this.isRecovering(node);
   }
 
   isSuperseded(identity: string): boolean {
@@ -57,6 +77,7 @@ export class DiskKeeper {
       if (simulation.disk(node).swapped || !this.isToBeGivenUp(node)) return;
       if (simulation.isUp(node)) simulation.crash(node);
       simulation.loseDisk(node, this.#successorIfNeeded(node));
+      this.strike(nodeAt(node));
       this.exchanges.set(node, (this.exchanges.get(node) ?? 0) + 1);
       simulation.restart(node);
     });
@@ -100,13 +121,18 @@ export class DiskKeeper {
     return recordIn(this.#cluster.simulation.durable(place), key);
   }
 
+  /** What the node's current disk holds about layouts. */
+  layoutsOf(node: NodeId): StoredLayouts | undefined {
+    const stored = this.#record(this.#cluster.placeOf(node), registerKeys.node);
+    return stored?.kind === 'node' ? stored.layouts : undefined;
+  }
+
   /** Its disk has forgotten something, or is empty, or not everything is copied to it yet, or not everybody knows it. */
   isRecovering(node: NodeId): boolean {
     const place = this.#cluster.placeOf(node);
     const { damaged, swapped } = this.#cluster.simulation.disk(place);
     if (damaged || swapped || this.isToBeGivenUp(place)) return true;
-    const stored = this.#record(place, registerKeys.node);
-    const { layout, isInHistory } = (stored?.kind === 'node' && stored.layouts) || {};
+    const { layout, isInHistory } = this.layoutsOf(node) ?? {};
     const sets = layout ? setsIn(layout, layout.previous).map(({ replicas }) => replicas) : [this.#founders];
     const nodes = sets.filter((replicas) => replicas.includes(node)).flat();
     if (!nodes.includes(node)) return this.#cluster.isSettled(node) && !this.#isMember(place);

@@ -1,18 +1,26 @@
 import { invariant, SynodError, type NodeId, type Random } from '@synod/kernel';
 import { drawIndex, type Simulation } from '@synod/simulator';
-import { changeLayout, latestLayout, type Polls, type Target } from '../layout/change-layout.js';
+import { changeLayout, latestLayout, type Target } from '../layout/change-layout.js';
+import { stepAfterSeal } from '../layout/finish-layout.js';
 import { nodesIn, numberOf, patternsIn, stageOf, type Layout, type Placement } from '../layout/layout.js';
+import type { Polls } from '../layout/polls.js';
 import type { RegisterOptions, Replication } from '../options.js';
 import type { LayoutReport, RegisterProtocol } from '../protocol.js';
 import type { Place } from './place.js';
 
 /** How long a poll waits for answers, and the longest pause after a failed attempt, in virtual ms. */
 const [pollMs, pauseMs] = [400, 200];
+/** How often a server looks whether it can open its layout. */
+const finishMs = 1_000;
+/** The share of commands that go on without nodes that do not answer. */
+const impatientShare = 0.5;
 
 export interface LayoutSurroundings {
   readonly simulation: () => Simulation<RegisterProtocol>;
+  /** Where a request to the node goes, and where its current disk is. */
   readonly placeFor: (node: NodeId) => Place;
-  readonly count: (answer: 'applied' | 'outvoted') => void;
+  readonly placeOf: (node: NodeId) => Place;
+  readonly count: (answer: 'applied' | 'outvoted' | 'finished' | 'readded') => void;
 }
 
 /** Operators who change the layout, at the same time too, and whose commands may be killed. */
@@ -57,8 +65,29 @@ export class LayoutOperator {
     };
   }
 
+  /** From now on the server at this place opens its sealed layouts, whether or not a command does so too. */
+  finishAt(place: Place, random: Random): void {
+    const simulation = this.#around.simulation();
+    const open = ({ layout }: LayoutReport): void =>
+      this.#poll(nodesIn(layout, layout.previous), { type: 'layout', learn: layout }, random, (reports) => {
+        const { next } = stepAfterSeal(layout, reports);
+        if (!next || !simulation.isUp(place)) return;
+        simulation.invoke(place, { type: 'layout', learn: next });
+        this.#around.count('finished');
+      });
+    simulation.after(finishMs * (0.5 + random()), () => {
+      this.finishAt(place, random);
+      if (!simulation.isUp(place)) return;
+      simulation.invoke(place, { type: 'layout' }, (result) => {
+        if (result.type === 'layout' && result.report.layout.previous) open(result.report);
+      });
+    });
+  }
+
   /** Checks a layout that a node stores. Returns whether it is another one than before. */
   stored(place: Place, layout: Layout): boolean {
+    const isReadding = layout.nodes.some(({ version, gainsRole }) => version !== undefined && gainsRole);
+    if (isReadding && !this.#chosen[numberOf(layout)]) this.#around.count('readded');
     const first = (this.#chosen[numberOf(layout)] ??= layout);
     const [a, b] = [first, layout].map((one) => JSON.stringify({ ...one, previous: undefined }));
     invariant(a === b, `only one layout ${numberOf(layout)} is chosen`);
@@ -70,6 +99,11 @@ export class LayoutOperator {
   /** The replicas and the writer that a client believes in. Some clients are one layout behind. */
   believed(key: string, random: Random): Replication {
     return patternsIn(this.#chosen.at(random() < 0.25 ? -2 : -1) ?? this.#open)(key)!;
+  }
+
+  /** Whether some layout so far has left the node out of the key's replicas, so that it has to copy the key. */
+  wasLeftOut(node: NodeId, key: string): boolean {
+    return this.#chosen.some((layout) => !patternsIn(layout)(key)!.replicas.includes(node));
   }
 
   /** In how many of the layouts that are or may come into force the node is listed. */
@@ -97,10 +131,11 @@ export class LayoutOperator {
     ]);
   }
 
-  /** Runs the command until it ends, or is killed after `forMs`. */
-  apply(sets: ReadonlyMap<string, Replication>, forMs: number, random: Random, done = (): void => {}): void {
+  /** Runs the command until it ends, or is killed after `forMs`. With `done`, it waits for every node. */
+  apply(sets: ReadonlyMap<string, Replication>, forMs: number, random: Random, done?: (layout: Layout) => void): void {
     const [simulation, name] = [this.#around.simulation(), `file ${++this.#commands}`];
-    const target: Target = { ...placementOf(sets), fingerprint: name };
+    const allowsMissing = !done && random() < impatientShare;
+    const target: Target = { ...placementOf(sets, this.#around.placeOf), fingerprint: name, allowsMissing };
     const proposed = { target, after: Infinity };
     const polls = (function* (known): Polls<Layout> {
       const latest = yield* latestLayout(known, target);
@@ -111,20 +146,24 @@ export class LayoutOperator {
     const step = (reports: readonly LayoutReport[]): void => {
       const next = simulation.now < killAt ? this.#next(polls, reports) : undefined;
       if (next && !next.done) {
-        const { nodes, request, problem } = next.value;
+        const { nodes, request, problem, isInForce } = next.value;
+        if (isInForce) this.#seenOpen(request.learn!);
         const ask = (): void => this.#poll(nodes, { type: 'layout', ...request }, random, step);
         return void simulation.after(problem ? random() * pauseMs : 0, ask);
       }
       this.#running--;
       if (!next) return;
-      if (stageOf(next.value) > stageOf(this.#open)) this.#open = next.value;
-      this.#proposed = this.#proposed.filter(({ after }) => after >= numberOf(this.#open));
       this.#around.count('applied');
-      done();
+      done?.(next.value);
     };
     this.#proposed.push(proposed);
     this.#running++;
     step([]);
+  }
+
+  #seenOpen(layout: Layout): void {
+    if (stageOf(layout) > stageOf(this.#open)) this.#open = layout;
+    this.#proposed = this.#proposed.filter(({ after }) => after >= numberOf(this.#open));
   }
 
   #next(polls: Polls<Layout>, reports: readonly LayoutReport[]): ReturnType<Polls<Layout>['next']> | undefined {
@@ -165,10 +204,10 @@ export class LayoutOperator {
   }
 }
 
-function placementOf(sets: ReadonlyMap<string, Replication>): Placement {
+function placementOf(sets: ReadonlyMap<string, Replication>, addressOf = (node: NodeId): Place => node): Placement {
   const ids = [...sets.get('any')!.replicas];
-  const registers = [...sets].map(([key, set]) => ({ key, ...set }));
-  return { nodes: ids.map((id) => ({ id, address: id })), registers, tokens: [] };
+  const registers = [...sets].map(([key, set]) => ({ key: `${key}*`, ...set }));
+  return { nodes: ids.map((id) => ({ id, address: addressOf(id) })), registers, tokens: [] };
 }
 
 function lists(placement: Placement, node: NodeId): boolean {

@@ -1,11 +1,14 @@
 import { invariant, quorumSize, SynodError, type NodeId, type Observer, type Random } from '@synod/kernel';
 import { seededRandom, Simulation, type SimulationOptions } from '@synod/simulator';
+import { numberOf, stageOf, type Layout, type LayoutNode } from '../layout/layout.js';
 import { registerMachine } from '../machine.js';
+import type { StoredLayouts } from '../membership/configuration.js';
 import { copiesNeeded } from '../membership/copies-needed.js';
 import type { RegisterOptions, Replication } from '../options.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
 import { tagOf } from '../timestamp.js';
-import { answerOf, show, valueOf, type registerAnswers } from './answers.js';
+import { answerOf, show, valueOf, type RareAnswer, type registerAnswers } from './answers.js';
+import { ColdKeys } from './cold-keys.js';
 import { readFromReplicas } from './consulting-client.js';
 import { DiskKeeper } from './disk-keeper.js';
 import { LayoutOperator } from './layout-operator.js';
@@ -13,6 +16,8 @@ import { Moves } from './moves.js';
 import { Neighbourhood, nodeAt, sparePlace, type Place } from './place.js';
 import { RegisterHistory, type Recorded } from './register-history.js';
 import { InvariantChecker } from './invariant-checker.js';
+
+type Answer = (typeof registerAnswers)[number] | RareAnswer;
 
 export interface RegisterClusterOptions extends Pick<
   SimulationOptions<RegisterProtocol>,
@@ -42,11 +47,12 @@ export class RegisterCluster {
   readonly nodes: readonly NodeId[];
   readonly simulation: Simulation<RegisterProtocol>;
   readonly history = new RegisterHistory();
-  readonly answers: Partial<Record<(typeof registerAnswers)[number], number>> = {};
+  readonly answers: Partial<Record<Answer, number>> = {};
   readonly #replication: ReadonlyMap<string, Replication>;
   readonly #checker = new InvariantChecker();
   readonly #moves: Moves;
   readonly #layouts: LayoutOperator | undefined;
+  readonly #coldKeys: ColdKeys | undefined;
   readonly #disks: DiskKeeper;
   readonly #random: Random;
   #writes = 0;
@@ -60,7 +66,8 @@ export class RegisterCluster {
       ? new LayoutOperator(nodes, replicationOf(founders), {
           simulation: () => this.simulation,
           placeFor: (node) => this.#moves.placeFor(node),
-          count: (answer) => (this.answers[answer] = (this.answers[answer] ?? 0) + 1),
+          placeOf: (node) => this.#moves.placeOf(node),
+          count: (answer) => this.#countAs(answer),
         })
       : undefined;
     this.simulation = new Simulation({
@@ -102,6 +109,9 @@ export class RegisterCluster {
     this.#disks = new DiskKeeper(this, founders);
     this.simulation.start(nodes);
     this.simulation.run({ for: 300 }); // lets the nodes introduce themselves
+    if (!this.#layouts) return;
+    this.#coldKeys = new ColdKeys(this.simulation, replicationOf(founders));
+    for (const place of this.simulation.nodes) this.#layouts.finishAt(place, this.#random);
   }
 
   get keys(): readonly string[] {
@@ -149,11 +159,34 @@ export class RegisterCluster {
     return writer === 'any' ? node : writer;
   }
 
-  /** Starts a change to a random layout. It keeps one given node, and those whose disks need attention. */
+  /**
+   * Starts a change to a random layout. It keeps one given node, and those whose disks need attention. Some of the nodes that
+   * were replaced and then removed get an empty disk before, as when their machine is gone.
+   */
   apply(listed: NodeId, variant: number, forMs: number): boolean {
+    for (const node of this.nodes) if (this.#isRetired(node) && this.#random() < 0.5) this.#wipe(node);
     const kept = this.nodes.filter((node) => node === listed || this.isRecovering(node));
     this.#layouts!.apply(this.#layouts!.draw(seededRandom(variant), kept), forMs, this.#random);
     return true;
+  }
+
+  #isRetired(node: NodeId): boolean {
+    const isRemoved = this.#layouts!.belongs(node) === 'none';
+    // As for any lost disk: an empty one would take a running copy of another node's disk for the original.
+    if (this.nodes.some((other) => this.simulation.disk(this.placeOf(other)).swapped)) return false;
+    return isRemoved && this.wasReplaced(node) && !this.isReplacing && this.simulation.isUp(this.placeOf(node));
+  }
+
+  #wipe(node: NodeId): void {
+    const place = this.placeOf(node);
+    this.loseDisk(place);
+    this.#checker.forget(place);
+    this.simulation.restart(place);
+  }
+
+  /** A fault is about to take the node's disk, or some of what is on it. */
+  strike(node: NodeId): void {
+    this.#disks.strike(node);
   }
 
   /** Whether the node stays in the cluster, whichever change of layout is finished. */
@@ -167,6 +200,7 @@ export class RegisterCluster {
   }
 
   loseDisk(node: NodeId): void {
+    this.strike(nodeAt(node));
     this.simulation.crash(node);
     this.simulation.loseDisk(node);
   }
@@ -181,6 +215,10 @@ export class RegisterCluster {
     const checks = this.#checker.observer(place, { isRefused: () => this.isToBeGivenUp(place), cannotRefuse });
     return {
       ...checks,
+      released: (output, input, ...rest) => {
+        checks.released?.(output, input, ...rest);
+        if (output.send.some(({ message }) => message.type === 'ack')) this.#disks.served(place);
+      },
       stepped: (input, output, now) => {
         checks.stepped?.(input, output, now);
         for (const { key, value } of output.persist) {
@@ -207,6 +245,7 @@ export class RegisterCluster {
     if (this.#moves.inProgress || !this.isSettled(node) || this.nodes.some((other) => this.isRecovering(other)))
       return false;
     if (!this.#moves.begin(node, former, by, () => this.#count({ type: 'replaced' }))) return false;
+    this.strike(node);
     if (former === 'gone') this.#checker.forget(this.#moves.placeOf(node));
     return true;
   }
@@ -265,7 +304,10 @@ export class RegisterCluster {
   }
 
   #count(result: RegisterResult | { readonly type: 'replaced' }): void {
-    const answer = answerOf(result);
+    this.#countAs(answerOf(result));
+  }
+
+  #countAs(answer: Answer): void {
     this.answers[answer] = (this.answers[answer] ?? 0) + 1;
   }
 
@@ -284,39 +326,83 @@ export class RegisterCluster {
     return this.ask(node, key, kind, within);
   }
 
-  /** Two lost disks wait for each other, so the operator replaces one, unless too few disks are left for that. */
-  #heal(): void {
+  /**
+   * Waits until every node is ready. Two lost disks wait for each other, so the operator replaces one. Returns the nodes that
+   * stay without a disk, because the faults have left too few to copy from.
+   */
+  #heal(): NodeId[] {
+    const struck = (): NodeId[] => this.nodes.filter((node) => this.#disks.isStruck(node));
+    const isReady = (): boolean => !this.nodes.some((node) => this.isRecovering(node));
     for (;;) {
       const giveUpAt = this.simulation.now + 8_000;
-      const lost = (): NodeId[] => this.nodes.filter((node) => this.isRecovering(node));
-      const isOver = (): boolean => lost().length === 0 || (lost().length > 1 && this.simulation.now > giveUpAt);
+      const isOver = (): boolean => isReady() || (struck().length > 1 && this.simulation.now > giveUpAt);
       this.simulation.runUntil(() => !this.#moves.inProgress && isOver(), {
         within: 10_000,
         goal: 'that every node is ready',
       });
-      const [first, ...others] = lost();
+      const lost = struck();
+      const [first, ...others] = lost;
       const canCopy = ({ replicas }: Replication): boolean =>
-        replicas.filter((node) => !this.isRecovering(node)).length >= copiesNeeded(replicas.length);
-      if (first === undefined || ![...this.#replication.values()].every(canCopy)) return;
+        replicas.filter((node) => !lost.includes(node)).length >= copiesNeeded(replicas.length);
+      if (first === undefined || ![...this.#replication.values()].every(canCopy)) return lost;
       const by = this.nodes.filter((node) => !others.includes(node));
       this.#moves.begin(first, 'gone', by, () => this.#count({ type: 'replaced' }));
       this.#checker.forget(this.#moves.placeOf(first));
     }
   }
 
-  /** Takes the cluster to the layout that has all nodes. Returns false if too many disks are lost for that. */
-  #applyLast(layouts: LayoutOperator): boolean {
-    if (this.nodes.some((node) => this.isRecovering(node))) return false;
+  /** Checks that the servers finish the latest change without a command, and that each new replica then has its keys. */
+  #awaitLastChange(layouts: LayoutOperator): void {
+    const storedAt = (node: NodeId): StoredLayouts | undefined => this.#disks.layoutsOf(node);
+    const latest = (): Layout | undefined => {
+      const known = this.nodes.flatMap((node) => (storedAt(node)?.isInHistory && storedAt(node)!.layout) || []);
+      return known.sort((a, b) => stageOf(b) - stageOf(a))[0];
+    };
+    const isFinished = (): boolean => {
+      const layout = latest();
+      if (!layout) return true;
+      return !layout.previous && layout.nodes.every(({ id }) => (storedAt(id)?.copiedLayout ?? 0) >= numberOf(layout));
+    };
+    this.simulation.runUntil(isFinished, { within: 10_000, goal: 'that the servers finish the change of layout' });
+    const layout = latest();
+    if (layout) this.#checkCopies(layouts, layout, layout.nodes);
+  }
+
+  #checkCopies(layouts: LayoutOperator, layout: Layout, nodes: readonly LayoutNode[]): void {
+    for (const { id } of nodes)
+      this.#coldKeys!.check(id, this.placeOf(id), layout, (key) => layouts.wasLeftOut(id, key));
+  }
+
+  /** Takes the cluster to the layout that has all nodes. */
+  #applyLast(layouts: LayoutOperator): void {
     let isApplied = false;
+    const done = (layout: Layout): void => {
+      isApplied = true;
+      const gainers = layout.nodes.filter(({ gainsRole }) => gainsRole);
+      this.#checkCopies(layouts, layout, gainers);
+    };
     for (let run = 0; !isApplied; run++) {
       invariant(run < 3, 'a change of layout succeeds after healing');
-      this.simulation.runUntil(() => layouts.isIdle, { within: 30_000, goal: 'that the commands have ended' });
-      layouts.apply(this.#replication, 20_000, this.#random, () => (isApplied = true));
+      layouts.apply(this.#replication, 20_000, this.#random, done);
       this.simulation.runUntil(() => layouts.isIdle, { within: 30_000, goal: 'that the last command has ended' });
     }
     this.simulation.run({ for: 500 });
-    this.#heal();
-    return true;
+  }
+
+  /** Returns the nodes that stay without a disk. No layout is applied if there are any. */
+  #settleLayouts(layouts: LayoutOperator): NodeId[] {
+    const steps = [
+      () => this.simulation.runUntil(() => layouts.isIdle, { within: 30_000, goal: 'that the commands have ended' }),
+      () => this.#awaitLastChange(layouts),
+      () => this.#applyLast(layouts),
+      () => this.#awaitLastChange(layouts),
+    ];
+    for (const step of steps) {
+      const lost = this.#heal();
+      if (lost.length > 0) return lost;
+      step();
+    }
+    return this.#heal();
   }
 
   /**
@@ -326,13 +412,14 @@ export class RegisterCluster {
     this.#moves.hurry();
     // A disk that was superseded while it was linked is not refused: its peers only ignore it.
     for (const ms of [0, 2000]) this.simulation.after(ms, () => this.nodes.forEach((node) => this.#disks.giveUp(node)));
-    this.#heal();
-    if (this.#layouts && !this.#applyLast(this.#layouts)) return this.history.check();
+    const lost = this.#layouts ? this.#settleLayouts(this.#layouts) : this.#heal();
+    if (lost.length > 0) this.#countAs('excused');
+    if (lost.length > 0 && this.#layouts) return this.history.check();
     this.#moves.endFormer();
     for (const key of this.keys) {
       const { writer, replicas: all } = this.#replication.get(key)!;
-      const replicas = all.filter((node) => !this.isRecovering(node));
-      if (replicas.length < quorumSize(all.length) || (writer !== 'any' && !replicas.includes(writer))) continue;
+      const replicas = all.filter((node) => !lost.includes(node));
+      if (replicas.length < quorumSize(all.length) || lost.includes(writer)) continue;
       const written = this.ask(writer === 'any' ? replicas[0]! : writer, key, 'write');
       invariant(written.type === 'written', `${key} can be written after healing: ${show(written)}`);
       for (const node of replicas) {

@@ -122,7 +122,11 @@ export const registerSystem: System<RegisterOperation> = {
     return {
       simulation,
       answers,
-      allows: (fault) => isPromised(fault, cluster),
+      allows: (fault) => {
+        const isAllowed = isPromised(fault, cluster);
+        if (isAllowed && forgetfulFaults.includes(fault.kind) && 'node' in fault) cluster.strike(nodeAt(fault.node));
+        return isAllowed;
+      },
       operate: (operation) => {
         if (operation.type === 'apply') return cluster.apply(operation.node, operation.variant, operation.forMs);
         const { node } = operation;

@@ -36,6 +36,8 @@ export interface NodeDescription {
 export interface NodeStatus {
   /** Why it is not ready; undefined if it is. */
   readonly problem?: string | undefined;
+  /** What needs an operator's attention although it does not affect readiness, such as an unfinished change of layout. */
+  readonly warning?: string | undefined;
   /** It has joined the protocol, and a majority responds to it. */
   readonly hasMajority: boolean;
   /** The last block that is committed here. */

@@ -155,7 +155,7 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   /**
-   * Replaces the list of peers. With `dynamic`, each has the addresses where it may be, which are dialled in turn, and a peer
+   * Replaces the list of peers. Each has the addresses where it may be, which are dialled in turn. With `dynamic`, a peer
    * that is no longer listed stays as a guest while it is connected.
    */
   setPeers(peers: ReadonlyMap<NodeId, readonly [string, ...string[]]>): void {
@@ -164,7 +164,7 @@ export class PeerLinks<M> implements Transport<M> {
       const link = this.#links.get(peer) ?? this.#link(peer, addresses[0]);
       this.#links.set(peer, link);
       this.#guests.delete(link);
-      if (this.#dynamic) link.setAddresses(addresses);
+      link.setAddresses(addresses);
     }
     const drop = (link: PeerLink): void => (this.#dynamic ? this.#guests.add(link) : this.#forget(link));
     for (const [peer, link] of this.#links) if (!peers.has(peer)) drop(link);
@@ -257,12 +257,12 @@ export class PeerLinks<M> implements Transport<M> {
       changed: () => link.judge(),
       refused: (reason, code) => {
         this.#refused(link, reason, code);
-        if (this.#dynamic) link.tryElsewhere();
+        link.tryElsewhere();
       },
       unreachable: (reason, isTls) => {
         if (isTls) this.#log.refused(peer, link.address, reason, `no TLS connection to ${peer} at ${link.address}`);
         else if (!this.#guests.has(link)) this.#log.unreachable(peer, link.address, reason);
-        if (this.#dynamic) link.tryElsewhere();
+        link.tryElsewhere();
       },
     });
     const link: PeerLink = new PeerLink(peer, dialer, (up) => this.#changed(link, up));

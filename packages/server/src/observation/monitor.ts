@@ -47,7 +47,7 @@ export class Monitor {
     const problem = progress.problem ?? (hasMajority ? undefined : 'no majority');
     const [founding, otherHistoryPeers] = [history?.founding, history?.others.length];
     const status = { problem, hasMajority, height, lag, leader: leader?.id, peers, commonVersion, founding };
-    return { ...status, progress, otherHistoryPeers };
+    return { ...status, warning: progress.warning, progress, otherHistoryPeers };
   }
 
   async #ask(): Promise<Progress> {

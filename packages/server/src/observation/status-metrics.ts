@@ -8,7 +8,7 @@ type Value = number | boolean | undefined;
 /** A server's status as metrics. What does not apply to its application is left out. */
 export function statusMetrics(self: NodeId, observation: Observation): MetricFamily[] {
   const { problem, hasMajority, peers, commonVersion, progress, founding, otherHistoryPeers } = observation;
-  const { height, lag, rounds, leader, members = {}, snapshots } = progress;
+  const { height, lag, rounds, leader, members = {}, snapshots, layout } = progress;
   const one = (value: Value, labels = {}): MetricFamily['values'] =>
     value === undefined ? [] : [{ labels, value: Number(value) }];
   const byPeer = (valueOf: (state: PeerState) => Value): MetricFamily['values'] =>
@@ -26,6 +26,12 @@ export function statusMetrics(self: NodeId, observation: Observation): MetricFam
     ['snapshots_total', 'Snapshots that this server has stored', one(snapshots?.count)],
     ['snapshot_height', 'The height of the last snapshot', one(snapshots?.height)],
     ['snapshot_bytes', 'The size of the last snapshot', one(snapshots?.bytes)],
+    ['layout', 'The number of the layout of registers that this server has', one(layout?.number)],
+    [
+      'layout_changing',
+      'Whether keys are paused here, or still to be copied, for that layout',
+      one(layout?.isChanging),
+    ],
     [
       'founding',
       'The id of the founding that this server belongs to',

@@ -38,9 +38,12 @@ export function readStep({ learn, ballot, proposal }: wire.ChangeLayoutRequest):
   return { learn: readNumbered(learn), ballot, proposal: readNumbered(proposal) };
 }
 
-export function writeState({ peers, layout, accepted, founding, ...rest }: LayoutState): wire.LayoutState {
+export function writeState(state: LayoutState): wire.LayoutState {
+  const { peers, layout, accepted, founding, unlinked = [], replaced = [], ...rest } = state;
   return {
     ...rest,
+    unlinked: [...unlinked],
+    replaced: [...replaced],
     peers: Object.fromEntries(peers.map(({ node, identity }) => [node, identity])),
     layout: writeNumbered(layout),
     acceptedBallot: accepted?.ballot ?? '',

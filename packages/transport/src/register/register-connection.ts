@@ -7,7 +7,7 @@ import { RegisterServiceService as methods } from '@synod/rpc/internal/gen/synod
 import { SessionStream, type Session, type SessionOptions } from '@synod/rpc/internal/session/session-stream';
 import { checkKey } from '@synod/rpc/internal/encoding/name-checks';
 import type { SessionWire } from '@synod/rpc/internal/session/session-wire';
-import { readState, writeStep, type LayoutState, type LayoutStep } from './layout-wire.js';
+import { readState, writeNumbered, writeStep, type LayoutState, type LayoutStep } from './layout-wire.js';
 import { registerSession } from './register-session-frames.js';
 import { readCell, readKeyedCell } from './register-types.js';
 import type { OperationOutcome, RegisterOperation, OperationAnswer } from './operation.js';
@@ -66,9 +66,10 @@ export class RegisterConnection extends ServiceConnection {
     );
   }
 
-  /** @internal The numbered layout, for a peer that starts. */
-  async fetchLayout(options?: CallOptions): Promise<LayoutState> {
-    return readState((await this.connection.unary(methods.fetchLayout, {}, { ...options, ...read })).state);
+  /** @internal The numbered layout, for a peer. The server first learns `learn`, a chosen layout. */
+  async fetchLayout(options?: CallOptions, learn?: LayoutState['layout']): Promise<LayoutState> {
+    const request = { learn: writeNumbered(learn) };
+    return readState((await this.connection.unary(methods.fetchLayout, request, { ...options, ...read })).state);
   }
 
   /** The cell that this server itself holds, which may be old. */

@@ -9,6 +9,8 @@ export interface RegisterReport {
   readonly ready: boolean;
   /** It lost its disk, answers nothing, and copies its registers from all its peers. */
   readonly recovering: boolean;
+  /** Set while a change of layout is unfinished here: the keys that move are `sealed`, or it is `copying` keys that it lacks. */
+  readonly layoutChange?: 'sealed' | 'copying' | undefined;
   /** Cells it holds, tombstones included. */
   readonly cells: number;
   /** Keys with operations that run or wait here. */

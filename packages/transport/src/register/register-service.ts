@@ -19,7 +19,7 @@ import { Sessions } from '@synod/rpc/internal/session/sessions';
 import { never, type Muting } from '@synod/rpc/internal/silence/topic';
 import { checkKey } from '@synod/rpc/internal/encoding/name-checks';
 import { demandKey } from './key-rights.js';
-import { readStep, writeState, type LayoutStep } from './layout-wire.js';
+import { readNumbered, readStep, writeState, type LayoutStep } from './layout-wire.js';
 import { registerSession } from './register-session-frames.js';
 import { writeCell, writeKeyedCell } from './register-types.js';
 import type { OperationAnswer, OperationOutcome, RegisterOperation } from './operation.js';
@@ -98,7 +98,7 @@ export function registerService(backend: RegisterBackend, options: RegisterServi
       () => mutes([]),
     ),
     fetchLayout: unary(
-      () => change({}),
+      async ({ learn }) => change({ learn: readNumbered(learn) }),
       () => mutes([]),
     ),
     inspect: unary(

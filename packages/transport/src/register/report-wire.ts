@@ -20,10 +20,11 @@ export function writeReport({ peers, silences, performance, ...rest }: RegisterR
 }
 
 export function readReport(from: wire.RegisterReport | undefined): RegisterReport {
-  const { silences, operationsPerSecond, p50Ms, p99Ms, writes, writeP50Ms, writeP99Ms, loopDelayMs, ...rest } =
-    required(from, 'report');
+  const { layoutChange, ...report } = required(from, 'report');
+  const { silences, operationsPerSecond, p50Ms, p99Ms, writes, writeP50Ms, writeP99Ms, loopDelayMs, ...rest } = report;
   return {
     ...rest,
+    ...((layoutChange === 'sealed' || layoutChange === 'copying') && { layoutChange }),
     silences: silences.map(({ key, phase, active }) => ({ key: key || undefined, phase: readPhase(phase), active })),
     performance: {
       operationsPerSecond,

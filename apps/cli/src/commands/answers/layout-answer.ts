@@ -1,21 +1,39 @@
-import type { LayoutPlan } from '@synod/lab/internal/layouts';
+import { escapeLine } from '@synod/kernel';
+import type { ApplyProgress, LayoutPlan } from '@synod/lab/internal/layouts';
 import { shownName } from '@synod/lab/internal/text';
 
 type Move = LayoutPlan['moves'][number];
 
-function isEmptyPlan({ addedNodes, removedNodes, moves }: LayoutPlan): boolean {
-  return addedNodes.length + removedNodes.length + moves.length === 0;
+function isEmptyPlan({ addedNodes, removedNodes, addresses, moves }: LayoutPlan): boolean {
+  return addedNodes.length + removedNodes.length + addresses.length + moves.length === 0;
 }
 
 export function renderPlan(plan: LayoutPlan): string[] {
-  const { from, isUnfinished, addedNodes, removedNodes, moves } = plan;
+  const { from, isUnfinished, addedNodes, removedNodes, addresses, moves } = plan;
   return [
     ...(isUnfinished ? [`finish the change to layout ${from}`] : []),
     isEmptyPlan(plan) ? `layout ${from} has the nodes and replica sets of this file` : `plan for layout ${from + 1}:`,
     ...addedNodes.map((node) => `  add node ${node}`),
     ...removedNodes.map((node) => `  remove node ${node}`),
     ...moves.map(renderMove),
+    ...addresses.map(renderAddress),
   ];
+}
+
+/** What the command waits for, and how far the copies are. */
+export function renderProgress({ problem, copies }: ApplyProgress): string {
+  const held = copies.map(({ node, cells }) => `${node} holds ${cells} keys`);
+  return escapeLine(held.length > 0 ? `copying: ${held.join(', ')}` : `waiting: ${problem}`);
+}
+
+/** The warning for a change that went on without these nodes. */
+export function renderMissing(missing: readonly string[]): string {
+  const consequence = 'the layout tolerates fewer failures than it should';
+  return `warning: no answer from ${missing.join(', ')}: until each has started and copied its keys, ${consequence}`;
+}
+
+function renderAddress({ node, from, to }: LayoutPlan['addresses'][number]): string {
+  return `  node ${node}: address ${from === undefined ? to : `${from} becomes ${to}`}`;
 }
 
 function renderMove({ key, token, from, to }: Move): string {

@@ -5,7 +5,7 @@ import { table } from '@synod/lab/internal/text';
 /** The result of `synod status`, as `--json` prints it. */
 export interface ClusterStatus {
   readonly cluster: string;
-  /** `healthy`: every member is ready, and all its peers respond to it. `no-majority`: no server has one. */
+  /** `healthy`: every member is ready and has no warning, and all its peers respond to it. `no-majority`: no server has one. */
   readonly health: 'healthy' | 'degraded' | 'no-majority';
   readonly leader: NodeId | undefined;
   readonly servers: readonly ServerStatus[];
@@ -41,7 +41,8 @@ export function renderStatus({ cluster, health, leader, servers }: ClusterStatus
   return [`cluster ${cluster}: ${health.replace('-', ' ')}${leads}`, ...table(header, rows, numbers)];
 }
 
-function problemsOf({ problem, peers = [] }: ServerStatus): string | undefined {
+function problemsOf({ problem, warning, peers = [] }: ServerStatus): string | undefined {
   const ofPeers = peers.flatMap((state) => (state.problem ? [`${state.peer}: ${state.problem}`] : []));
-  return escapeLine([...(problem ? [problem] : []), ...ofPeers].join('; ')) || undefined;
+  const own = [problem, warning].filter((text) => text !== undefined);
+  return escapeLine([...own, ...ofPeers].join('; ')) || undefined;
 }

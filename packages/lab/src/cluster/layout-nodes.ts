@@ -1,0 +1,159 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { historyRecord, SynodError, type ErrorCode, type NodeId } from '@synod/kernel';
+import { numberOf, stageOf } from '@synod/register/internal/layouts';
+import type { CopyProgress, LayoutNode, Poll, Polls } from '@synod/register/internal/layouts';
+import { ServerConnection } from '@synod/transport/client';
+
+type LayoutState = Awaited<ReturnType<ServerConnection['registers']['changeLayout']>>;
+
+/** A node that does not answer in this time counts as down for one step. */
+const pollMs = 2_000;
+const pauseMs = 200;
+/** The least time before a report of progress, and between two. */
+const reportMs = 2_000;
+/** A report that says nothing new is repeated after this time. */
+const repeatMs = 10_000;
+const passing: readonly ErrorCode[] = ['unavailable', 'deadline', 'not_ready', 'cancelled', 'internal'];
+/** The gRPC status for a method that the server does not have. */
+const unimplemented = 12;
+
+/** What a change waits for. */
+export interface ApplyProgress {
+  readonly problem: string;
+  readonly copies: readonly CopyProgress[];
+}
+
+interface LayoutNodesOptions {
+  readonly cluster: string;
+  /** The nodes of the new configuration, which may have corrected addresses. */
+  readonly wanted: readonly LayoutNode[];
+  /** How long to keep trying without progress. */
+  readonly timeoutMs: number;
+  readonly onProgress?: ((progress: ApplyProgress) => void) | undefined;
+}
+
+/** Carries the steps of one `synod cluster apply` to the nodes, and decides how long they are repeated. */
+export class LayoutNodes {
+  /** The nodes that did not answer the last step. */
+  silent: readonly NodeId[] = [];
+  readonly #options: LayoutNodesOptions;
+  readonly #connections = new Map<string, ServerConnection>();
+  /** The node that was found first. All others must be of its history. */
+  #first: LayoutState | undefined;
+  #mayHaveChanged = false;
+  #deadline = 0;
+  /** The farthest stage of layout that a step has reached. */
+  #stage = -1;
+  /** Where the copy of each node was last seen. */
+  readonly #positions = new Map<NodeId, number>();
+  #lastReport = { text: '', at: 0 };
+
+  constructor(options: LayoutNodesOptions) {
+    this.#options = options;
+  }
+
+  /** The state of the first of these addresses at which a member answers. */
+  async first(addresses: readonly string[]): Promise<LayoutState> {
+    const answers = await Promise.all(addresses.map((address) => this.#ask(address, {})));
+    this.#first = answers.find((one): one is LayoutState => !(one instanceof SynodError) && !one.isEmpty);
+    if (this.#first) return this.#first;
+    const reasons = answers.map((one, i) =>
+      one instanceof SynodError ? one.message : `${addresses[i]} is a new node`,
+    );
+    throw new SynodError('unavailable', `no member of the running cluster has answered: ${reasons.join('; ')}`);
+  }
+
+  async run<T>(polls: Polls<T>): Promise<T> {
+    this.#extendDeadline();
+    this.#lastReport = { text: '', at: performance.now() };
+    let next = polls.next([]);
+    while (!next.done) next = polls.next(await this.#poll(next.value));
+    return next.value;
+  }
+
+  close(): void {
+    for (const connection of this.#connections.values()) connection.close();
+  }
+
+  async #poll(poll: Poll): Promise<LayoutState[]> {
+    const { nodes, request, problem, copies = [] } = poll;
+    this.#noteProgress(poll);
+    if (problem) {
+      if (performance.now() > this.#deadline) throw this.#timeout(poll);
+      this.#report({ problem, copies });
+      await sleep(pauseMs * (0.5 + Math.random()));
+    }
+    this.#mayHaveChanged ||= request.proposal !== undefined || request.learn?.previous !== undefined;
+    const states = await Promise.all(nodes.map((node) => this.#askNode(node, request)));
+    this.silent = nodes.filter((_, i) => !states[i]).map(({ id }) => id);
+    return states.filter((state) => state !== undefined);
+  }
+
+  /** The time limit begins anew when the change reaches another stage, or a copy advances. */
+  #noteProgress({ request, copies = [] }: Poll): void {
+    const stage = stageOf(request.learn);
+    const hasCopied = copies.some(({ node, position }) => position !== this.#positions.get(node));
+    if (stage > this.#stage || hasCopied) this.#extendDeadline();
+    this.#stage = Math.max(this.#stage, stage);
+    for (const { node, position } of copies) this.#positions.set(node, position);
+  }
+
+  #extendDeadline(): void {
+    this.#deadline = performance.now() + this.#options.timeoutMs;
+  }
+
+  #report(progress: ApplyProgress): void {
+    const text = JSON.stringify(progress);
+    const now = performance.now();
+    if (now - this.#lastReport.at < (text === this.#lastReport.text ? repeatMs : reportMs)) return;
+    this.#lastReport = { text, at: now };
+    this.#options.onProgress?.(progress);
+  }
+
+  #timeout({ request: { learn }, problem, isInForce }: Poll): SynodError {
+    const failure = (message: string): SynodError =>
+      new SynodError('no_quorum', message, { definite: !this.#mayHaveChanged });
+    if (isInForce) {
+      const state = `layout ${numberOf(learn!)} is in force, but does not yet tolerate the failures that it should`;
+      return failure(`${state}: ${problem}; run the command again to wait for that`);
+    }
+    if (learn?.previous) {
+      const advice = 'the keys that move are paused until then, and the servers finish the change by themselves';
+      return failure(`${problem}; ${advice}`);
+    }
+    const advice = this.#mayHaveChanged ? 'run the command again to finish the change' : 'nothing was changed';
+    return failure(`${problem}; ${advice}`);
+  }
+
+  /** A node whose address is being corrected may answer only at the new one. */
+  async #askNode({ id, address }: LayoutNode, request: Poll['request']): Promise<LayoutState | undefined> {
+    const wanted = this.#options.wanted.find((node) => node.id === id)?.address ?? address;
+    const addresses = wanted === address ? [address] : [wanted, address];
+    const answers = await Promise.all(addresses.map((one) => this.#ask(one, request)));
+    return answers.find((one): one is LayoutState => !(one instanceof SynodError) && one.node === id);
+  }
+
+  /** Resolves to the error if the node is down. Rejects if trying again cannot help. */
+  async #ask(address: string, request: Poll['request']): Promise<LayoutState | SynodError> {
+    const { cluster } = this.#options;
+    const connection = this.#connections.get(address) ?? new ServerConnection(address, { cluster });
+    this.#connections.set(address, connection);
+    const refusal = (code: ErrorCode, why: string): SynodError =>
+      new SynodError(code, `${address}: ${why}`, { definite: !this.#mayHaveChanged });
+    const state = await connection.registers.changeLayout(request, { timeoutMs: pollMs }).catch((error: unknown) => {
+      if (!(error instanceof SynodError)) throw error;
+      // A mistyped address that is being corrected may lead to any other server.
+      const isGivenUp = this.#first !== undefined && !this.#options.wanted.some((node) => node.address === address);
+      const isOld = (error.cause as { code?: number } | undefined)?.code === unimplemented;
+      if (passing.includes(error.code) || (isGivenUp && !isOld)) return refusal(error.code, error.message);
+      const why = 'it holds no registers, or its release cannot change layouts: upgrade all servers first';
+      throw refusal(error.code, isOld ? why : error.message);
+    });
+    if (state instanceof SynodError) return state;
+    const { generation = state.generation, founding = [] } = this.#first ?? {};
+    if (state.isEmpty || (state.generation === generation && !historyRecord.differ(founding, state.founding)))
+      return state;
+    const advice = 'Start a new node on an empty data directory, with --replacement';
+    throw refusal('invalid_argument', `${state.node} belongs to another history than ${this.#first!.node}. ${advice}`);
+  }
+}

@@ -1,0 +1,106 @@
+// The steps that follow the choice of a layout. They decide nothing, so any number of callers may take them at once.
+import type { LayoutReport } from '../protocol.js';
+import { nodesIn, numberOf, type Layout, type LayoutNode } from './layout.js';
+import { absentFrom, isLater, isSame, lackIn, laterThan, showNodes, undisputed } from './polls.js';
+import type { CopyProgress, Poll, Polls } from './polls.js';
+
+type Obstacle = Pick<Poll, 'problem' | 'copies'>;
+
+/** Seals a chosen layout, waits until a majority of each new set has copied, and opens it. */
+export function* openLayout(chosen: Layout): Polls<Layout> {
+  let layout = chosen;
+  let obstacle: Obstacle = {};
+  while (layout.previous) {
+    const reports = yield { nodes: nodesIn(layout, layout.previous), request: { learn: layout }, ...obstacle };
+    const step = stepAfterSeal(layout, reports);
+    layout = step.next ?? layout;
+    obstacle = step.next ? {} : step;
+  }
+  return yield* spreadLayout(layout, nodesIn(layout, chosen, chosen.previous));
+}
+
+/**
+ * What follows a sealed layout, going by the reports of its nodes: a later one that a node has, or the same one open, or
+ * else the reason to wait. The command asks this, and so does every server whose layout stays sealed.
+ */
+export function stepAfterSeal(sealed: Layout, reports: readonly LayoutReport[]): Obstacle & { readonly next?: Layout } {
+  const later = laterThan(sealed, reports);
+  if (later) return { next: later };
+  const copied = undisputed(reports).filter(({ layout, hasCopied }) => hasCopied && isSame(layout, sealed));
+  const lack = lackIn([sealed], copied, 'has copied its keys');
+  if (!lack) return { next: { ...sealed, previous: undefined } };
+  const copies = copiesOf(reports.filter(({ hasCopied }) => !hasCopied));
+  // The copy needs a majority of each old set to read from, and one of each new set to hold the keys.
+  const isBlocked = lackIn([sealed, sealed.previous!], reports, 'answers') !== undefined;
+  if (!isBlocked) return { problem: lack, copies };
+  const silent = absentFrom(reports, nodesIn(sealed, sealed.previous));
+  return { problem: `${lack}; ${silenceOf(silent)}`, copies };
+}
+
+/** Teaches an open layout to all nodes that answer, and to at least a majority of each set. */
+export function* spreadLayout(learn: Layout, nodes: readonly LayoutNode[]): Polls<Layout> {
+  for (let problem: string | undefined; ;) {
+    const reports = yield { nodes, request: { learn }, problem };
+    const informed = reports.filter(({ layout }) => isSame(layout, learn) || isLater(layout, learn));
+    problem = lackIn([learn], informed, `has layout ${numberOf(learn)}`);
+    if (!problem) return learn;
+  }
+}
+
+/**
+ * Waits until each node that has gained a role serves, holds all its keys and is linked to its peers. A majority is enough
+ * to open a layout, but only then does it tolerate the failures that it should.
+ *
+ * @param allowsMissing - Nodes that do not answer are not waited for.
+ */
+export function* awaitNewRoles(learn: Layout, allowsMissing: boolean): Polls<Layout> {
+  let obstacle: Obstacle | undefined = {};
+  while (obstacle) {
+    const reports: readonly LayoutReport[] = yield {
+      nodes: learn.nodes,
+      request: { learn },
+      isInForce: true,
+      ...obstacle,
+    };
+    const later = laterThan(learn, reports);
+    if (later) return yield* awaitNewRoles(yield* openLayout(later), allowsMissing);
+    obstacle = obstacleToRoles(learn, reports, allowsMissing);
+  }
+  return learn;
+}
+
+function obstacleToRoles(
+  layout: Layout,
+  reports: readonly LayoutReport[],
+  allowsMissing: boolean,
+): Obstacle | undefined {
+  const gainers = layout.nodes.filter(({ gainsRole }) => gainsRole);
+  const gains = (node: string): boolean => gainers.some(({ id }) => id === node);
+  const answers = (node: string): boolean => reports.some((report) => report.node === node);
+  const problems: string[] = [];
+  const silent = allowsMissing ? [] : absentFrom(reports, gainers);
+  if (silent.length > 0) problems.push(silenceOf(silent));
+  for (const report of reports) {
+    const { node, isReady, isComplete, unlinked = [] } = report;
+    const unreached = unlinked.filter((peer) => answers(peer) && (gains(node) || gains(peer)));
+    const serves = isReady && isSame(report.layout, layout);
+    if (unreached.length > 0) problems.push(`${node} has no link to ${unreached.join(', ')}`);
+    else if (gains(node) && !serves) problems.push(`${node} does not take part yet`);
+    // A node of 0.3.0 does not say, and would not finish its copy either.
+    else if (serves && isComplete === false) problems.push(`${node} has not copied all its keys`);
+  }
+  if (problems.length === 0) return undefined;
+  return { problem: problems.join('; '), copies: copiesOf(reports.filter(({ isComplete }) => !isComplete)) };
+}
+
+function copiesOf(reports: readonly LayoutReport[]): CopyProgress[] {
+  return reports.flatMap(({ node, cells = 0, copyPosition }) =>
+    copyPosition ? [{ node, cells, position: copyPosition }] : [],
+  );
+}
+
+function silenceOf(nodes: readonly LayoutNode[]): string {
+  const name = nodes.length === 1 ? nodes[0]!.id : 'NODE';
+  const replace = `start a new one with --replacement and run \`synod cluster replace ${name} HOST:PORT\``;
+  return `no answer from ${showNodes(nodes)}: start ${nodes.length === 1 ? 'it' : 'each'}, or if it is lost, ${replace}`;
+}
