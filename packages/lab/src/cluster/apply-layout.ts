@@ -71,7 +71,8 @@ function planOf(latest: Layout, target: Target): LayoutPlan {
   const moves = movesBetween(latest, target).filter(({ from, to }) => !isSameSet(from, to));
   const addresses = target.nodes.flatMap(({ id: node, address: to }) => {
     const from = latest.nodes.find(({ id }) => id === node)?.address;
-    return from === to ? [] : [{ node, ...(from && { from }), to }];
+    // In a token scheme, a node's name is its address.
+    return (from ?? node) === to ? [] : [{ node, ...(from && { from }), to }];
   });
   return {
     from: numberOf(latest),

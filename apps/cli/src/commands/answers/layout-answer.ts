@@ -29,7 +29,7 @@ export function renderProgress({ problem, copies }: ApplyProgress): string {
 /** The warning for a change that went on without these nodes. */
 export function renderMissing(missing: readonly string[]): string {
   const consequence = 'the layout tolerates fewer failures than it should';
-  return `warning: no answer from ${missing.join(', ')}: until each has started and copied its keys, ${consequence}`;
+  return `warning: no answer from ${missing.join(', ')}: until each runs and holds its keys, ${consequence}`;
 }
 
 function renderAddress({ node, from, to }: LayoutPlan['addresses'][number]): string {
