@@ -7,8 +7,11 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { connect, type SynodClient } from '@synod/client';
 import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
+import { successorOf } from '@synod/register/internal/layouts';
 import { startRegisterServer, type RegisterServer } from '@synod/register-server';
-import { loadRegisterConfig } from '@synod/tokens';
+import { loadRegisterConfig, registerFingerprint } from '@synod/tokens';
+import { placementOf } from '@synod/tokens/internal/layouts';
+import { ServerConnection } from '@synod/transport/client';
 import { runMain } from '../test/run-main.js';
 
 let folder: string;
@@ -47,6 +50,30 @@ const apply = (file: string, ...flags: string[]) =>
 const read = async (key: string, through = client) =>
   Buffer.from((await through.register(key).read()).value!).toString();
 
+const status = () => runMain('status', '--connect', addressOf('S1'), '--timeout', '1');
+
+async function diskOf(id: string) {
+  if (!running.has(id)) return undefined;
+  const connection = new ServerConnection(addressOf(id));
+  const { disk } = await connection.registers.changeLayout({}).finally(() => connection.close());
+  return disk;
+}
+
+/** Does what a command has done that is killed just after it has told S1 of the chosen layout. */
+async function sealAtS1(file: string) {
+  const config = await loadRegisterConfig(file);
+  const connection = new ServerConnection(addressOf('S1'));
+  try {
+    const { layout, maxRange } = await connection.registers.changeLayout({});
+    const placement = placementOf(config);
+    const nodes = await Promise.all(placement.nodes.map(async (node) => ({ ...node, disk: await diskOf(node.id) })));
+    const learn = successorOf(layout, { ...placement, nodes }, registerFingerprint(config, maxRange));
+    await connection.registers.changeLayout({ learn });
+  } finally {
+    connection.close();
+  }
+}
+
 let first: string;
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'synod-apply-'));
@@ -74,7 +101,12 @@ test('a new node waits, gets the keys and a new token, and a node that was down 
   expect((await apply(next, '--dry-run')).stdout).toMatch(plan);
   await stop('S3');
   expect(await apply(next)).toMatchObject({ code: 0, stdout: expect.stringMatching(/\nlayout 1 is in force\n$/) });
-  expect(JSON.parse((await apply(next, '--json')).stdout)).toMatchObject({ from: 1, layout: 1, moves: [] });
+  expect(JSON.parse((await apply(next, '--json')).stdout)).toMatchObject({
+    from: 1,
+    layout: 1,
+    moves: [],
+    missing: ['S3'],
+  });
 
   await start(next, ['S3']);
   await stop('S1', 'S2');
@@ -141,4 +173,82 @@ test('a change that lacks a majority, or would drop keys, is refused and changes
   expect((await apply(first)).stdout).toBe(
     'layout 0 has the nodes and replica sets of this file\nlayout 0 is in force\n',
   );
+});
+
+test('a new node that does not run is named, and with --allow-missing it copies its keys when it starts', async () => {
+  const next = await fileOf('next', ['S1', 'S2', 'S4']);
+  const refused = await apply(next, '--timeout', '1');
+  expect(refused.stderr).toContain(`(missing: S4 at ${addressOf('S4')})`);
+  expect(refused.stderr).toMatch(/nothing was changed\n$/);
+  const forced = await apply(next, '--allow-missing');
+  expect(forced).toMatchObject({ code: 0, stderr: expect.stringContaining('warning: no answer from S4') });
+
+  await start(next, ['S4']);
+  expect((await apply(next)).code).toBe(0);
+  const direct = new ServerConnection(addressOf('S4'));
+  const cell = await direct.registers.inspect('a/1').finally(() => direct.close());
+  expect(Buffer.from(cell!.value!).toString()).toBe('one');
+});
+
+test('a wrong address that is in force is corrected, and the cluster then survives the loss of a node', async () => {
+  const right = addressOf('S4');
+  const next = await fileOf('next', ['S1', 'S2', 'S3', 'S4']);
+  ports[3] = ports[5]!;
+  expect((await apply(await fileOf('typo', ['S1', 'S2', 'S3', 'S4']), '--allow-missing')).code).toBe(0);
+
+  await start(next, ['S4']);
+  const corrected = await apply(next);
+  expect(corrected.stdout).toContain(`node S4: address ${addressOf('S4')} becomes ${right}`);
+  expect(corrected.code).toBe(0);
+  await stop('S3');
+  expect(await read('a/1')).toBe('one');
+});
+
+test('the servers finish a change whose command has died, also for new nodes that it never told', async () => {
+  const next = await fileOf('next', ['S4', 'S5', 'S6']);
+  await start(next, ['S4', 'S5', 'S6'], true);
+  await sealAtS1(next);
+  const direct = new ServerConnection(addressOf('S4'));
+  const isOpen = async () => {
+    const { layout } = await direct.registers.fetchLayout();
+    return layout.fingerprints.length === 2 && !layout.previous;
+  };
+  await until(isOpen).finally(() => direct.close());
+  expect(await read('a/1')).toBe('one');
+});
+
+test('the status names a dead node that a change needs, and its replacement ends the change', async () => {
+  const next = await fileOf('next', ['S1', 'S3']);
+  await until(() => client.registers.inspect('S3', 'a/1'));
+  await stop('S3');
+  await sealAtS1(next);
+  const stalled = await until(async () => {
+    const found = await status();
+    return found.stdout.includes('synod cluster replace S3 HOST:PORT') && found;
+  });
+  expect(stalled.stdout).toContain('layout 1 is not open yet, so the keys that move are paused');
+  expect(stalled.code).not.toBe(0);
+
+  await rm(join(folder, 'S3'), { recursive: true });
+  await start(next, ['S3'], true);
+  const replaced = await runMain('cluster', 'replace', 'S3', addressOf('S3'), '--connect', addressOf('S1'));
+  expect(replaced).toMatchObject({ code: 0 });
+  expect(await read('a/1')).toBe('one');
+  await until(async () => (await status()).code === 0);
+});
+
+test('a node that was replaced and removed is added again on an empty disk', async () => {
+  await stop('S3');
+  await rm(join(folder, 'S3'), { recursive: true });
+  await start(first, ['S3'], true);
+  expect((await runMain('cluster', 'replace', 'S3', addressOf('S3'), '--connect', addressOf('S1'))).code).toBe(0);
+  expect((await apply(await fileOf('without', ['S1', 'S2']))).code).toBe(0);
+  await stop('S3');
+  await rm(join(folder, 'S3'), { recursive: true });
+
+  await start(first, ['S3'], true);
+  expect(await apply(first)).toMatchObject({ code: 0 });
+  await stop('S2');
+  await client.register('a/1').write(Buffer.from('two'));
+  expect(await read('a/1')).toBe('two');
 });

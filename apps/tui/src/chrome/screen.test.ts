@@ -27,6 +27,12 @@ describe('the whole screen', () => {
     const both = after(freshBank(), report('S1', { transfersPerSecond: 0.4 }), nodeReport('S2'), nodeReport('S3'));
     expect(frame(both)).toContain(' 0.4 tx/s  2469 ops/s ');
   });
+  test('of registers shows an unfinished change of layout', () => {
+    const reports = [nodeReport('S1', { layoutChange: 'sealed' }), nodeReport('S2', { layoutChange: 'copying' })];
+    const changing = frame(after(freshBank(), ...reports), {}, large);
+    expect(changing).toContain('layout is changing: moving keys are paused');
+    expect(changing).toContain('S2 catching up');
+  });
   test('of a terminal that is too small says so', () => {
     expect(frame(freshBank(), {}, { columns: 39, rows: 19 })).toContain('Too small: 39×20');
     expect(frame(freshBank(), {}, { columns: 40, rows: 8 })).toContain('Too small: 40×9');

@@ -47,6 +47,34 @@ describe('keys that move', () => {
   });
 });
 
+describe('a node that gains a role', () => {
+  test('is waited for before anything is sealed', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    const command = nodes.command(placement('ABD'), 'next');
+    expect(nodes.drive(command, 'ABCE', isAccept)).toMatch(/must be ready \(missing: D at D\)/);
+    expect(nodes.write('A', 'x', 'on', 'AB')).toBe('written');
+  });
+
+  test('keeps the command from succeeding if it falls silent after the seal', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    const command = nodes.command(placement('ABD'), 'next');
+    const seal = nodes.drive(command, nodes.all, isSeal) as Poll;
+    expect(nodes.drive(command, 'ABCE', undefined, nodes.poll(seal, 'ABCE'))).toMatch(/^no answer from D at D/);
+  });
+
+  test('copies its keys although the layout has opened without it, and nobody reads them', () => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    nodes.write('A', 'x', 'cold', 'ABC');
+    const command = nodes.command(placement('ABD'), 'next');
+    const seal = nodes.drive(command, nodes.all, isSeal) as Poll;
+    nodes.drive(command, 'ABCE', undefined, nodes.poll(seal, 'ABCE'));
+    const cellOfD = () => nodes.ask('D', { type: 'inspect', key: 'x' }, '');
+    expect(cellOfD()).not.toHaveProperty('cell.value');
+    expect(nodes.drive(nodes.command(placement('ABD'), 'next'), nodes.all)).toMatchObject(applied('next'));
+    expect(cellOfD()).toMatchObject({ cell: { value: Buffer.from('cold') } });
+  });
+});
+
 describe('the choice of a layout', () => {
   test('goes to one of two commands, and the other says so', () => {
     const nodes = new LayoutNodes(placement('ABC'));
