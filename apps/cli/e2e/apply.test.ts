@@ -252,3 +252,14 @@ test('a node that was replaced and removed is added again on an empty disk', asy
   await client.register('a/1').write(Buffer.from('two'));
   expect(await read('a/1')).toBe('two');
 });
+
+test('a wrong address that is stored is corrected although the links to the node still work', async () => {
+  const right = ports[2]!;
+  ports[2] = ports[5]!;
+  const wrong = addressOf('S3');
+  const typo = await fileOf('typo', ['S1', 'S2', 'S3']);
+  ports[2] = right;
+  expect((await apply(typo, '--allow-missing')).code).toBe(0);
+  expect((await apply(first)).stdout).toContain(`node S3: address ${wrong} becomes ${addressOf('S3')}`);
+  expect((await apply(first)).stdout).toMatch(/^layout 2 has the nodes and replica sets of this file/);
+});

@@ -50,7 +50,8 @@ export class RegisterHandler extends RequestGate<RegisterProtocol> implements Re
       nodes: placement.nodes.map((node) => ({ ...node, address: addresses.get(node.id) ?? node.address })),
     });
     const layout = { ...located(report.layout), previous: report.layout.previous && located(report.layout.previous) };
-    return { ...report, layout, maxRange: this.#options.maxRange, ...this.#options.follower.history };
+    const storedNodes = report.layout.nodes;
+    return { ...report, layout, storedNodes, maxRange: this.#options.maxRange, ...this.#options.follower.history };
   };
 
   override get underWay(): number {

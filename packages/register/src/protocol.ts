@@ -89,6 +89,8 @@ export interface LayoutReport extends VoteState {
   readonly unlinked?: readonly NodeId[] | undefined;
   /** The latest replacement of each node that had one, removed nodes included. */
   readonly replaced?: readonly LayoutNode[] | undefined;
+  /** The nodes of the layout as they are stored, if a server has put the addresses that it dials into `layout`. */
+  readonly storedNodes?: readonly LayoutNode[] | undefined;
 }
 
 export interface WriteCommand {

@@ -174,7 +174,7 @@ function apply(file: string, choices: ApplyChoices, end: End): Promise<void> {
       const { layout, missing } = await applyLayout(json ? order : { ...order, onProgress });
       const result = dryRun ? 'dry run: nothing was changed' : `layout ${layout} is in force`;
       await writeFound({ ...plan, layout, missing, dryRun }, { json, render: () => [result] });
-      if (missing.length > 0 && !json) writeErr(`${renderMissing(missing)}\n`);
+      if (missing.length > 0 && !json) writeErr(`${renderMissing(missing, dryRun)}\n`);
     },
     { json, end },
   );

@@ -118,8 +118,8 @@ export class LayoutNodes {
       return failure(`${state}: ${problem}; run the command again to wait for that`);
     }
     if (learn?.previous) {
-      const advice = 'the keys that move are paused until then, and the servers finish the change by themselves';
-      return failure(`${problem}; ${advice}`);
+      const advice = `the keys that move are paused until then, and the servers open layout ${numberOf(learn)} by themselves`;
+      return failure(`${problem}; ${advice}; run the command again to see that this file is in force`);
     }
     const advice = this.#mayHaveChanged ? 'run the command again to finish the change' : 'nothing was changed';
     return failure(`${problem}; ${advice}`);

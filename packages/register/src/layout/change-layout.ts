@@ -23,13 +23,15 @@ export function* latestLayout(known: Layout, target: Placement): Polls<Layout> {
 }
 
 /**
- * A server reports the addresses that it dials, and its own file may have corrected one that the others still get wrong.
- * Returns the layout with those addresses at which some node fails to reach a peer, so that the change corrects them.
+ * A server reports the addresses that it dials, and its own file or an open link may hide a wrong one. Returns the layout with
+ * such addresses, so that the change corrects them: those at which some node fails to reach a peer, and those that are stored.
  */
 function withWrongAddresses(layout: Layout, target: Placement, reports: readonly LayoutReport[]): Layout {
-  const wrong = reports
-    .filter((report) => isSame(report.layout, layout))
-    .flatMap((report) => readdressed(target, report.layout).filter(({ id }) => report.unlinked?.includes(id)));
+  const current = reports.filter((report) => isSame(report.layout, layout));
+  const failing = current.flatMap((report) => report.layout.nodes.filter(({ id }) => report.unlinked?.includes(id)));
+  // Layout 0 is not stored, and each node has it from its own file.
+  const stored = numberOf(layout) > 0 ? current.flatMap(({ storedNodes = [] }) => storedNodes) : [];
+  const wrong = readdressed(target, { ...layout, nodes: [...layout.nodes, ...failing, ...stored] });
   const nodes = layout.nodes.map((node) => {
     const address = wrong.find(({ id }) => id === node.id)?.address ?? node.address;
     return { ...node, address };

@@ -39,11 +39,12 @@ export function readStep({ learn, ballot, proposal }: wire.ChangeLayoutRequest):
 }
 
 export function writeState(state: LayoutState): wire.LayoutState {
-  const { peers, layout, accepted, founding, unlinked = [], replaced = [], ...rest } = state;
+  const { peers, layout, accepted, founding, unlinked = [], replaced = [], storedNodes = [], ...rest } = state;
   return {
     ...rest,
     unlinked: [...unlinked],
     replaced: [...replaced],
+    storedNodes: [...storedNodes],
     peers: Object.fromEntries(peers.map(({ node, identity }) => [node, identity])),
     layout: writeNumbered(layout),
     acceptedBallot: accepted?.ballot ?? '',
