@@ -411,7 +411,10 @@ export class RegisterCluster {
   settle(): void {
     this.#moves.hurry();
     // A disk that was superseded while it was linked is not refused: its peers only ignore it.
-    for (const ms of [0, 2000]) this.simulation.after(ms, () => this.nodes.forEach((node) => this.#disks.giveUp(node)));
+    for (const node of this.nodes) this.#disks.giveUp(node);
+    // A message that is still on its way from a stand-in may supersede a disk that has just returned.
+    this.simulation.run({ for: 2000 });
+    for (const node of this.nodes) this.#disks.giveUp(node);
     const lost = this.#layouts ? this.#settleLayouts(this.#layouts) : this.#heal();
     if (lost.length > 0) this.#countAs('excused');
     if (lost.length > 0 && this.#layouts) return this.history.check();
