@@ -1,6 +1,5 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { replicationByPattern, type KeyPattern } from '../key-patterns.js';
-import type { Replacement } from '../membership/configuration.js';
 import type { Incarnation } from '../membership/incarnation.js';
 import { replicasOf, type Replication } from '../replica-set.js';
 
@@ -79,13 +78,6 @@ export function setsIn(...placements: readonly (Placement | undefined)[]): Layou
 export function nodesIn(...placements: readonly (Placement | undefined)[]): LayoutNode[] {
   const all = placements.flatMap((placement) => placement?.nodes ?? []);
   return all.filter(({ id }, i) => all.findIndex((node) => node.id === id) === i);
-}
-
-/** The replacements that a layout stands for. See `LayoutNode.version`. */
-export function admissionsIn({ nodes }: Placement): Replacement[] {
-  return nodes.flatMap(({ id, version, disk, address }) =>
-    version === undefined ? [] : [{ node: id, version, disk: disk!, address, done: true }],
-  );
 }
 
 export function isSameSet(a: Replication | undefined, b: Replication | undefined): boolean {

@@ -35,6 +35,13 @@ export interface StoredLayouts {
   readonly copiedLayout?: number | undefined;
 }
 
+/** The replacements that a layout stands for. See `LayoutNode.version`. */
+export function admissionsIn({ nodes }: Layout): Replacement[] {
+  return nodes.flatMap(({ id, version, disk, address }) =>
+    version === undefined ? [] : [{ node: id, version, disk: disk!, address, done: true }],
+  );
+}
+
 /** Names what quorums consist of: two configurations have the same mark only with the same disks and stage of layout. */
 export type ConfigId = string;
 

@@ -3,9 +3,9 @@ import type { Admission, ClusterView, Effects, NodeId, OperationId, Time } from 
 import { notReady, replaced } from '../checks.js';
 import { DiskRegistration } from './disk-registration.js';
 import { copiesNeeded } from './copies-needed.js';
-import { initialConfigId, type ConfigId, type Configuration, type Replacement } from './configuration.js';
+import { admissionsIn, initialConfigId, type ConfigId, type Configuration, type Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
-import { admissionsIn, nodesIn, numberOf, setsIn, type Layout } from '../layout/layout.js';
+import { nodesIn, numberOf, setsIn, type Layout } from '../layout/layout.js';
 import type { MembershipOptions } from './membership-options.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page } from '../messages.js';
 import type { RegisterProtocol, RegisterStatus, ReplaceCommand } from '../protocol.js';
