@@ -19,6 +19,8 @@ let ports: number[];
 let client: SynodClient;
 const running = new Map<string, RegisterServer>();
 const addressOf = (id: string) => `127.0.0.1:${ports[Number(id.slice(1)) - 1]}`;
+const adminOfS1 = () => `127.0.0.1:${ports[6]}`;
+const metricsOfS1 = async () => (await fetch(`http://${adminOfS1()}/metrics`)).text();
 const abc = { name: 'abc', domain: { low: 1n, mid: 5n, high: 25n } };
 
 /** The first of `nodes` writes `a/*` and the token 1. */
@@ -36,7 +38,8 @@ async function fileOf(name: string, nodes: string[], moreTokens: object[] = []) 
 async function start(file: string, ids: string[], replacement = false) {
   const config = await loadRegisterConfig(file);
   for (const id of ids) {
-    running.set(id, await startRegisterServer({ config, id, dataDirectory: join(folder, id), replacement }));
+    const admin = id === 'S1' ? adminOfS1() : undefined;
+    running.set(id, await startRegisterServer({ config, id, dataDirectory: join(folder, id), replacement, admin }));
   }
 }
 
@@ -77,7 +80,7 @@ async function sealAtS1(file: string) {
 let first: string;
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'synod-apply-'));
-  ports = await freePorts(6);
+  ports = await freePorts(7);
   first = await fileOf('first', ['S1', 'S2', 'S3']);
   await start(first, ['S1', 'S2', 'S3']);
   client = connect({ servers: ['S1', 'S2', 'S3'].map(addressOf), timeoutMs: 30_000 });
@@ -228,6 +231,7 @@ test('the status names a dead node that a change needs, and its replacement ends
   });
   expect(stalled.stdout).toContain('layout 1 is not open yet, so the keys that move are paused');
   expect(stalled.code).not.toBe(0);
+  expect(await metricsOfS1()).toMatch(/^synod_layout_changing\S* 1$/m);
 
   await rm(join(folder, 'S3'), { recursive: true });
   await start(next, ['S3'], true);
@@ -235,6 +239,7 @@ test('the status names a dead node that a change needs, and its replacement ends
   expect(replaced).toMatchObject({ code: 0 });
   expect(await read('a/1')).toBe('one');
   await until(async () => (await status()).code === 0);
+  expect(await metricsOfS1()).toMatch(/^synod_layout_changing\S* 0$/m);
 });
 
 test('a node that was replaced and removed is added again on an empty disk', async () => {
