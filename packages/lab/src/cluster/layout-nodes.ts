@@ -89,7 +89,7 @@ export class LayoutNodes {
     return states.filter((state) => state !== undefined);
   }
 
-  /** The time limit begins anew when the change reaches another stage, or a copy advances. */
+  /** The timeout restarts when the change reaches another stage, or a copy advances. */
   #noteProgress({ request, copies = [] }: Poll): void {
     const stage = stageOf(request.learn);
     const hasCopied = copies.some(({ node, position }) => position !== this.#positions.get(node));

@@ -10,7 +10,7 @@ const skewMs = 400;
 const yearMs = 365 * 86_400_000;
 
 /**
- * The servers' times of day, and the check of the times in blocks. Every reading is skewed anew, so clocks also step
+ * The servers' times of day, and the check of the times in blocks. Each reading has its own skew, so clocks also step
  * back. In two runs of three, one server's clock is a year ahead or behind.
  */
 export class WallClocks {
