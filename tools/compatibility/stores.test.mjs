@@ -77,6 +77,12 @@ const continueWith = {
   instances: (cluster, contents) => continueWith.kv(cluster, contents),
 };
 
+/** A layout stores the addresses at which it was written. The servers now run on other ports, so a plan corrects each one. */
+function atNewAddresses(contents, { addressOf }) {
+  const addresses = ids.map((node) => ({ node, to: addressOf(node) }));
+  return { ...contents, plan: { ...contents.plan, addresses } };
+}
+
 let directory, cluster;
 afterEach(async () => {
   await cluster?.kill();
@@ -94,7 +100,7 @@ test.each(fixtures)('%s opens, holds everything, and takes new writes', async (n
   if (name.endsWith('ledger-restored.backup')) await observe(cluster); // submits the pending transfers again
   // Answers may gain fields; lists must match in length.
   const found = plain(await observe(cluster));
-  expect(found).toMatchObject(contents);
+  expect(found).toMatchObject(system === 'layout' ? atNewAddresses(contents, cluster) : contents);
   // A deleted register has no value, which the match above would not notice.
   for (const [key, { value }] of Object.entries(contents.registers ?? {}))
     expect(found.registers[key].value).toBe(value);
