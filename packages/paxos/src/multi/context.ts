@@ -4,7 +4,7 @@ import { Log } from './log.js';
 import { memberOf, type Config } from './model.js';
 import { defaultTuning, type Body, type MultiOptions, type Tuning } from './protocol.js';
 import type { MultiRecord } from './records.js';
-import { Roles } from './roles.js';
+import { Roster } from './roster.js';
 import { Snapshots } from './snapshots.js';
 import { MultiOutput, type Peer, type Step } from './step.js';
 
@@ -20,7 +20,7 @@ export class Context implements Step {
   readonly snapshots: Snapshots;
   readonly identity: Identity;
   /** @internal */
-  readonly roles: Roles;
+  readonly roles: Roster;
   readonly linked = new Set<NodeId>();
   /** A peer is forgotten when its link goes down. */
   readonly peers = new Map<NodeId, Peer>();
@@ -43,7 +43,7 @@ export class Context implements Step {
     this.identity = new Identity(this);
     this.log = new Log(this, this.identity.founders === '' ? [] : options.founders);
     this.snapshots = new Snapshots(this);
-    this.roles = new Roles(this);
+    this.roles = new Roster(this);
   }
 
   /** Sends one message to one server or to several. A relayed message gets this server as its sender. */

@@ -138,6 +138,10 @@ export function memberOf({ members }: Config, id: NodeId): Member | undefined {
   return members.find((member) => member.id === id);
 }
 
+export function isVoter({ role }: Member): boolean {
+  return role === 'voter';
+}
+
 /** Whether `holds` is true for more than half of all voters. */
 export function isMajority(members: readonly Member[], holds: (id: NodeId) => boolean): boolean {
   let lead = 0;

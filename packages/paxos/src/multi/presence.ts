@@ -6,7 +6,7 @@ import type { Body, Message } from './protocol.js';
 /** A stop does not wait for a leader that has been missing for so many election timeouts. */
 const patience = 8;
 
-/** An instance's side of `Roles`: it reports its address to the leader, and asks before it becomes ready or stops. */
+/** An instance's side of `Roster`: it reports its address to the leader, and asks before it becomes ready or stops. */
 export class Presence {
   hasResigned = false;
   readonly #context: Context;

@@ -1,0 +1,162 @@
+import type { NodeId, Time } from '@synod/kernel';
+import type { Join } from './changes.js';
+import type { Log } from './log.js';
+import { isMajority, type Member } from './model.js';
+import type { Body } from './protocol.js';
+import { mayBecomeReady, mayStop, nextMembers, type Condition, type Situation } from './roles.js';
+import type { Step } from './step.js';
+
+/** A member counts as dead when it has been absent for so many election timeouts. */
+const deadAfter = 3;
+/** A report counts for so many election timeouts. */
+const reportLasts = 8;
+
+/** What an instance last said about itself. */
+interface Report extends Body<'presence'> {
+  readonly since: number | undefined;
+  readonly at: Time;
+  /** Whether the leader has answered it. */
+  isCleared: boolean;
+}
+
+/**
+ * Collects what a server knows about identical instances: their reports, their absences and their requests to join.
+ * While the server leads, it applies the rules of `roles.ts` to that.
+ */
+export class Roster {
+  readonly #context: Step & { readonly log: Log };
+  /** How long each absent member has been so, by {@link keyOf}. */
+  #absentMs = new Map<string, number>();
+  #tickedAt: Time;
+  readonly #reports = new Map<NodeId, Report>();
+  readonly #joins = new Map<NodeId, Join>();
+
+  constructor(context: Step & { readonly log: Log }) {
+    this.#context = context;
+    this.#tickedAt = context.now;
+  }
+
+  /** A leader with a fixed configuration changes nothing, but still answers the instances. */
+  get isNeeded(): boolean {
+    return this.#context.options.instance !== undefined || this.#reports.size > 0;
+  }
+
+  /** `leader`: only if this server is it, or hears it. */
+  tick(leader: NodeId | undefined): void {
+    const { self, now, timeoutMs, tuning, options } = this.#context;
+    // A pause of this server is no absence of the others, so it counts as one long tick.
+    const elapsedMs = Math.min(now - this.#tickedAt, 2 * tuning.heartbeatMs);
+    this.#tickedAt = now;
+    for (const [id, { at }] of this.#reports) {
+      if (now - at > reportLasts * timeoutMs) this.#reports.delete(id);
+    }
+    if (leader !== self) this.#joins.clear();
+    // Without a leader, this server may be the one that is cut off.
+    if (leader !== undefined && options.instance) this.#countAbsences(leader, elapsedMs);
+  }
+
+  report(from: NodeId, since: number | undefined, presence: Body<'presence'>): void {
+    const last = this.#reports.get(from);
+    const isOfEarlierStart = last !== undefined && last.since === since && last.session > presence.session;
+    if (isOfEarlierStart) return;
+    this.#reports.set(from, { ...presence, since, at: this.#context.now, isCleared: false });
+  }
+
+  join(request: Join): void {
+    this.#joins.set(request.id, request);
+  }
+
+  /** The members that the next block should make, if any. The present ones must be settled, and no block in flight. */
+  next(hasCaughtUp: (member: Member) => boolean): Member[] | undefined {
+    const context = this.#context;
+    const situation = this.#situation(hasCaughtUp);
+    // An instance that is not admitted now asks again.
+    this.#joins.clear();
+    const members = context.options.instance && nextMembers(situation);
+    if (!members) {
+      // Only now, because a change that is due may be the one that an instance waits for.
+      this.#answerReports(situation);
+      return undefined;
+    }
+    // Without a majority of the new voters, no further block could be committed.
+    return isMajority(members, (id) => context.isLive(id)) ? members : undefined;
+  }
+
+  /** Followers count too, so that a new leader need not start from zero. */
+  #countAbsences(leader: NodeId, elapsedMs: number): void {
+    const context = this.#context;
+    const absentMs = new Map<string, number>();
+    for (const member of context.log.head.config.members) {
+      if (context.isLive(member.id)) continue;
+      // Followers send each other nothing, so between them a link is the only sign of life.
+      if (leader !== context.self && context.linked.has(member.id)) continue;
+      const key = keyOf(member);
+      absentMs.set(key, (this.#absentMs.get(key) ?? 0) + elapsedMs);
+    }
+    this.#absentMs = absentMs;
+  }
+
+  #situation(hasCaughtUp: (member: Member) => boolean): Situation {
+    const { self, log, options } = this.#context;
+    const { members } = log.head.config;
+    return {
+      leader: self,
+      height: log.head.height,
+      members,
+      conditions: new Map(members.map((member) => [member.id, this.#conditionOf(member, hasCaughtUp(member))])),
+      joins: [...this.#joins.values()],
+      wantedVoters: options.instance?.voters ?? 0,
+    };
+  }
+
+  #conditionOf(member: Member, hasCaughtUp: boolean): Condition {
+    const context = this.#context;
+    const report = this.#reportOf(member);
+    const isLive = context.isLive(member.id);
+    const absentMs = this.#absentMs.get(keyOf(member)) ?? 0;
+    return {
+      isLive,
+      isLinked: context.linked.has(member.id),
+      isDead: !isLive && absentMs >= deadAfter * context.timeoutMs,
+      hasExpired: !isLive && absentMs >= (context.options.instance?.removeAfterMs ?? Infinity),
+      hasCaughtUp,
+      isStopping: report?.phase === 'stopping',
+      address: report?.address ?? member.address,
+    };
+  }
+
+  /** Lets instances become ready, or stop. One that may stop gets no vote afterwards, because its report stays. */
+  #answerReports(situation: Situation): void {
+    for (const member of situation.members) {
+      const report = this.#reportOf(member);
+      if (!report || report.isCleared || !this.#mayProceed(situation, member, report)) continue;
+      report.isCleared = true;
+      const { session, phase } = report;
+      this.#context.send(member.id, { type: 'cleared', since: member.since, session, phase });
+    }
+  }
+
+  #mayProceed(situation: Situation, member: Member, { phase }: Report): boolean {
+    switch (phase) {
+      case 'starting':
+        return mayBecomeReady(situation, member);
+      case 'stopping':
+        // A leader with a fixed configuration moves no vote, so there is nothing to wait for.
+        return !this.#context.options.instance || mayStop(situation, member);
+      case 'serving':
+        // The instance only reports its address, and expects no answer.
+        return false;
+    }
+  }
+
+  /** A report from another disk under the member's id does not count. */
+  #reportOf({ id, since }: Member): Report | undefined {
+    const report = this.#reports.get(id);
+    return report?.since === since ? report : undefined;
+  }
+}
+
+/** Differs between two disks under one id. */
+function keyOf({ id, since }: Member): string {
+  return `${since} ${id}`;
+}
