@@ -1,19 +1,24 @@
-import { quorumSize, type NodeId, type Time } from '@synod/kernel';
+import type { NodeId, Time } from '@synod/kernel';
 import type { Context } from './context.js';
+import { draftPlan, foundersOf, hasFailed, isChosen, isFullyPledged, statementOf } from './founding-plan.js';
+import type { Party, Statement, Statements } from './founding-plan.js';
 import { firstHead, memberOf, type Config, type Member, type Plan, type Pledge } from './model.js';
-import { notForElection, type Body, type Message } from './protocol.js';
+import { notForElection, type Message } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
 
 /** A founder votes against a plan that lacks a pledge after so many election timeouts. */
 const patience = 5;
 
-type Party = Plan['group'][number];
-type Statement = Body<'pledge'> & { readonly disk: string };
-
 /**
- * Lets empty servers found one cluster (docs/decisions/0046-identical-instances.md). Every server of a group pledges
- * itself durably to one plan, and the plan's founders then vote once on whether all have. A majority of yes votes founds
- * the cluster. A pledge is given up only for a plan that can never get one.
+ * Lets empty servers found one cluster (docs/decisions/0046-identical-instances.md):
+ *
+ * 1. Each states whether all the servers that it knows of are empty.
+ * 2. One proposes a plan, which names all of these, and the founders among them.
+ * 3. Each pledges itself durably to that plan, or rules it out.
+ * 4. Each founder votes once on whether all have pledged. A majority of yes votes founds the cluster.
+ *
+ * A pledge is given up only for a plan that can never get that majority. So two groups that share a server cannot both
+ * found a cluster.
  */
 export class Founding {
   readonly #context: Context;
@@ -21,8 +26,9 @@ export class Founding {
   #pledgedAt: Time;
   /** The servers at the discovered addresses. Undefined unless all of these have answered. */
   #discovered: readonly NodeId[] | undefined;
-  /** The last statement of each linked server. What it says about a round stays true. */
+  /** The last statement of each linked server. */
   readonly #heard = new Map<NodeId, Statement>();
+  /** What this server last sent to all linked ones. */
   #announced: { readonly at: Time; readonly pledge: Pledge; readonly stance: Statement['stance'] } | undefined;
 
   constructor(context: Context) {
@@ -36,15 +42,17 @@ export class Founding {
   get problem(): string | undefined {
     if (!this.#isActive || this.#pledge.knowsCluster) return undefined;
     const { voters, found } = this.#context.options.instance!;
-    const absent = this.#pledge.plan?.group.filter((party) => !this.#statementOf(party)).map(({ id }) => id) ?? [];
+    const statements = this.#statements;
+    const parties = this.#pledge.plan?.group ?? [];
+    const absent = parties.filter((party) => !statementOf(party, statements)).map(({ id }) => id);
     if (absent.length > 0) {
       return `it is founding a cluster with ${absent.join(', ')}. If they are gone for good, empty all data directories`;
     }
     if (!found) return 'it sees no cluster, and `found` is false';
-    const others = [...this.#heard.values()];
-    if (others.some(({ knowsCluster }) => knowsCluster))
+    if ([...statements.values()].some(({ knowsCluster }) => knowsCluster)) {
       return 'another instance has seen a cluster that is out of reach';
-    return `a founding needs ${voters} empty instances and an answer from every address, and it sees ${others.length + 1}`;
+    }
+    return `a founding needs ${voters} empty instances and an answer from every address, and it sees ${statements.size}`;
   }
 
   discovered(ids: readonly NodeId[] | undefined): void {
@@ -56,25 +64,23 @@ export class Founding {
     else this.#heard.delete(peer);
   }
 
-  /** A server that belongs to a cluster has sent something. */
+  /** A server that belongs to a cluster has sent something. That is stored, because the cluster may be out of reach later. */
   sawMember(): void {
     if (this.#isActive && !this.#pledge.knowsCluster) this.#save({ knowsCluster: true });
   }
 
   receive(from: NodeId, message: Message<'pledge'>): void {
-    const { identity, log } = this.#context;
-    const [{ disk }, { config }] = [message.sender, log.head];
-    if (this.#isActive) {
-      this.#heard.set(from, { ...message, disk });
-      this.#review();
-    } else if (memberOf(config, from)?.disk === disk) this.#context.send(from, { type: 'members', disk, config });
-    else if (identity.since !== undefined) this.#context.send(from, { type: 'probe', at: notForElection });
+    const { disk } = message.sender;
+    if (!this.#isActive) return this.#answerAsMember(from, disk);
+    this.#heard.set(from, { ...message, id: from, disk });
+    this.#review();
   }
 
   /** A founder that has missed the votes finds its disk among the members. */
   membersReported(config: Config): void {
     const { plan } = this.#pledge;
-    if (this.#isActive && plan && this.#context.identity.selfIn(config)?.since === 0) this.#found(plan);
+    const isFounder = this.#context.identity.selfIn(config)?.since === 0;
+    if (this.#isActive && plan && isFounder) this.#found(plan);
   }
 
   tick(): void {
@@ -83,6 +89,7 @@ export class Founding {
     this.#review();
   }
 
+  /** Whether this is an empty instance. A restored disk already knows its founders, who admit it. */
   get #isActive(): boolean {
     const { options, identity } = this.#context;
     return options.instance !== undefined && identity.since === undefined && !identity.isNew;
@@ -94,76 +101,112 @@ export class Founding {
     return [...new Set([self, ...linked, ...(this.#discovered ?? [])])];
   }
 
+  get #stance(): Statement['stance'] {
+    // A cluster may run at an address that has not answered.
+    if (this.#discovered === undefined) return 'waits';
+    if (!this.#view.every((id) => this.#knowsNoCluster(id))) return 'waits';
+    return this.#context.options.instance!.found ? 'founds' : 'consents';
+  }
+
   get #own(): Statement {
     const { self, options, identity } = this.#context;
-    const isEmpty = (id: NodeId): boolean => (id === self ? this.#pledge : this.#heard.get(id))?.knowsCluster === false;
-    const agrees = this.#discovered !== undefined && this.#view.every(isEmpty);
-    const stance = !agrees ? 'waits' : options.instance!.found ? 'founds' : 'consents';
-    return { ...this.#pledge, type: 'pledge', address: options.join!.address, disk: identity.disk, stance };
+    const { address } = options.join!;
+    return { ...this.#pledge, type: 'pledge', id: self, address, disk: identity.disk, stance: this.#stance };
   }
 
-  #statementOf({ id, disk }: Party): Statement | undefined {
-    const statement = id === this.#context.self ? this.#own : this.#heard.get(id);
-    return statement?.disk === disk ? statement : undefined;
+  get #statements(): Statements {
+    return new Map(this.#heard).set(this.#context.self, this.#own);
   }
 
-  /** Only the first founder proposes, so that plans rarely compete. */
+  /** False for a server that has not said so itself. */
+  #knowsNoCluster(id: NodeId): boolean {
+    const pledge = id === this.#context.self ? this.#pledge : this.#heard.get(id);
+    return pledge !== undefined && !pledge.knowsCluster;
+  }
+
+  #answerAsMember(to: NodeId, disk: string): void {
+    const context = this.#context;
+    const { config } = context.log.head;
+    if (memberOf(config, to)?.disk === disk) {
+      // The sender is a member and does not know it yet.
+      context.send(to, { type: 'members', disk, config });
+    } else if (context.identity.since !== undefined) {
+      // The header of any message shows the sender that a cluster exists.
+      context.send(to, { type: 'probe', at: notForElection });
+    }
+  }
+
   #propose(): void {
     const { self, options } = this.#context;
-    const [own, { voters }] = [this.#own, options.instance!];
-    if (own.stance !== 'founds') return;
-    const all = this.#view.map((id) => ({ ...(id === self ? own : this.#heard.get(id)!), id }));
-    if (all.some(({ stance, plan }) => stance === 'waits' || plan)) return;
-    all.sort((a, b) => Number(b.stance === 'founds') - Number(a.stance === 'founds') || (a.id < b.id ? -1 : 1));
-    if (all[0]!.id !== self || all[voters - 1]?.stance !== 'founds') return;
-    const group = all.map(({ id, address, disk, round }) => ({ id, address, disk, round }));
-    this.#save({ plan: { founders: voters, group } });
+    if (this.#stance !== 'founds') return;
+    const statements = this.#statements;
+    const servers = this.#view.map((id) => statements.get(id)!);
+    const plan = draftPlan(servers, options.instance!.voters);
+    if (plan?.group[0]!.id === self) this.#save({ plan });
   }
 
   #review(): void {
     if (!this.#pledge.plan) this.#consider();
     if (this.#pledge.plan) this.#pursue(this.#pledge.plan);
+    this.#announce();
+  }
+
+  /** Pledges itself to a plan that names it, or rules that plan out, which frees those that have pledged. */
+  #consider(): void {
+    const plans = [...this.#heard.values()].map(({ plan }) => plan);
+    const plan = plans.find((each) => each?.group.some(this.#isOwn));
+    if (!plan) return;
+    if (this.#agreesTo(plan)) this.#save({ plan });
+    else this.#beginNextRound();
+  }
+
+  /** Whether a party is this disk in its present round. */
+  readonly #isOwn = ({ disk, round }: Party): boolean =>
+    disk === this.#context.identity.disk && round === this.#pledge.round;
+
+  #agreesTo(plan: Plan): boolean {
+    const stance = this.#stance;
+    if (stance === 'waits') return false;
+    // With `found: false` it lets others found a cluster, but is no founder.
+    if (stance === 'consents' && foundersOf(plan).some(this.#isOwn)) return false;
+    // The proposer may have another value of `voters`.
+    if (plan.founders < this.#context.options.instance!.voters) return false;
+    // A server that the plan leaves out would be free to found another cluster.
+    return this.#view.every((id) => plan.group.some((party) => party.id === id));
+  }
+
+  /** A party that is no founder keeps its pledge to a chosen plan, and joins the cluster like any later instance. */
+  #pursue(plan: Plan): void {
+    const isFounder = foundersOf(plan).some(({ id }) => id === this.#context.self);
+    const hasVoted = this.#pledge.vote !== undefined;
+    if (isFounder && !hasVoted) this.#vote(plan);
+    const statements = this.#statements;
+    if (isFounder && isChosen(plan, statements)) this.#found(plan);
+    else if (hasFailed(plan, statements)) this.#beginNextRound();
+  }
+
+  #vote(plan: Plan): void {
+    const { now, timeoutMs } = this.#context;
+    if (isFullyPledged(plan, this.#statements)) {
+      this.#save({ vote: true });
+    } else if (now - this.#pledgedAt > patience * timeoutMs) {
+      // A party may be gone for good. Enough no votes let the others try again without it.
+      this.#save({ vote: false });
+    }
+  }
+
+  /** Sends its statement when that has changed, and again after each election timeout, because a message may be lost. */
+  #announce(): void {
     const { now, timeoutMs, linked } = this.#context;
-    const [own, last] = [this.#own, this.#announced];
-    if (last?.pledge === this.#pledge && last.stance === own.stance && now - last.at < timeoutMs) return;
-    this.#announced = { at: now, pledge: this.#pledge, stance: own.stance };
-    const { round, plan, vote, knowsCluster, address, stance } = own;
+    const { round, plan, vote, knowsCluster, address, stance } = this.#own;
+    const last = this.#announced;
+    const isUnchanged = last?.pledge === this.#pledge && last.stance === stance;
+    if (isUnchanged && now - last.at < timeoutMs) return;
+    this.#announced = { at: now, pledge: this.#pledge, stance };
     this.#context.send(linked, { type: 'pledge', round, plan, vote, knowsCluster, address, stance });
   }
 
-  /** Pledges itself to a plan that names it, or rules that plan out. */
-  #consider(): void {
-    const { disk, round, stance } = this.#own;
-    const isOwn = (party: Party): boolean => party.disk === disk && party.round === round;
-    const plan = [...this.#heard.values()].find((other) => other.plan?.group.some(isOwn))?.plan;
-    if (!plan) return;
-    const agrees = stance === 'founds' || (stance === 'consents' && !foundersOf(plan).some(isOwn));
-    const isWhole = this.#view.every((id) => plan.group.some((party) => party.id === id));
-    const isEnough = plan.founders >= this.#context.options.instance!.voters;
-    this.#save(agrees && isWhole && isEnough ? { plan } : { round: round + 1 });
-  }
-
-  #pursue(plan: Plan): void {
-    const { self, now, timeoutMs } = this.#context;
-    const hasPledged = (party: Party): boolean => isSame(this.#statementOf(party)?.plan, plan);
-    const hasRuledOut = (party: Party): boolean => {
-      const { round = -1, plan: other } = this.#statementOf(party) ?? {};
-      return round > party.round || (round === party.round && other !== undefined && !isSame(other, plan));
-    };
-    const count = (vote: boolean): number =>
-      foundersOf(plan).filter((party) => hasPledged(party) && this.#statementOf(party)!.vote === vote).length;
-    const isFounder = foundersOf(plan).some(({ id }) => id === self);
-    if (isFounder && this.#pledge.vote === undefined) {
-      if (count(true) > 0 || plan.group.every(hasPledged)) this.#save({ vote: true });
-      else if (now - this.#pledgedAt > patience * timeoutMs) this.#save({ vote: false });
-    }
-    const needed = quorumSize(plan.founders);
-    if (isFounder && count(true) >= needed) this.#found(plan);
-    else if (plan.founders - count(false) < needed || plan.group.some(hasRuledOut)) {
-      this.#save({ round: this.#pledge.round + 1, plan: undefined, vote: undefined });
-    }
-  }
-
+  /** Begins an empty log whose voters are the founders, each on the disk that pledged. */
   #found(plan: Plan): void {
     const { log, identity } = this.#context;
     const founders = foundersOf(plan);
@@ -173,18 +216,13 @@ export class Founding {
     identity.found(members.map(({ disk }) => disk));
   }
 
+  #beginNextRound(): void {
+    this.#save({ round: this.#pledge.round + 1, plan: undefined, vote: undefined });
+  }
+
   #save(change: Partial<Pledge>): void {
     if (change.plan) this.#pledgedAt = this.#context.now;
     this.#pledge = { ...this.#pledge, ...change };
     this.#context.effects.put(multiKeys.pledge, { ...this.#pledge, type: 'pledge' });
   }
-}
-
-function foundersOf({ founders, group }: Plan): Party[] {
-  return group.slice(0, founders);
-}
-
-/** A server proposes at most one plan in a round, and comes first in it. */
-function isSame(a: Plan | undefined, b: Plan): boolean {
-  return a?.group[0]!.disk === b.group[0]!.disk && a.group[0].round === b.group[0]!.round;
 }

@@ -1,0 +1,83 @@
+// The rules for one plan to found a cluster, as pure functions of what its parties have stated.
+import { quorumSize, type NodeId } from '@synod/kernel';
+import type { Plan } from './model.js';
+import type { Body } from './protocol.js';
+
+/** A server that a plan names. */
+export type Party = Plan['group'][number];
+
+/** What an empty server has said about itself. What it says about a round stays true. */
+export type Statement = Body<'pledge'> & { readonly id: NodeId; readonly disk: string };
+
+/** The last statement of each server that is in reach, this one included. */
+export type Statements = ReadonlyMap<NodeId, Statement>;
+
+/** The plan that these servers allow, if any. Only its first party may propose it, so that plans rarely compete. */
+export function draftPlan(servers: readonly Statement[], voters: number): Plan | undefined {
+  // The plan would need the pledge of a server that cannot give it now.
+  if (servers.some(({ stance, plan }) => stance === 'waits' || plan !== undefined)) return undefined;
+  const byId = [...servers].sort((a, b) => (a.id < b.id ? -1 : 1));
+  const willing = byId.filter(({ stance }) => stance === 'founds');
+  const consenting = byId.filter(({ stance }) => stance === 'consents');
+  if (willing.length < voters) return undefined;
+  const group = [...willing, ...consenting].map(({ id, address, disk, round }) => ({ id, address, disk, round }));
+  return { founders: voters, group };
+}
+
+/** The parties that vote on a plan, and become the first voters of its cluster. */
+export function foundersOf({ founders, group }: Plan): Party[] {
+  return group.slice(0, founders);
+}
+
+/** Undefined if the party is out of reach, or another disk has its id. */
+export function statementOf({ id, disk }: Party, statements: Statements): Statement | undefined {
+  const statement = statements.get(id);
+  return statement?.disk === disk ? statement : undefined;
+}
+
+/** Whether every party has pledged itself to the plan. None of them can then take part in another founding. */
+export function isFullyPledged(plan: Plan, statements: Statements): boolean {
+  // A founder that votes yes has seen all pledges, also those that do not reach this server.
+  if (countVotes(plan, statements).yes > 0) return true;
+  return plan.group.every((party) => isSame(statementOf(party, statements)?.plan, plan));
+}
+
+/** Whether a majority of the founders has voted yes. */
+export function isChosen(plan: Plan, statements: Statements): boolean {
+  return countVotes(plan, statements).yes >= quorumSize(plan.founders);
+}
+
+/** Whether the plan can never be chosen. Nothing else frees a server from its pledge. */
+export function hasFailed(plan: Plan, statements: Statements): boolean {
+  const possibleYes = plan.founders - countVotes(plan, statements).no;
+  if (possibleYes < quorumSize(plan.founders)) return true;
+  return plan.group.some((party) => hasRuledOut(party, plan, statements));
+}
+
+function hasRuledOut(party: Party, plan: Plan, statements: Statements): boolean {
+  const statement = statementOf(party, statements);
+  if (!statement) return false;
+  // It has left the plan's round: it never pledged itself, or it has seen the plan fail.
+  if (statement.round > party.round) return true;
+  // It backs at most one plan in a round.
+  return statement.round === party.round && statement.plan !== undefined && !isSame(statement.plan, plan);
+}
+
+function countVotes(plan: Plan, statements: Statements): { readonly yes: number; readonly no: number } {
+  const votes = foundersOf(plan)
+    .map((party) => statementOf(party, statements))
+    .filter((statement) => isSame(statement?.plan, plan))
+    .map((statement) => statement!.vote);
+  return {
+    yes: votes.filter((vote) => vote === true).length,
+    no: votes.filter((vote) => vote === false).length,
+  };
+}
+
+/** A server proposes at most one plan in a round, and comes first in it. So the first party identifies a plan. */
+function isSame(a: Plan | undefined, b: Plan): boolean {
+  if (!a) return false;
+  const proposerOfA = a.group[0]!;
+  const proposerOfB = b.group[0]!;
+  return proposerOfA.disk === proposerOfB.disk && proposerOfA.round === proposerOfB.round;
+}
