@@ -1,14 +1,16 @@
 import { quorumSize, SynodError, type ClusterView, type NodeId } from '@synod/kernel';
 import { newIdentity } from '../membership/disk-registration.js';
+import { endOfMember, notAMember, unknownDisk, type DiskEnd } from './disk-end.js';
 import type { Log } from './log.js';
-import { memberOf, type Config, type Member } from './model.js';
+import { isVoter, memberOf, type Config, type Member } from './model.js';
 import { notRecorded, stopEchoAt, type Message, type Sender } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
 import type { Step } from './step.js';
 
 type Context = Step & { readonly log: Log };
 
-const keepData = 'Keep this one until the server is back';
+/** The `founders` of a disk that is none of them, and that a block must admit. It is stored. */
+const noFounders = '';
 
 /**
  * What the sender of a message is, by this server's log. Only a `member` can vote. `newer`: it was admitted after the
@@ -36,36 +38,36 @@ export class Identity {
   /** Why peers do not record this disk. */
   readonly refusals = new Map<NodeId, string>();
   readonly #context: Context;
-  readonly #known = new Map<NodeId, string>();
-  readonly #acquainted = new Set<NodeId>();
+  /** The disk that this founder has recorded for each other one. */
+  readonly #recorded = new Map<NodeId, string>();
+  /** The founders that have confirmed their record of this disk since its start. */
+  readonly #confirmedBy = new Set<NodeId>();
+  /** The disks of the instances with which this process has founded the cluster. */
   #founding: readonly string[] | undefined;
-  #end: MultiRecord<'identity'>['end'];
+  #end: DiskEnd | undefined;
 
   constructor(context: Context) {
     this.#context = context;
-    const { random, founders, replacement } = context.options;
     const stored = context.reader.get(multiKeys.identity) as MultiRecord<'identity'> | undefined;
-    this.disk = stored?.disk ?? newIdentity(random);
+    this.disk = stored?.disk ?? newIdentity(context.options.random);
     this.session = (stored?.session ?? 0) + 1;
     this.since = stored?.since;
     this.#end = stored?.end;
-    const wanted = replacement ? '' : founders.map(({ id }) => id).join(' ');
-    // A disk that was never admitted follows its options, except that a founding cannot begin with a peer's log.
-    const keepsRole =
-      stored?.since !== undefined || (wanted !== '' && (stored?.founders !== '' || holdsPeersLog(context)));
-    this.founders = stored && keepsRole ? stored.founders : wanted;
+    this.founders = foundersAtStart(context, stored);
   }
 
   recoverPeer({ id, disk }: MultiRecord<'peer'>): void {
-    this.#known.set(id, disk);
+    this.#recorded.set(id, disk);
   }
 
   /** Throws `SynodError` if this disk is no longer a member, or if the options name other founders. */
   recovered(): void {
     if (this.end) throw this.end;
     const { options, log } = this.#context;
-    const given = options.founders.map(({ id }) => id).join(' ');
-    if (log.head.config.height > 0 || given === '' || this.founders === '' || given === this.founders) return;
+    // Once the membership has changed, the log says who the members are, and the options may list the present ones.
+    if (log.head.config.height > 0) return;
+    const given = idsOf(options.founders).join(' ');
+    if (!this.#isFounder || given === noFounders || given === this.founders) return;
     throw new SynodError('config', `servers ${this.founders}, not ${given}`);
   }
 
@@ -76,12 +78,12 @@ export class Identity {
 
   /** A founder that too few others have recorded. It may be an empty disk in place of a lost one, so it must not vote. */
   get isNew(): boolean {
-    return this.since === undefined && this.founders !== '';
+    return !this.#isAdmitted && this.#isFounder;
   }
 
   /** See `Machine.hasHistory`. A replacement fetches the log before it is admitted. */
   get hasHistory(): boolean {
-    return this.since !== undefined || this.hasFetched;
+    return this.#isAdmitted || this.hasFetched;
   }
 
   /** The newest membership that this server knows of. */
@@ -93,13 +95,13 @@ export class Identity {
   /** See `Machine.clusterView`. */
   view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
     const { members } = this.config;
-    const ids = (holds: (member: Member) => boolean): NodeId[] => members.filter(holds).map(({ id }) => id);
+    const isVacant = (member: Member): boolean => isUnnamedFounder(member) && !this.#recorded.has(member.id);
     return {
       role: this.#role,
-      members: ids(() => true),
-      voters: ids(({ role }) => role === 'voter'),
-      vacant: ids(({ id, disk, since }) => this.founders !== '' && since === 0 && disk === '' && !this.#known.has(id)),
-      admittedBy: [...this.#acquainted],
+      members: idsOf(members),
+      voters: idsOf(members.filter(isVoter)),
+      vacant: this.#isFounder ? idsOf(members.filter(isVacant)) : [],
+      admittedBy: [...this.#confirmedBy],
       ...(this.#founding && { founding: this.#founding }),
     };
   }
@@ -115,8 +117,9 @@ export class Identity {
    * lone disk of another history cannot fill it.
    */
   takes({ type }: Message): boolean {
-    if (this.since !== undefined) return true;
+    if (this.#isAdmitted) return true;
     if (this.isNew || this.#context.options.join) return false;
+    // A replacement fetches the log, in which it will find its admission. Until then it neither promises nor votes.
     return type !== 'prepare' && type !== 'accept';
   }
 
@@ -125,11 +128,14 @@ export class Identity {
     const member = memberOf(config, from);
     if (member && isOn(member, sender)) return 'member';
     if (sender.since === undefined) return 'unadmitted';
-    return sender.since > config.height || config.members.length === 0 ? 'newer' : 'former';
+    // This server has only just joined, and its log names nobody yet.
+    if (config.members.length === 0) return 'newer';
+    return sender.since > config.height ? 'newer' : 'former';
   }
 
   /** Records this start. */
   begin(): void {
+    // A sole founder has nobody to record its disk.
     if (this.isNew && this.founders === this.#context.self) this.since = 0;
     this.#save();
   }
@@ -137,71 +143,56 @@ export class Identity {
   /** @internal The instances on these disks, this one among them, have agreed to found the cluster. */
   found(disks: readonly string[]): void {
     this.#founding = disks;
-    this.since = 0;
-    this.#save();
+    this.#admit(0);
   }
 
-  /** Asks to be recorded by the founders that have not confirmed this disk since its start, or to join. */
+  /** Asks to be admitted: a founder by the other founders, and any other disk by the leader. */
   announce(): void {
-    const { linked, log, options } = this.#context;
-    if (this.founders === '') {
-      if (this.since === undefined && options.join) this.#context.send(linked, { type: 'join', ...options.join });
-      return;
-    }
-    if (!this.isNew && this.selfIn(log.head.config)?.disk !== '') return;
-    // A new disk also asks servers that joined: if no other founder is left, only they can refuse it.
-    const strangers = [...linked].filter(
-      (id) => !this.#acquainted.has(id) && (this.isNew || memberOf(log.head.config, id)?.since === 0),
-    );
-    if (strangers.length > 0) this.#context.send(strangers, { type: 'introduce', founders: this.founders });
+    const { linked, options } = this.#context;
+    if (this.#isFounder) this.#introduce();
+    else if (!this.#isAdmitted && options.join) this.#context.send(linked, { type: 'join', ...options.join });
   }
 
+  /** A founder asks this server to record its disk. */
   introduced(from: NodeId, { founders, sender }: Message<'introduce'>): void {
     const context = this.#context;
     const { config } = context.log.head;
-    const member = memberOf(config, from);
-    if (config.height > 0 && (member?.since !== 0 || member.disk !== '') && sender.since === undefined) {
+    // A block has named the disk of this id, or removed the id. The membership shows a new disk where it stands.
+    const isDecidedByLog = config.height > 0 && !isUnnamedFounder(memberOf(config, from));
+    if (isDecidedByLog && sender.since === undefined) {
       return context.send(from, { type: 'members', disk: sender.disk, config });
     }
     // Another disk does not know which disks the founder of its name has recorded.
-    if (this.founders === '') return;
-    if (founders !== this.founders)
-      return context.send(from, { type: 'acquainted', founders: this.founders, disk: notRecorded });
-    let disk = this.#known.get(from);
-    // The first disk that a new one recorded for this peer may have been empty too. It must not keep the admitted one out.
-    if (disk === undefined || (this.isNew && sender.since === 0 && disk !== sender.disk)) {
-      this.#known.set(from, (disk = sender.disk));
-      context.effects.put(multiKeys.peer(from), { type: 'peer', id: from, disk });
-    }
-    context.send(from, { type: 'acquainted', founders, disk });
+    if (!this.#isFounder) return;
+    // The majorities of two lists of founders need not overlap.
+    const disk = founders === this.founders ? this.#record(from, sender) : notRecorded;
+    context.send(from, { type: 'acquainted', founders: this.founders, disk });
   }
 
+  /**
+   * A founder says which disk it has recorded for this server.
+   *
+   * @param unproven - Peers whose confirmation does not count yet, because they may stand in for lost disks themselves.
+   */
   acquainted(from: NodeId, { founders, disk }: Message<'acquainted'>, unproven: readonly NodeId[]): void {
-    if (this.founders === '') return;
+    const { self, log } = this.#context;
+    if (!this.#isFounder) return;
     if (founders !== this.founders) {
       this.refusals.set(from, `${from} was started with the servers ${founders}, not ${this.founders}`);
       return;
     }
-    if (disk !== this.disk) throw new SynodError('disk_lost', this.#lost(from));
+    if (disk !== this.disk) throw unknownDisk(self, from);
     this.refusals.delete(from);
-    this.#acquainted.add(from);
-    for (const peer of unproven) this.#acquainted.delete(peer); // they are asked again
-    if (!this.isNew || this.#acquainted.size < quorumSize(this.#context.log.head.config.members.length - 1)) return;
-    this.since = 0;
-    this.#save();
+    this.#confirmedBy.add(from);
+    for (const peer of unproven) this.#confirmedBy.delete(peer); // they are asked again
+    if (!this.isNew) return;
+    const otherFounders = log.head.config.members.length - 1;
+    if (this.#confirmedBy.size >= quorumSize(otherFounders)) this.#admit(0);
   }
 
   /** A peer reports the membership, because this disk asked to be admitted or is no longer a member. */
   membersReported(from: NodeId, config: Config): void {
-    if (this.since === undefined && !this.selfIn(config)) {
-      const { self, options } = this.#context;
-      if (options.instance && !this.isNew) throw new SynodError('removed', `${from} refuses this disk of ${self}`);
-      if (memberOf(config, self)) throw new SynodError('disk_lost', this.#lost(from));
-      throw new SynodError(
-        'removed',
-        `${self} is not a member of the cluster. To add it, start it with \`join\` and an empty data directory. ${keepData}`,
-      );
-    }
+    if (!this.#isAdmitted && !this.selfIn(config)) throw this.#refusal(from, config);
     if (config.height > (this.reported?.height ?? 0)) this.reported = config;
     this.review(config, true);
   }
@@ -214,45 +205,79 @@ export class Identity {
   /** Follows a membership that admits this disk, or that has settled without it. */
   review(config: Config, settled: boolean): void {
     const own = this.selfIn(config);
-    if (own) {
-      if (own.since <= (this.since ?? 0)) return;
-      // It does not know which disks the founder of its name has recorded.
-      if (this.isNew) this.founders = '';
-      this.since = own.since;
-      return this.#save();
-    }
-    if (!settled || this.#end || this.since === undefined || config.height <= this.since) return;
-    this.#end = this.#endBy(config);
-    this.#save();
-    this.#context.send(this.#context.self, { type: 'echo', at: stopEchoAt });
+    if (own) return this.#followAdmission(own);
+    // Until a removal has settled, this disk may be needed to choose it again.
+    if (settled) this.#followRemoval(config);
+  }
+
+  get #isFounder(): boolean {
+    return this.founders !== noFounders;
+  }
+
+  get #isAdmitted(): boolean {
+    return this.since !== undefined;
   }
 
   get #role(): ClusterView['role'] {
     if (!this.hasHistory) return this.isNew ? 'empty founder' : 'empty joiner';
     if (this.config.height === 0 && this.founders === this.#context.self) return 'sole founder';
-    return this.selfIn(this.config)?.role === 'voter' && this.since !== undefined ? 'voter' : 'other';
+    return this.#isAdmitted && this.selfIn(this.config)?.role === 'voter' ? 'voter' : 'other';
   }
 
-  #endBy(config: Config): MultiRecord<'identity'>['end'] {
-    const { self } = this.#context;
-    const next = memberOf(config, self);
-    if (next?.since === 0) return { code: 'disk_lost', reason: this.#lost('the cluster') };
-    if (!next?.replaces) {
-      if (this.#context.options.instance) return { code: 'removed', reason: `${self} was removed from the cluster` };
-      const advice = 'To add it again, start it with `join` and an empty data directory';
-      return { code: 'removed', reason: `${self} was removed from the cluster. ${advice}. ${keepData}` };
-    }
-    const reason = `${self} was replaced in block ${next.since} by disk ${next.disk} at ${next.address}`;
-    return { code: 'replaced', reason: `${reason}: this disk (${this.disk}) is no longer a member` };
+  /** Asks to be recorded by the founders that have not confirmed this disk since its start. */
+  #introduce(): void {
+    const { linked, log } = this.#context;
+    const { config } = log.head;
+    // Once a block has named this disk, the log is its record.
+    if (!this.isNew && !isUnnamedFounder(this.selfIn(config))) return;
+    const unconfirmed = [...linked].filter((id) => !this.#confirmedBy.has(id));
+    // A new disk also asks servers that joined: if no other founder is left, only they can refuse it.
+    const asked = this.isNew ? unconfirmed : unconfirmed.filter((id) => memberOf(config, id)?.since === 0);
+    if (asked.length > 0) this.#context.send(asked, { type: 'introduce', founders: this.founders });
   }
 
-  #lost(peer: string): string {
-    return (
-      `${this.#context.self} starts with a disk that ${peer} does not know (it remembers another one): its promises ` +
-      'are lost, so it cannot rejoin the cluster. Mount its data directory as it was when it last ran (not an older ' +
-      'backup), replace the server, or remove it and let it join again. If a majority of the disks is lost, use ' +
-      '`synod recover` or `synod restore`.'
-    );
+  /** Records the disk of another founder, unless it has one on record. Returns the one that is on record afterwards. */
+  #record(id: NodeId, { disk, since }: Sender): string {
+    const recorded = this.#recorded.get(id);
+    if (recorded === disk) return disk;
+    // The first disk that a new one recorded for this peer may have been empty too. It must not keep the admitted one out.
+    const mayCorrect = this.isNew && since === 0;
+    if (recorded !== undefined && !mayCorrect) return recorded;
+    this.#recorded.set(id, disk);
+    this.#context.effects.put(multiKeys.peer(id), { type: 'peer', id, disk });
+    return disk;
+  }
+
+  /** Why a disk that asked to be admitted must stop, if the answer is a membership without it. */
+  #refusal(from: NodeId, config: Config): SynodError {
+    const { self, options } = this.#context;
+    // On `removed`, an instance tries again with another disk.
+    if (options.instance && !this.isNew) return new SynodError('removed', `${from} refuses this disk of ${self}`);
+    return memberOf(config, self) ? unknownDisk(self, from) : notAMember(self);
+  }
+
+  #followAdmission(own: Member): void {
+    // The admission is known already, or it is that of a founder, which no block makes.
+    if (own.since <= (this.since ?? 0)) return;
+    // A block has put it in a founder's place, but it does not know which disks that founder has recorded.
+    if (this.isNew) this.founders = noFounders;
+    this.#admit(own.since);
+  }
+
+  #followRemoval(config: Config): void {
+    const context = this.#context;
+    if (this.#end) return;
+    // While it catches up, a disk passes the memberships from before its admission.
+    if (this.since === undefined || config.height <= this.since) return;
+    this.#end = endOfMember(context.options, this.disk, config);
+    this.#save();
+    // The echo returns once the end is durable, and then stops the server.
+    context.send(context.self, { type: 'echo', at: stopEchoAt });
+  }
+
+  #admit(since: number): void {
+    this.since = since;
+    this.#save();
   }
 
   #save(): void {
@@ -263,11 +288,36 @@ export class Identity {
 
 /** Whether a member runs on this disk. A founder that no block has named runs on the one that the founders admitted. */
 function isOn(member: Member, { disk, since }: Pick<Sender, 'disk' | 'since'>): boolean {
-  return member.disk === disk || (member.disk === '' && member.since === 0 && since === 0);
+  return member.disk === disk || (isUnnamedFounder(member) && since === 0);
+}
+
+/** Whether a member is a founder whose disk no block has named. Only the other founders' records identify that disk. */
+function isUnnamedFounder(member: Member | undefined): boolean {
+  return member?.since === 0 && member.disk === '';
+}
+
+function idsOf(servers: readonly Pick<Member, 'id'>[]): NodeId[] {
+  return servers.map(({ id }) => id);
+}
+
+/** The value of {@link Identity.founders} for this start. */
+function foundersAtStart(context: Step, stored: MultiRecord<'identity'> | undefined): string {
+  const { founders, replacement } = context.options;
+  const wanted = replacement ? noFounders : idsOf(founders).join(' ');
+  if (!stored) return wanted;
+  // An admitted disk stays what it is, whatever the options say.
+  if (stored.since !== undefined) return stored.founders;
+  // A disk that was never admitted has promised nothing, so it may still join or replace a server.
+  if (wanted === noFounders) return noFounders;
+  // It may have recorded other disks for its list of founders. `recovered` refuses another list.
+  if (stored.founders !== noFounders) return stored.founders;
+  // It was to join and is now to found, but a founding cannot begin with a peer's log.
+  return holdsPeersLog(context) ? noFounders : wanted;
 }
 
 /** Whether a disk that is not admitted holds blocks from a peer. Those of a restored founder come with the founders' list. */
 function holdsPeersLog({ reader }: Step): boolean {
   const head = (reader.get(multiKeys.log) as MultiRecord<'log'> | undefined)?.head;
-  return head !== undefined && head.height > 0 && (head.config.height > 0 || head.config.members.length === 0);
+  if (head === undefined || head.height === 0) return false;
+  return head.config.height > 0 || head.config.members.length === 0;
 }
