@@ -211,8 +211,8 @@ export const mutants = [
   {
     name: 'a vote for a server that has not caught up',
     rule: 'a new server catches up without a vote',
-    file: multi('reconfiguration'),
-    find: 'height >= Math.max(since, this.recentHeight)',
+    file: multi('progress'),
+    find: 'height >= Math.max(since, due)',
     replace: 'height >= 0',
     killedBy: members('is promoted only when its log is near the head'),
   },

@@ -2,6 +2,7 @@ import type { NodeId, Time } from '@synod/kernel';
 import { sameBallot, type Ballot } from '../ballot.js';
 import type { Context } from './context.js';
 import { isMajority, isSettled, memberOf, type Batch, type Block, type Config, type Member } from './model.js';
+import { Progress } from './progress.js';
 import { commitNoticeRound, type Body, type Message } from './protocol.js';
 import { Reconfiguration } from './reconfiguration.js';
 
@@ -34,6 +35,7 @@ export class Leader {
   /** When the followers must hear of the last commit. */
   announceAt: Time | undefined;
   readonly #context: Context;
+  readonly #progress: Progress;
   readonly #followers = new Map<NodeId, Follower>();
   /** The last height that an earlier leader may have chosen. */
   readonly #inherited: number;
@@ -51,7 +53,8 @@ export class Leader {
     this.#context = context;
     this.ballot = ballot;
     this.config = context.log.head.config;
-    this.reconfiguration = new Reconfiguration(context, ballot);
+    this.#progress = new Progress(context);
+    this.reconfiguration = new Reconfiguration(context, ballot, this.#progress.hasCaughtUp);
     this.#inherited = inherited?.height ?? 0;
     for (const id of promisers) this.#followers.set(id, { at: context.now, round: 0, delayMs: undefined });
     this.#heartbeat();
@@ -95,16 +98,17 @@ export class Leader {
     if (isMajority(this.config.members, (id) => proposal.votes.has(id))) this.#commit(proposal.block);
   }
 
-  acknowledged(from: NodeId, { ballot, round, delayMs, sender }: Message<'ack'>): void {
+  acknowledged(from: NodeId, message: Message<'ack'>): void {
+    const { ballot, round, delayMs } = message;
     if (!sameBallot(ballot, this.ballot) || round < (this.#followers.get(from)?.round ?? 0)) return;
-    this.reconfiguration.setFit(from, delayMs !== undefined && sender.height >= this.config.height);
+    this.#progress.acknowledged(from, message);
     this.#followers.set(from, { at: this.#context.now, round, delayMs });
     this.#answerReads();
   }
 
   linkDown(peer: NodeId): void {
     this.#followers.delete(peer);
-    this.reconfiguration.setFit(peer, false);
+    this.#progress.linkDown(peer);
   }
 
   /** The head has moved: by this leader's commit, or by a block that a peer had. */
@@ -137,6 +141,7 @@ export class Leader {
   tick(): void {
     const { now, linked, delayMs } = this.#context;
     this.#heartbeat();
+    this.#progress.tick(this.#round);
     this.reconfiguration.tick();
     const proposal = this.#proposal;
     if (proposal && now >= proposal.resendAt) {
@@ -156,7 +161,7 @@ export class Leader {
       .filter(({ id, role }) => role === 'voter' && this.#followers.has(id) && context.isLive(id))
       .filter(({ id }) => only === undefined || id === only)
       .map(({ id }) => {
-        const isBehind = context.peers.get(id)!.height < this.reconfiguration.recentHeight;
+        const isBehind = !this.#progress.isCloseBehind(id);
         return { id, delayMs: (isBehind ? undefined : this.#followers.get(id)!.delayMs) ?? Number.MAX_VALUE };
       })
       .sort((a, b) => a.delayMs - b.delayMs)[0];

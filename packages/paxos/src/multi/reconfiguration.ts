@@ -10,8 +10,6 @@ const maxRefusals = 1_000;
 
 /** A leader's decisions about the membership: requested changes, servers that ask to join, and their promotion. */
 export class Reconfiguration {
-  /** The height that was committed one to two ticks ago. A server that has reached it has caught up. */
-  recentHeight: number;
   /** Receives the refusal of a requested change, and the peer through which the request came. */
   readonly declined: { readonly to: NodeId; readonly message: Body<'declined'> }[] = [];
   readonly #context: Context;
@@ -19,19 +17,17 @@ export class Reconfiguration {
   readonly #since: Time;
   /** A copy of a refused request may arrive later, and must be refused too. */
   readonly #refusals = new Map<string, SynodError>();
-  /** The members whose last acknowledgement said that their state includes the current membership's block. */
-  readonly #fit = new Set<NodeId>();
+  readonly #hasCaughtUp: (member: Member) => boolean;
   #requests: { readonly from: NodeId; readonly message: Body<'change'> }[] = [];
   #join: Join | undefined;
   #promotion: NodeId | undefined;
-  #heightAtTick: number;
   #areRolesDue = false;
 
-  constructor(context: Context, ballot: Ballot) {
+  constructor(context: Context, ballot: Ballot, hasCaughtUp: (member: Member) => boolean) {
     this.#context = context;
     this.#ballot = ballot;
     this.#since = context.now;
-    this.recentHeight = this.#heightAtTick = context.log.head.height;
+    this.#hasCaughtUp = hasCaughtUp;
   }
 
   get hasWork(): boolean {
@@ -55,28 +51,14 @@ export class Reconfiguration {
     else this.#join = { type: 'join', id, address, disk, learner };
   }
 
-  setFit(id: NodeId, isFit: boolean): void {
-    if (isFit) this.#fit.add(id);
-    else this.#fit.delete(id);
-  }
-
   tick(): void {
     const { log, roles, options } = this.#context;
-    this.recentHeight = this.#heightAtTick;
-    this.#heightAtTick = log.head.height;
     this.#areRolesDue = roles.isNeeded;
     if (options.instance) return;
     this.#promotion = log.head.config.members.find(
       (member) => member.role === 'joining' && this.#hasCaughtUp(member),
     )?.id;
   }
-
-  readonly #hasCaughtUp = ({ id, since }: Member): boolean => {
-    const { self, peers } = this.#context;
-    if (id === self) return true;
-    if (!this.#fit.has(id) || !this.#context.isLive(id)) return false;
-    return peers.get(id)!.height >= Math.max(since, this.recentHeight);
-  };
 
   /** The members that the next block should make, if any. The other requests are dropped, and their senders repeat them. */
   next(): Member[] | undefined {
