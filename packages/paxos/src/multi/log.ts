@@ -1,6 +1,7 @@
 import { invariant } from '@synod/kernel';
 import { compareBallots, noBallot, sameBallot, type Ballot } from '../ballot.js';
 import { advance, firstHead, sizeOf, type Block, type Head } from './model.js';
+import { MostVoters } from './most-voters.js';
 import type { MultiOptions, Vote } from './protocol.js';
 import { multiKeys, type MultiRecord } from './records.js';
 import type { Step } from './step.js';
@@ -23,6 +24,8 @@ export class Log {
   accepted: Vote | undefined;
   /** The application has recorded the notes of all blocks up to this height. */
   applied = 0;
+  /** @internal */
+  readonly mostVoters: MostVoters;
   readonly #context: Step;
   readonly #recent: (Block | undefined)[] = [];
   readonly #notes = new Map<number, string | undefined>();
@@ -36,6 +39,7 @@ export class Log {
   constructor(context: Step, founders: MultiOptions['founders']) {
     this.#context = context;
     this.head = firstHead(founders);
+    this.mostVoters = new MostVoters(context);
   }
 
   recover({ head, promised, accepted, applied }: MultiRecord<'log'>): void {
@@ -80,6 +84,7 @@ export class Log {
     this.#write ??= 'later';
     this.#recent[block.height % cached] = block;
     this.head = advance(this.head, block);
+    if (block.members) this.mostVoters.see(block.members);
     this.accepted = undefined;
     if ((this.#runs.at(-1)?.bytes ?? runBytes) >= runBytes) this.#runs.push({ last: 0, bytes: 0 });
     const [run, bytes] = [this.#runs.at(-1)!, sizeOf(block)];
@@ -101,6 +106,7 @@ export class Log {
   /** Moves the head to that of an installed snapshot. */
   skipTo(head: Head): void {
     this.head = head;
+    this.mostVoters.see(head.config.members);
     this.accepted = undefined;
     this.#write = 'now';
   }

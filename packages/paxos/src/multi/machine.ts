@@ -94,6 +94,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     const { identity, log, options } = this.context;
     this.#hasBegun = true;
     identity.begin();
+    log.mostVoters.begin(log.head.config.members);
     const note = options.storeNote?.();
     if (note !== undefined && note !== log.note(0)) log.setNote(0, note);
   }

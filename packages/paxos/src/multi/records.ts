@@ -52,6 +52,8 @@ export const multiKeys = {
   identity: 'multi/identity',
   /** Outside `live`, so that a release without instances still opens the store. */
   pledge: 'founding/pledge',
+  /** A `note` with a number. It is outside `live` for the same reason. */
+  mostVoters: 'founding/most-voters',
   peer: (id: NodeId): string => `multi/peer/${keyPart(id)}`,
   block: (height: number): string => `log/${hex(height)}`,
   note: (height: number): string => `note/${hex(height)}`,

@@ -34,6 +34,8 @@ export interface Situation {
   readonly joins: readonly Join[];
   /** The option `voters`. */
   readonly wantedVoters: number;
+  /** The most voters that the cluster has had at once. */
+  readonly mostVoters: number;
 }
 
 /**
@@ -70,7 +72,9 @@ export function mayStop(situation: Situation, member: Member): boolean {
   const hasSuccessor = staying.some((other) => !isVoter(other) && conditionOf(situation, other).isLinked);
   // Enough voters stay, so this vote is dropped as soon as one of them can lead.
   const isSurplus = staying.filter(isVoter).length >= situation.wantedVoters;
-  return !hasSuccessor && !isSurplus;
+  // The other voter goes on alone as soon as it has caught up.
+  const hasPartner = mayShrink(situation) && staying.some(isVoter);
+  return !hasSuccessor && !isSurplus && !hasPartner;
 }
 
 /** An instance may restart at another address. The others must know it after their own restart. */
@@ -81,7 +85,7 @@ function updateAddresses(situation: Situation, members: readonly Member[]): Memb
   });
 }
 
-/** A voter loses its vote in the block in which a learner gets it, so the number of voters never drops on the way. */
+/** A vote moves from a voter to a learner in one block, so the number of voters does not drop on the way. */
 function assignVotes(situation: Situation, members: readonly Member[]): Member[] {
   const chosen = chooseVoters(situation, members);
   return members.map((member): Member => {
@@ -102,7 +106,21 @@ function chooseVoters(situation: Situation, members: readonly Member[]): Set<Mem
   // A leader gives up its vote by handing over, so another voter must be able to lead first.
   const leader = members.find((member) => isVoter(member) && member.id === situation.leader);
   if (leader && working.length === 0) chosen.add(leader);
+  // If both voters are stopping, neither works, and both keep their votes.
+  if (mayShrink(situation) && working.length > 0) {
+    const stopping = members.filter((member) => conditionOf(situation, member).isStopping);
+    for (const member of stopping) chosen.delete(member);
+  }
   return chosen;
+}
+
+/**
+ * Whether a stopping voter gives up its vote even if no learner takes it. A single instance gets a second voter in every
+ * rollout, and would be left without a majority. A cluster that has had all its voters is expected to keep each write on
+ * several disks, so it waits for them instead.
+ */
+function mayShrink({ members, mostVoters, wantedVoters }: Situation): boolean {
+  return members.filter(isVoter).length === 2 && mostVoters < wantedVoters;
 }
 
 /** The members that may have a vote, the best one first. */

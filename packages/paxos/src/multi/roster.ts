@@ -106,6 +106,7 @@ export class Roster {
       conditions: new Map(members.map((member) => [member.id, this.#conditionOf(member, hasCaughtUp(member))])),
       joins: [...this.#joins.values()],
       wantedVoters: options.instance?.voters ?? 0,
+      mostVoters: log.mostVoters.count,
     };
   }
 

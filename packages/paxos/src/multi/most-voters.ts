@@ -1,0 +1,43 @@
+import { isVoter, type Member } from './model.js';
+import { multiKeys, type MultiRecord } from './records.js';
+import type { Step } from './step.js';
+
+/**
+ * The most voters that a cluster of instances has had at once. It decides whether a stop may shrink the cluster. The log
+ * forgets old memberships, so each instance stores the number, and learns it from the members that it discovers.
+ */
+export class MostVoters {
+  readonly #context: Step;
+  /** Undefined until this disk has known a membership as an instance. */
+  #count: number | undefined;
+
+  constructor(context: Step) {
+    const stored = context.options.instance && (context.reader.get(multiKeys.mostVoters) as MultiRecord<'note'>);
+    this.#context = context;
+    this.#count = stored && Number(stored.text);
+  }
+
+  get count(): number {
+    return this.#count ?? 0;
+  }
+
+  /** Called at each start, with the stored members. */
+  begin(members: readonly Member[]): void {
+    const { instance } = this.#context.options;
+    // A store of an earlier release or a fixed configuration has no record. With several voters, it may have had more.
+    const mayHaveShrunk = this.#count === undefined && members.filter(isVoter).length > 1;
+    if (instance && mayHaveShrunk) this.raiseTo(instance.voters);
+    this.see(members);
+  }
+
+  see(members: readonly Member[]): void {
+    this.raiseTo(members.filter(isVoter).length);
+  }
+
+  raiseTo(count: number): void {
+    const { options, effects } = this.#context;
+    if (!options.instance || count <= this.count) return;
+    this.#count = count;
+    effects.put(multiKeys.mostVoters, { type: 'note', text: String(count) });
+  }
+}
