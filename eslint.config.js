@@ -49,7 +49,7 @@ export default tseslint.config(
   { files: ['apps/**', 'examples/**', 'packages/lab/e2e/**'], rules: { 'no-console': 'off' } },
   {
     // "Synchronous and deterministic" (docs/concepts/architecture.md): what the simulator replays must be all there is.
-    files: ['packages/{register,paxos,ledger,kernel,simulator}/src/**'],
+    files: ['packages/{register,paxos,ledger,kernel,simulator}/src/**', 'packages/server/src/internal/discovery/**'],
     ignores: [
       ...tests,
       'packages/ledger/src/file/**',

@@ -2,6 +2,8 @@
 // the source, must be noticed by the test it names; see tools/mutants.mjs.
 
 const multi = (file) => `../paxos/src/multi/${file}.ts`;
+const discovery = (file) => `../server/src/internal/discovery/${file}.ts`;
+const discovering = (test) => ({ file: 'src/rules/discovery.test.ts', test });
 const leader = (test) => ({ file: 'src/leader.test.ts', test });
 const failover = (test) => ({ file: 'src/failover.test.ts', test });
 const membership = (test) => ({ file: 'src/membership.test.ts', test });
@@ -16,6 +18,78 @@ const erring = { file: 'src/lifecycle-simulation.test.ts', test: 'no history los
 const options = (test) => ({ file: 'src/options.test.ts', test });
 
 export const mutants = [
+  {
+    name: 'an instance that joins any member that dials it',
+    rule: 'an instance joins only a cluster that its own discover leads to',
+    file: discovery('instance-discovery'),
+    find: 'if (this.#choice.allows(founding, own)) return true;',
+    replace: 'if (founding.length > 0) return true;',
+    killedBy: instances('random runs with otherDeployment'),
+  },
+  {
+    name: 'an instance that joins the cluster that answers first',
+    rule: 'an instance joins only a cluster that its own discover leads to',
+    file: discovery('cluster-choice'),
+    find: '    if (!survey.isComplete) return;\n',
+    replace: '',
+    killedBy: discovering('joins neither'),
+  },
+  {
+    name: 'an instance that does not look for copies',
+    rule: 'at most one copy of a disk serves',
+    file: discovery('copy-check'),
+    find: "['phase'] = 'checking';",
+    replace: "['phase'] = 'serving';",
+    killedBy: instances('random runs with otherDeployment'),
+  },
+  {
+    name: 'an instance that goes ahead of a copy of lower rank',
+    rule: 'at most one copy of a disk serves',
+    file: discovery('copy-check'),
+    find: "superior ?? copies.find(({ phase }) => phase === 'checking');",
+    replace: 'superior;',
+    killedBy: discovering('has missed it'),
+  },
+  {
+    name: 'an instance that serves on an outdated copy',
+    rule: 'at most one copy of a disk serves',
+    file: discovery('copy-check'),
+    find: 'height > own.height);',
+    replace: 'height < 0);',
+    killedBy: discovering('has gone on without'),
+  },
+  {
+    name: 'an instance that stops asking when it is healthy',
+    rule: 'another history is reported',
+    file: discovery('instance-discovery'),
+    find: 'healthyPauseMs = 10_000',
+    replace: 'healthyPauseMs = Infinity',
+    killedBy: instances('random runs with otherDeployment'),
+  },
+  {
+    name: 'an instance that founds after a refusal',
+    rule: 'any answer from a member forbids founding',
+    file: discovery('cluster-choice'),
+    find: 'this.hasMetMember = true',
+    replace: 'this.hasMetMember = false',
+    killedBy: instances('random runs with otherVersion'),
+  },
+  {
+    name: 'an instance that must be within one tick of the leader',
+    rule: 'a distant member counts as caught up',
+    file: multi('progress'),
+    find: 'return peers.get(id)!.height >= Math.max(since, due);',
+    replace: 'return peers.get(id)!.height >= since && this.isCloseBehind(id);',
+    killedBy: instances('random runs with distantMember'),
+  },
+  {
+    name: 'an instance that shrinks a cluster which has had all its voters',
+    rule: 'no other cluster shrinks by a stop',
+    file: multi('roles'),
+    find: 'mostVoters < wantedVoters',
+    replace: 'mostVoters <= wantedVoters',
+    killedBy: instances('does not shrink two voters'),
+  },
   {
     name: 'a pledge that a restart forgets',
     rule: 'two groups that share a server found one cluster',
@@ -51,9 +125,9 @@ export const mutants = [
   {
     name: 'a founding beside a silent address',
     rule: 'every address must answer that it is empty',
-    file: multi('founding'),
-    find: ', ...(this.#discovered ?? [])]',
-    replace: ']',
+    file: discovery('instance-discovery'),
+    find: "return `${address}: ${reply?.reason ?? 'it has not answered yet'}`;",
+    replace: 'continue;',
     killedBy: instances('does not happen with an address'),
   },
   {

@@ -1,4 +1,4 @@
-import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
@@ -112,7 +112,7 @@ describe('instances (large)', () => {
     const s = await service();
     const all = await s.found();
     let listed = [s.address(4)];
-    const second = await s.start(4, { id: all[0].id, discover: () => [] });
+    const second = await s.start(4, { id: all[0].id, discover: () => listed });
     const newcomer = await s.start(5, { discover: () => listed });
     await s.logged(5, /link-up/);
     listed = [s.address(2)];
@@ -194,6 +194,59 @@ describe('instances (large)', () => {
       expect(one.status()).toMatchObject({ ready: false, problem: expect.stringContaining('`synod recover`') });
     }
     expect(all.map((one) => one.status().members.length)).toEqual([3, 0, 0, 0]);
+  });
+
+  test('join the cluster that their own `discover` leads to, although one with the same ids dials them first', async () => {
+    const s = await service();
+    const staging = await s.found((n) => ({ id: `S${n}` }));
+    const production = await s.start(4, { id: 'S1', voters: 1, discover: [s.address(4)] });
+    await production.submit('order');
+    await staging[2].stop();
+    await s.wipe(3);
+    let listed: string[] = [];
+    const added = await s.start(3, { id: 'S3', discover: () => listed });
+    await hasProblem(added, /dials it as a member of a cluster of this name, but discover leads to no member/);
+    listed = [s.address(4)];
+    await settled([production, added], ['order'], 1);
+    await s.logged(1, /link-other-history/);
+  });
+
+  test('let one copy of a sole voter serve, and the others never again', async () => {
+    const s = await service({ voters: 1 });
+    const original = await s.start(1, { discover: [s.address(1)] });
+    await original.submit('one');
+    await original.stop();
+    for (const n of [2, 3]) await cp(s.data(1), s.data(n), { recursive: true });
+    const ends = new Map<number, unknown>();
+    const starts = [1, 2, 3].map((n) => s.start(n));
+    for (const [i, start] of starts.entries()) {
+      const note = (error: unknown) => ends.set(i + 1, error);
+      void start.then(({ ended }) => ended).then(note, note);
+    }
+    await until(() => ends.size === 2);
+    const yielded = [...ends.keys()];
+    const refusal = { code: 'replaced', message: expect.stringContaining('on a copy of this data directory') };
+    expect([...ends.values()]).toMatchObject([refusal, refusal]);
+    const serving = await starts.find((_, i) => !yielded.includes(i + 1))!;
+    expect(await serving.submit('two')).toBe(2);
+    await Promise.allSettled(starts.map(async (start) => (await start).stop()));
+    await expect(s.start(yielded[0]!)).rejects.toMatchObject(refusal);
+  });
+
+  test.each<[string, Options, Options, RegExp]>([
+    ['another version', { version: 1 }, { version: 2 }, /has refused it: the application's `version` differs/],
+    ['another CA', { tls: new TestCa().server('app') }, { tls: new TestCa().server('app') }, /has refused it: .*CA/],
+  ])('found nothing after a member with %s has refused them and gone', async (_, before, after, reason) => {
+    const s = await service({ voters: 1 });
+    const old = await s.start(1, { ...before, discover: [s.address(1)] });
+    await old.submit('one');
+    const discover = jest.fn(() => [1, 2].map(s.address));
+    const next = await s.start(2, { ...after, discover });
+    await hasProblem(next, reason);
+    await old.stop();
+    discover.mockClear().mockReturnValue([s.address(2)]);
+    await until(() => discover.mock.calls.length >= 4);
+    expect(next.status()).toMatchObject({ members: [], problem: expect.stringMatching(reason) });
   });
 
   test('take over a fixed cluster one server at a time, and then heal it', async () => {

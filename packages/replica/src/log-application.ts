@@ -86,11 +86,9 @@ export function logApplication<Command, Result>(
       instances: instance && {
         name: typeof instance.discover === 'string' ? hostOf(instance.discover) : undefined,
         addresses: () => addressesOf(instance.discover, cluster.servers[0]!.address, options.listen),
-        isNeeded() {
-          const { ready, members: all } = node.status();
-          return !ready || all.length < instance.voters || all.some(({ connected }) => !connected);
-        },
-        found: (result) => node.discovered(result),
+        isNeeded: () => node.needsDiscovery,
+        found: (result, findings) => node.discovered(result, findings),
+        log: () => node.logState,
       },
     },
     store: {

@@ -1,12 +1,14 @@
 import { isText, SynodError, type Input, type MachineDefinition, type NodeId, type Output } from '@synod/kernel';
 import { multiPaxos } from '@synod/paxos/multi';
 import type { Change, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
+import type { Findings, LogState } from '@synod/server/internal/discovery/model';
 import { Applier, type StateMachine } from './applier.js';
 import { Calls, type CallListener } from './calls.js';
 import { encodeCommand } from './commands.js';
 import type { CallOptions, SubmitOptions } from './options.js';
 import type { Ports, Settle } from './ports.js';
 import { overridden } from './overridden.js';
+import { isSoleVoter } from './problems.js';
 import { tagOf } from './provenance.js';
 import { StatusTracker, type StatusOwner } from './status-tracker.js';
 import type { ReplicaStatus } from './status.js';
@@ -51,13 +53,17 @@ export class ReplicaNode<Command, Result> {
   #isStopping = false;
   #hasEnded = false;
   #term = 0;
+  /** See `Findings.mayServe`. */
+  #mayServe: boolean;
 
   constructor(options: ReplicaNodeOptions<Command>) {
     this.#options = options;
     this.#calls = new Calls(options.clock, options.quorumTimeoutMs, () => this.#whyNotReady());
     const applied = (): number => (this.mismatch ? 0 : this.#applier.height);
     const storeNote = (): string => this.#applier.storeNote;
-    this.definition = multiPaxos({ ...options.log, applied, storeNote }, (log) => this.#recovered(log));
+    this.#mayServe = options.log.instance === undefined;
+    const mayServe = (): boolean => this.#mayServe;
+    this.definition = multiPaxos({ ...options.log, applied, storeNote, mayServe }, (log) => this.#recovered(log));
   }
 
   /** Whether the cluster has admitted this disk. */
@@ -163,11 +169,33 @@ export class ReplicaNode<Command, Result> {
     this.#calls.close(refusal);
   }
 
+  /** @internal Whether an instance is not ready, or misses a member. */
+  get needsDiscovery(): boolean {
+    const { ready, members } = this.status();
+    const { voters } = this.#options.log.instance!;
+    return !ready || members.length < voters || members.some(({ connected }) => !connected);
+  }
+
+  /** @internal What the discovery of instances must know about the log. */
+  get logState(): LogState {
+    const { context, pledge } = this.#log;
+    const { plan, knowsCluster } = pledge;
+    return {
+      height: context.log.head.height,
+      isSoleVoter: isSoleVoter(context),
+      mostVoters: context.log.mostVoters.count,
+      knowsCluster,
+      pledgedDisks: plan?.group.slice(0, plan.founders).map(({ disk }) => disk) ?? [],
+    };
+  }
+
   /** Takes the servers at all addresses that `discover` has returned, or what is wrong. */
-  discovered(result: readonly NodeId[] | string): void {
+  discovered(result: readonly NodeId[] | string, findings?: Findings): void {
     const hasFailed = typeof result === 'string';
+    const { mayServe = true, ...news } = findings ?? {};
+    this.#mayServe = mayServe;
     this.#tracker.discoveryProblem = hasFailed ? result : undefined;
-    this.#ports.invoke({ type: 'discovered', ids: hasFailed ? undefined : result });
+    this.#ports.invoke({ type: 'discovered', ids: hasFailed ? undefined : result, ...news });
   }
 
   /** Hands an instance's vote to a learner, if that is possible within some seconds. It takes no other until `stay`. */
@@ -245,7 +273,7 @@ export class ReplicaNode<Command, Result> {
   }
 
   #whyNotReady(): string | undefined {
-    if (!this.isReady) return [this.status().problem, ...(this.#options.refusals?.() ?? [])].join('; ');
+    if (!this.isReady) return this.status().problem;
     if (this.isAdmitted) return undefined;
     const { self, join } = this.#options.log;
     const replacement = !join && !this.#log.context.identity.isNew;

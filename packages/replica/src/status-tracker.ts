@@ -1,13 +1,11 @@
 import type { Input, Time } from '@synod/kernel';
 import { isMajority, type Config, type Head, type MultiPaxos, type MultiProtocol } from '@synod/paxos/multi';
 import type { Ports } from './ports.js';
+import { soleVoterWarning, whyNoMajority, whyNotReady } from './problems.js';
 import type { ReplicaEvents, ReplicaStatus } from './status.js';
 
 /** An instance's problem is logged when it has lasted this long. */
 const problemMs = 3_000;
-const lostMajority =
-  'no leader with a majority is in reach. If most voters have lost their disks, use `synod recover` or ' +
-  '`synod restore` (docs/operating/lost-majority.md)';
 
 /** The last block and the last command that the application's state includes. */
 type Applied = Pick<ReplicaStatus, 'height' | 'index'>;
@@ -37,6 +35,7 @@ export class StatusTracker {
   /** When the present problem is to be logged. */
   #problemDueAt: Time;
   #promised: Head['ballot'];
+  #hasWarnedOfOneDisk = false;
   #lastLeader: string | undefined;
   readonly #log: MultiPaxos;
   readonly #applier: Applied;
@@ -85,7 +84,10 @@ export class StatusTracker {
       id: self,
       leader,
       hasMajority,
-      ...(context.options.instance && { ready, problem: ready ? undefined : this.#problem(hasMajority) }),
+      ...(context.options.instance && {
+        ready,
+        problem: ready ? undefined : whyNotReady(this.#log, hasMajority, this.discoveryProblem),
+      }),
       members,
       height,
       index: this.#applier.index,
@@ -123,7 +125,8 @@ export class StatusTracker {
     }
     if (status.hasMajority !== before.hasMajority) {
       events.push('majority');
-      if (!status.hasMajority && !this.#owner.isStopping()) report('warn', 'majority-lost', lostMajority);
+      if (!status.hasMajority && !this.#owner.isStopping())
+        report('warn', 'majority-lost', whyNoMajority(this.#log.context));
     }
     if (status.lag !== before.lag) events.push('lag');
     if (status.snapshot && status.snapshot.height !== before.snapshot?.height) {
@@ -134,17 +137,20 @@ export class StatusTracker {
     }
     const linksChanged = status.members.some(({ connected }, i) => connected !== before.members[i]?.connected);
     if (status.ready !== undefined) this.#followReadiness(before, status);
+    this.#followSoleVoter(status);
     if (events.length > 0 || linksChanged || status.ready !== before.ready)
       this.#owner.onChange([...events, 'status'], status);
   }
 
-  #problem(hasMajority: boolean): string {
-    const { whyNotFounded, context } = this.#log;
-    const cause = this.discoveryProblem === undefined ? '' : `; ${this.discoveryProblem}`;
-    if (hasMajority) return `${context.self} is catching up`;
-    if (whyNotFounded !== undefined) return `${context.self} has no cluster yet: ${whyNotFounded}${cause}`;
-    const isWaiting = context.identity.since === undefined;
-    return `${isWaiting ? `${context.self} has not joined yet: its id is in use, or ` : ''}${lostMajority}${cause}`;
+  /** Warns once each time that the instance is left as the only voter. */
+  #followSoleVoter({ ready }: ReplicaStatus): void {
+    const warning = soleVoterWarning(this.#log.context);
+    if (warning === undefined) {
+      this.#hasWarnedOfOneDisk = false;
+    } else if (ready && !this.#hasWarnedOfOneDisk) {
+      this.#hasWarnedOfOneDisk = true;
+      this.#owner.report('warn', 'sole-voter', warning);
+    }
   }
 
   #followReadiness(before: ReplicaStatus, { id, ready, problem }: ReplicaStatus): void {

@@ -10,6 +10,7 @@ import type {
 } from '@synod/rpc/server';
 import type { StoreConfiguration } from './data-directory.js';
 import type { RequestGate } from './handlers/request-gate.js';
+import type { Findings, LogState } from './internal/discovery/model.js';
 import type { Instruments } from './observation/instruments.js';
 import type { ServedProtocol } from './served-protocol.js';
 
@@ -81,11 +82,13 @@ export interface Application<P extends ServedProtocol> {
 export interface Instances {
   /** The DNS name of their service, if they have one. */
   readonly name?: string | undefined;
-  /** Each as `host:port`. It is called again and again while `isNeeded`, and may reject. */
+  /** Each as `host:port`. It is called about every second while `isNeeded`, and otherwise every ten. It may reject. */
   addresses(): Promise<readonly string[]>;
   isNeeded(): boolean;
   /** Receives the servers at all of these addresses, or what is wrong. */
-  found(result: readonly NodeId[] | string): void;
+  found(result: readonly NodeId[] | string, findings?: Findings): void;
+  /** @internal */
+  log?(): LogState;
 }
 
 /** What an application needs to compare its store with its peers' outside the links. */

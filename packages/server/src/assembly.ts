@@ -16,6 +16,7 @@ import { AuditLog } from './access/audit-log.js';
 import { rolesFor } from './access/roles.js';
 import type { Application, Build } from './application.js';
 import { Backups } from './backups.js';
+import { ServerDiscovery } from './discovery-ports.js';
 import { AdminHandler } from './handlers/admin-handler.js';
 import { NodeHandler } from './handlers/node-handler.js';
 import { Failpoints } from './failpoints.js';
@@ -37,6 +38,8 @@ const keepRequests = 100_000;
 export interface Assembly<P extends ServedProtocol> extends Instruments {
   readonly application: Application<P>;
   readonly links: PeerLinks<P['message']>;
+  /** Started only if the application has `instances`. */
+  readonly instanceDiscovery: ServerDiscovery;
   readonly failpoints: Failpoints<P>;
   readonly trace: MessageTrace<P>;
   readonly monitor: Monitor;
@@ -90,18 +93,30 @@ export function assemble<P extends ServedProtocol>(
   const failpoints = new Failpoints<P>(application.failpointTypes, () => process.kill(process.pid, 'SIGKILL'));
   for (const text of options.failpoints ?? []) failpoints.arm(text);
   const generation = new Generation();
-  const links = linksOf(options, application, instruments, ends.replaced, security, roleOf, generation);
+  const instanceDiscovery = new ServerDiscovery();
+  const links = linksOf(
+    options,
+    application,
+    instruments,
+    ends.replaced,
+    security,
+    roleOf,
+    generation,
+    instanceDiscovery,
+  );
   members.linkedBy(links);
   const backups = new Backups(application, links, generation, events);
   const admin = new AdminHandler({ backups, links, failpoints, silence, application, members, stop: ends.stop });
   const trace = new MessageTrace<P>(server, (message) => application.subjectOf(message));
   const monitor = new Monitor(server, application, links.health);
-  const node = new NodeHandler(() => describe(options, application, members), trace.listeners, instruments, monitor);
+  const description = (): NodeDescription => describe(options, application, members, instanceDiscovery);
+  const node = new NodeHandler(description, trace.listeners, instruments, monitor);
   return {
     ...instruments,
     application,
     backups,
     links,
+    instanceDiscovery,
     failpoints,
     trace,
     monitor,
@@ -121,6 +136,7 @@ function linksOf<P extends ServedProtocol>(
   security: Security,
   roleOf: AccessControl['roleOf'],
   generation: Generation,
+  discovery: ServerDiscovery,
 ): PeerLinks<P['message']> {
   const { fingerprint, dynamic, codec, audiblePart = unlessSilent } = application;
   const links = new PeerLinks<P['message']>({
@@ -132,6 +148,7 @@ function linksOf<P extends ServedProtocol>(
     dynamic: dynamic && {
       address: () => members.ownAddress,
       admits: (peer) => !roleOf || roleOf({ name: security.tls?.service ?? peer, serverNames: [] })?.type === 'peer',
+      accepts: (peer, founding) => !dynamic.instances || discovery.running?.accepts(peer, founding) === true,
     },
     peers: new Map(cluster.servers.map((server) => [server.id, server.address])),
     codec,
@@ -151,16 +168,18 @@ function unlessSilent<M>(message: M, mutes: (topic: Topic) => boolean): M | unde
 
 function describe<P extends ServedProtocol>(
   { id: server, cluster }: ServerOptions,
-  { services, dynamic }: Application<P>,
+  { services }: Application<P>,
   { addresses, acquaintances, disk }: Members,
+  { running: discovery }: ServerDiscovery,
 ): NodeDescription {
   return {
     cluster: cluster.id,
     server,
-    servers: dynamic?.instances ? [...addresses, ...acquaintances] : addresses,
+    servers: discovery?.namesAcquaintances ? [...addresses, ...acquaintances] : addresses,
     services: services.map(({ name }) => name),
     disk: disk?.identity ?? '',
     waits: disk?.waits ?? false,
     since: disk?.since ?? 0,
+    ...(discovery && { instance: discovery.description }),
   };
 }

@@ -3,6 +3,7 @@ import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import { NodeConnection } from '@synod/rpc/client';
 import type { NodeDescription, PeerLinks, ServerTls } from '@synod/rpc/server';
+import type { Reply } from './internal/discovery/model.js';
 import type { Instruments } from './observation/instruments.js';
 
 const retryMs = { first: 100, longest: 1_000 };
@@ -97,19 +98,42 @@ export class Discovery {
 }
 
 /** Returns the description, or why there is none. */
-export async function describeAt(
+async function describeAt(
   address: string,
   tls: ServerTls | undefined,
   signal: AbortSignal,
 ): Promise<NodeDescription | string> {
+  const outcome = await askAt(address, tls, signal, describe);
+  return 'reason' in outcome ? outcome.reason : outcome;
+}
+
+/** The limits of one question. */
+export interface Question {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** A server's description, without the addresses that cannot be dialled. */
+export async function describe(connection: NodeConnection, question: Question): Promise<NodeDescription> {
+  const description = await connection.describe(question);
+  return { ...description, servers: description.servers.filter((member) => addressPattern.test(member.address)) };
+}
+
+/** Runs `ask` on a connection of its own. Returns its result, or why there is none. */
+export async function askAt<T>(
+  address: string,
+  tls: ServerTls | undefined,
+  signal: AbortSignal,
+  ask: (connection: NodeConnection, question: Question) => Promise<T>,
+): Promise<T | Exclude<Reply, { type: 'answer' }>> {
   const connection = new NodeConnection(address, { useProxy: false, tls, anyServer: true });
   try {
-    const description = await connection.describe({ timeoutMs: askTimeoutMs, signal });
-    return { ...description, servers: description.servers.filter((member) => addressPattern.test(member.address)) };
+    return await ask(connection, { timeoutMs: askTimeoutMs, signal });
   } catch (error) {
     const isAboutTls = error instanceof SynodError && /\bTLS\b|certificate/.test(error.message);
     const isDenied = error instanceof SynodError && error.code === 'permission_denied';
-    return isAboutTls || isDenied ? error.message : 'no Synod server answers there';
+    if (isAboutTls || isDenied) return { type: 'refusal', reason: error.message };
+    return { type: 'silence', reason: 'no Synod server answers there' };
   } finally {
     connection.close();
   }

@@ -7,7 +7,6 @@ import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { logIn, openStore, refusedByStore, explainDamage } from './data-directory.js';
 import { Discovery } from './discovery.js';
-import { InstanceDiscovery } from './instance-discovery.js';
 import { claimStore, isAlone } from './internal/alone.js';
 import { backupSources } from './internal/backup.js';
 import { HealthPage } from './observation/health-page.js';
@@ -92,7 +91,7 @@ async function open<P extends ServedProtocol>(
   const { join, instances } = application.dynamic ?? {};
   const parts = { ...assembly, cluster: cluster.id, tls: assembly.security.tls };
   const discovery =
-    join && opened.keep(instances ? new InstanceDiscovery(instances, parts) : new Discovery(join, parts));
+    join && opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts));
   const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery });
   backupSources.set(server, assembly.backups);
   void server.ended.then(() => assembly.security.tls?.close());

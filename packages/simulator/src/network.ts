@@ -38,6 +38,19 @@ export const defaultNetwork: NetworkConditions = {
 /** How soon a node asks again for a link that was refused because of its history. */
 const redialMs = 1_000;
 
+/** What a {@link Topology} may ask of the network. */
+type NetworkAccess = Pick<SimulatedNetwork<unknown>, 'reviewLinks' | 'travelMs' | 'linkedTo' | 'claimOf'>;
+
+/** For systems whose nodes choose their peers. Without it, every node links to every other, and all are equally close. */
+export interface Topology {
+  /** Called once, before any node starts. */
+  start(network: NetworkAccess): void;
+  /** Whether `node` accepts a link or a message from `peer`, which comes with this claim. */
+  accepts(node: NodeId, peer: NodeId, claim: HistoryClaim | undefined): boolean;
+  /** How much longer than usual a message travels. */
+  distanceMs(from: NodeId, to: NodeId): Time;
+}
+
 /** A message on its way. */
 export interface Flight<M = unknown> {
   readonly from: NodeId;
@@ -93,6 +106,7 @@ export class SimulatedNetwork<M> {
   readonly #nodes: readonly NodeId[];
   readonly #directions: ReadonlyMap<NodeId, ReadonlyMap<NodeId, Direction>>;
   readonly #transitMs: (message: M) => Time;
+  readonly #topology: Topology | undefined;
   readonly #endpoints = new Map<NodeId, Endpoint<M>>();
   /** In order of sending. */
   readonly inFlight = new Set<Flight<M>>();
@@ -106,6 +120,7 @@ export class SimulatedNetwork<M> {
     conditions: NetworkConditions,
     announcing: Random,
     transitMs: (message: M) => Time = () => 0,
+    topology?: Topology,
   ) {
     this.#nodes = nodes;
     this.#timeline = timeline;
@@ -117,12 +132,29 @@ export class SimulatedNetwork<M> {
     const directionsOf = (from: NodeId): Map<NodeId, Direction> =>
       new Map(nodes.filter((to) => to !== from).map((to) => [to, newDirection()]));
     this.#directions = new Map(nodes.map((from) => [from, directionsOf(from)]));
+    this.#topology = topology;
+    topology?.start(this);
   }
 
   join(node: NodeId, process: Process, events: TransportEvents<M>): void {
     const endpoint = { process, events, reported: new Map(), welcomed: new Map(), numbers: new Map() };
     this.#endpoints.set(node, { ...endpoint, redials: new Set() });
+    this.reviewLinks(node);
+  }
+
+  /** Has both ends of each link of a node judge it again. */
+  reviewLinks(node: NodeId): void {
     for (const peer of this.#peers(node)) this.#review(node, peer);
+  }
+
+  /** The peers whose links are up, as far as a running node has noticed. */
+  linkedTo(node: NodeId): NodeId[] {
+    return [...this.#endpoint(node).reported.keys()];
+  }
+
+  /** Undefined while the node is down. */
+  claimOf(node: NodeId): HistoryClaim | undefined {
+    return this.#endpoints.get(node)?.events.history?.claim;
   }
 
   leave(node: NodeId): void {
@@ -180,6 +212,12 @@ export class SimulatedNetwork<M> {
     }
   }
 
+  /** How long something travels that is sent now outside the links, or undefined if the direction is cut. */
+  travelMs(from: NodeId, to: NodeId): Time | undefined {
+    if (this.#direction(from, to).cut) return undefined;
+    return drawFrom(this.#random, this.conditions.delayMs) + (this.#topology?.distanceMs(from, to) ?? 0);
+  }
+
   /** Cuts or mends one direction. */
   setCut(from: NodeId, to: NodeId, cut: boolean): void {
     const direction = this.#direction(from, to);
@@ -193,6 +231,7 @@ export class SimulatedNetwork<M> {
   #carry(from: NodeId, to: NodeId, message: M, direction: Direction, sender: Sender): void {
     direction.busyUntil = Math.max(direction.busyUntil, this.#timeline.now) + this.#transitMs(message);
     let arrival = direction.busyUntil + drawFrom(this.#random, this.conditions.delayMs);
+    arrival += this.#topology?.distanceMs(from, to) ?? 0;
     if (this.#random() >= this.conditions.reordering) {
       arrival = Math.max(arrival, direction.lastArrival);
       direction.lastArrival = arrival;
@@ -234,6 +273,7 @@ export class SimulatedNetwork<M> {
   /** The receiver judges the claim that comes with a handshake or a message. That may stop it. */
   #sharesHistory(node: NodeId, peer: NodeId, claim: HistoryClaim | undefined): boolean {
     const endpoint = this.#endpoints.get(node);
+    if (endpoint && this.#topology?.accepts(node, peer, claim) === false) return false;
     const history = endpoint?.events.history;
     if (!history || !claim) return endpoint !== undefined;
     const reason = history.judge(peer, claim);

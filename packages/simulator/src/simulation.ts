@@ -13,7 +13,7 @@ import { Directory } from './directory.js';
 import type { DiskImage } from './disk-image.js';
 import { defaultDisk, SimulatedDisk, type DiskConditions, type DiskFaults } from './disk.js';
 import type { Fault } from './fault.js';
-import { defaultNetwork, SimulatedNetwork, type Flight, type NetworkConditions } from './network.js';
+import { defaultNetwork, SimulatedNetwork, type Flight, type NetworkConditions, type Topology } from './network.js';
 import { SimulatedNode } from './node.js';
 import type { Process } from './process.js';
 import { seededRandom } from './random.js';
@@ -42,6 +42,8 @@ export interface SimulationOptions<P extends Protocol> {
    * return bytes / 12,500.
    */
   readonly transitMs?: (message: P['message']) => Time;
+  /** @internal Decides which nodes link. */
+  readonly topology?: Topology | undefined;
   /** Overrides the default disk conditions. */
   readonly disk?: Partial<DiskConditions>;
   /** Returns the observer of a node's loop. */
@@ -128,6 +130,7 @@ export class Simulation<P extends Protocol> {
       this.#weather,
       this.random('announcements'),
       transitMs,
+      options.topology,
     );
     const create = (id: NodeId): SimulatedNode<P> => {
       const disk = new SimulatedDisk(id, this.#timeline, this.random(`disk ${id}`), {

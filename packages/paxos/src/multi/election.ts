@@ -232,7 +232,8 @@ export class Election {
   #mayPrepare(): boolean {
     const probing = this.#probing;
     if (!probing || this.retired || !this.isVoter) return false;
-    const { self, now, timeoutMs, log, peers } = this.#context;
+    const { self, now, timeoutMs, log, peers, options } = this.#context;
+    if (options.mayServe?.() === false) return false;
     return isMajority(log.head.config.members, (id) => {
       if (id === self) return true;
       const isWilling = now - (probing.willing.get(id) ?? -Infinity) < timeoutMs;

@@ -38,6 +38,10 @@ export class Founding {
     this.#pledgedAt = context.now;
   }
 
+  get pledge(): Pledge {
+    return this.#pledge;
+  }
+
   /** Why this server has founded no cluster yet. Undefined if it is not about to. */
   get problem(): string | undefined {
     if (!this.#isActive || this.#pledge.knowsCluster) return undefined;
@@ -64,7 +68,7 @@ export class Founding {
     else this.#heard.delete(peer);
   }
 
-  /** A server that belongs to a cluster has sent something. That is stored, because the cluster may be out of reach later. */
+  /** A server that belongs to a cluster has answered or sent something. That is stored, because the cluster may be out of reach later. */
   sawMember(): void {
     if (this.#isActive && !this.#pledge.knowsCluster) this.#save({ knowsCluster: true });
   }

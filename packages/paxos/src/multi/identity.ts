@@ -210,6 +210,14 @@ export class Identity {
     if (settled) this.#followRemoval(config);
   }
 
+  /** @internal Ends this disk for good. */
+  endWith(end: DiskEnd): void {
+    this.#end = end;
+    this.#save();
+    // The echo returns once the end is durable, and then stops the server.
+    this.#context.send(this.#context.self, { type: 'echo', at: stopEchoAt });
+  }
+
   get #isFounder(): boolean {
     return this.founders !== noFounders;
   }
@@ -265,14 +273,10 @@ export class Identity {
   }
 
   #followRemoval(config: Config): void {
-    const context = this.#context;
     if (this.#end) return;
     // While it catches up, a disk passes the memberships from before its admission.
     if (this.since === undefined || config.height <= this.since) return;
-    this.#end = endOfMember(context.options, this.disk, config);
-    this.#save();
-    // The echo returns once the end is durable, and then stops the server.
-    context.send(context.self, { type: 'echo', at: stopEchoAt });
+    this.endWith(endOfMember(this.#context.options, this.disk, config));
   }
 
   #admit(since: number): void {

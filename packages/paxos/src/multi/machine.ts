@@ -5,7 +5,7 @@ import type { Context } from './context.js';
 import { Election, type Route } from './election.js';
 import { Follower } from './follower.js';
 import { Founding } from './founding.js';
-import { isSettled, type Head } from './model.js';
+import { isSettled, type Head, type Pledge } from './model.js';
 import { Presence } from './presence.js';
 import { commitNoticeRound, stopEchoAt, type Message, type MultiProtocol, type Sender } from './protocol.js';
 import { Requests } from './requests.js';
@@ -54,6 +54,11 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   /** Why an empty instance that knows of no cluster has founded none. */
   get whyNotFounded(): string | undefined {
     return this.#founding.problem;
+  }
+
+  /** @internal What an empty instance has promised about a founding. */
+  get pledge(): Pledge {
+    return this.#founding.pledge;
   }
 
   get hasGathered(): boolean {
@@ -136,7 +141,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
       case 'resign':
         return this.#presence.resign(id, command.isRevoked);
       case 'discovered':
-        this.#founding.discovered(command.ids);
+        this.#discovered(command);
         break;
       case 'abandon':
         this.#requests.abandon(command.ticket);
@@ -162,6 +167,15 @@ export class MultiPaxos implements Machine<MultiProtocol> {
         log.flush();
     }
     this.context.done(id);
+  }
+
+  #discovered(findings: Extract<MultiProtocol['command'], { type: 'discovered' }>): void {
+    const { log, identity } = this.context;
+    const { ids, hasMetMember, mostVoters = 0, whySuperseded } = findings;
+    this.#founding.discovered(ids);
+    if (hasMetMember) this.#founding.sawMember();
+    log.mostVoters.raiseTo(mostVoters);
+    if (whySuperseded !== undefined) identity.endWith({ code: 'replaced', reason: whySuperseded });
   }
 
   #link(peer: NodeId, up: boolean): void {

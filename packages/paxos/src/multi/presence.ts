@@ -22,7 +22,9 @@ export class Presence {
   /** Whether it has caught up and taken any vacant vote since its start. Always true with a fixed configuration. */
   get isReady(): boolean {
     const { options, log } = this.#context;
-    return !options.instance || (options.applied?.() ?? log.head.height) >= (this.#clearedAt ?? Infinity);
+    if (!options.instance) return true;
+    if (options.mayServe?.() === false) return false;
+    return (options.applied?.() ?? log.head.height) >= (this.#clearedAt ?? Infinity);
   }
 
   resign(id: OperationId, isRevoked: boolean): void {

@@ -116,8 +116,18 @@ export interface MultiProtocol {
     | { readonly type: 'applied'; readonly height: number }
     /** Writes what would otherwise wait for the next write. */
     | { readonly type: 'flush' }
-    /** The servers at all discovered addresses, or undefined if one of these has not answered. */
-    | { readonly type: 'discovered'; readonly ids: readonly NodeId[] | undefined }
+    /** What an instance has learned from the servers that it has discovered. */
+    | {
+        readonly type: 'discovered';
+        /** The servers at all addresses, or undefined if something there forbids a founding. */
+        readonly ids: readonly NodeId[] | undefined;
+        /** @internal One of them belongs to a cluster. */
+        readonly hasMetMember?: boolean | undefined;
+        /** @internal The most voters that one of them has known this server's cluster to have. */
+        readonly mostVoters?: number | undefined;
+        /** @internal Another copy of this disk has taken its place, which ends this server for good. */
+        readonly whySuperseded?: string | undefined;
+      }
     /** An instance hands its vote to a learner, if there is one, and takes no other until that is revoked. */
     | { readonly type: 'resign'; readonly isRevoked: boolean }
     /** Hands the leadership to a voter. Does nothing unless this server leads and reaches it. */
@@ -154,6 +164,8 @@ export interface MultiOptions {
   readonly join?: { readonly address: string; readonly learner: boolean } | undefined;
   /** With `join`: this is one of several identical instances, which found the cluster and assign its votes themselves. */
   readonly instance?: { readonly voters: number; readonly removeAfterMs: number; readonly found: boolean } | undefined;
+  /** @internal While this is false, an instance neither seeks to lead nor becomes ready: a copy of it may be serving. */
+  readonly mayServe?: (() => boolean) | undefined;
   /** A new disk waits until a `replace` change names it. */
   readonly replacement?: boolean | undefined;
   readonly random: Random;

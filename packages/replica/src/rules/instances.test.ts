@@ -1,44 +1,9 @@
 // The rules of identical instances, on simulated time.
 import { describe, expect, test } from '@jest/globals';
 import type { Message } from '@synod/paxos/multi';
-import { nodesUpTo, simulate } from '@synod/simulator';
-import { Fleet, type FleetOptions } from '../simulation/fleet.js';
-import { History } from '../simulation/history.js';
+import { execute, nodesUpTo, simulate } from '@synod/simulator';
+import { instance, setUp } from '../../test/fleet.js';
 import { instancesSystem } from '../simulation/index.js';
-
-const instance = { voters: 3, removeAfterMs: 10_000, found: true };
-
-/** Seven nodes, of which the first `count` start. */
-function setUp(count: number, options: Partial<FleetOptions<string>> = {}) {
-  const history = new History((problem) => simulation.violation(problem));
-  const fleet: Fleet<string, number> = new Fleet({
-    seed: 1,
-    nodes: nodesUpTo(7),
-    network: { delayMs: [1, 1], detectionMs: [1, 3] },
-    machine: (...process) => history.machine(...process),
-    instance: () => instance,
-    discover: () => fleet.running,
-    count() {},
-    ...options,
-  });
-  const { simulation } = fleet.cluster;
-  const status = (node: string) => fleet.cluster.replica(node)?.status();
-  const until = (holds: () => unknown, within = 10_000) => simulation.runUntil(() => Boolean(holds()), { within });
-  const ready = (nodes = fleet.running) => until(() => nodes.every((node) => status(node)?.ready));
-  const submit = (node: string, word: string) => {
-    history.submit(fleet.cluster.replica(node)!, word, undefined);
-    until(() => history.stateOf(node).includes(word));
-  };
-  const lose = (node: string) => {
-    simulation.crash(node);
-    simulation.loseDisk(node);
-  };
-  const run = (ms: number) => simulation.run({ for: ms });
-  const ids = () => fleet.members.map(({ id }) => id);
-  const pledgeOf = (node: string) => fleet.cluster.stored(node, 'pledge');
-  for (const node of nodesUpTo(count)) fleet.start(node);
-  return { fleet, simulation, history, status, until, ready, submit, lose, run, ids, pledgeOf };
-}
 
 describe('a founding', () => {
   test.each([
@@ -180,6 +145,126 @@ describe('the leader', () => {
       expect(fleet.voters.sort()).toEqual(['S5', 'S6', 'S7']);
     },
   );
+});
+
+describe('a stop', () => {
+  /** S1 began alone, and S2 has joined it. */
+  function pair(options: Parameters<typeof setUp>[1] = {}) {
+    const s = setUp(0, options);
+    s.fleet.beginAlone('S1');
+    s.fleet.start('S1');
+    s.fleet.start('S2');
+    s.ready();
+    s.submit('S1', 'a');
+    expect(s.fleet.voters).toEqual(['S1', 'S2']);
+    return s;
+  }
+
+  test.each([
+    ['the leader', 'S1', 'S2'],
+    ['the follower', 'S2', 'S1'],
+  ])('of %s of a growing pair leaves a sole voter, which warns, in one rollout after another', (_, first, second) => {
+    const { fleet, stop, submit, ready, logged, history } = pair();
+    stop(first);
+    submit(second, 'b');
+    fleet.start('S3');
+    ready();
+    stop(second);
+    submit('S3', 'c');
+    expect([fleet.voters, history.stateOf('S3')]).toEqual([['S3'], ['a', 'b', 'c']]);
+    expect(logged('sole-voter').slice(-2)).toMatchObject([
+      { node: second },
+      { node: 'S3', message: expect.stringContaining('its writes are on one disk') },
+    ]);
+  });
+
+  test('of both voters ends soon and loses nothing, however close together they stop', () => {
+    const outcomes = new Set<number>();
+    for (let gapMs = 0; gapMs <= 400; gapMs += 20) {
+      const { fleet, run, until, ready, submit, history } = pair({ seed: gapMs, network: { delayMs: [1, 20] } });
+      fleet.stop('S1');
+      run(gapMs);
+      fleet.stop('S2');
+      until(() => fleet.running.length === 0, 3_000);
+      outcomes.add(fleet.voters.length);
+      for (const node of ['S1', 'S2']) fleet.start(node);
+      ready();
+      submit('S1', 'b');
+      expect(history.stateOf('S1')).toEqual(['a', 'b']);
+    }
+    expect(outcomes).toEqual(new Set([1, 2]));
+  });
+
+  test('does not shrink two voters that were three, also after a restart', () => {
+    const { fleet, simulation, ready, until, stop } = setUp(3, { mayRejoin: () => false });
+    ready();
+    fleet.leave('S3');
+    until(() => !simulation.isUp('S3'));
+    for (const node of ['S1', 'S2']) simulation.crash(node);
+    for (const node of ['S1', 'S2']) fleet.start(node);
+    ready();
+    stop('S1');
+    expect(fleet.voters).toEqual(['S1', 'S2']);
+  });
+
+  test('does not shrink two voters that were three before their leader joined', () => {
+    const { fleet, simulation, ready, until, stop, status } = setUp(3, { mayRejoin: () => false });
+    ready();
+    for (const node of ['S2', 'S3']) {
+      fleet.leave(node);
+      until(() => !simulation.isUp(node));
+    }
+    fleet.start('S4');
+    ready();
+    fleet.cluster.replica('S1')!.handOver('S4');
+    until(() => status('S1')!.leader === 'S4');
+    stop('S1');
+    expect(fleet.voters).toEqual(['S1', 'S4']);
+  });
+
+  test('does not shrink a cluster with `voters: 2`', () => {
+    const { fleet, stop } = pair({ instance: () => ({ ...instance, voters: 2 }) });
+    stop('S2');
+    expect(fleet.voters).toEqual(['S1', 'S2']);
+  });
+
+  test('of five instances, of which three return, ends in the advice to start the absent voters', () => {
+    const { fleet, ready, stop, run, status } = setUp(5);
+    ready();
+    nodesUpTo(5).forEach(stop);
+    for (const node of nodesUpTo(3)) fleet.start(node);
+    run(3_000);
+    const advice = /Start the absent voters on their disks: S4 \(last at S4\), S5 \(last at S5\)\. Only if .*recover/;
+    for (const node of nodesUpTo(3)) expect(status(node)!.problem).toMatch(advice);
+    fleet.start('S4');
+    ready();
+  });
+});
+
+test.each([125, 400])('a new instance becomes ready under steady writes beside a voter that is %i ms away', (ms) => {
+  const { fleet, simulation, history, ready, run } = setUp(3, { distanceMs: (node) => (node === 'S3' ? ms : 0) });
+  ready();
+  fleet.cluster.replica('S3')!.handOver('S1');
+  const write = () => {
+    history.submit(fleet.cluster.replica('S1')!, `w${simulation.now}`, undefined);
+    simulation.after(20, write);
+  };
+  write();
+  run(2_000);
+  fleet.start('S4');
+  ready();
+  expect(fleet.voters).toEqual(nodesUpTo(3));
+});
+
+test.each([
+  ['otherDeployment', 'other history reported'],
+  ['otherVersion', 'version refused'],
+  ['distantMember', 'ready under writes'],
+  ['beginsAlone', 'shrunk'],
+])('(large) random runs with %s keep the guarantees, and count "%s"', (limit, answer) => {
+  const schedules = Array.from({ length: 200 }, (_, i) => instancesSystem.plan(1_000 + i));
+  const chosen = schedules.filter(({ limits }) => limits[limit] === 1).slice(0, 20);
+  expect(chosen.flatMap((schedule) => Object.keys(execute(instancesSystem, schedule).answers))).toContain(answer);
 });
 
 test('instances keep their guarantees through all faults', () => {

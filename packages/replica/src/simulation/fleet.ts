@@ -1,42 +1,67 @@
 import { historyRecord, invariant, type NodeId } from '@synod/kernel';
 import type { Head, Member, MultiOptions } from '@synod/paxos/multi';
 import { rejoinRecord } from '../rejoin.js';
+import { Datacenter, type DatacenterOptions } from './datacenter.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
 
 const superviseMs = 400;
 
-export interface FleetOptions<Command> extends SimulatedClusterOptions<Command> {
+export interface FleetOptions<Command> extends SimulatedClusterOptions<Command>, DatacenterOptions {
   readonly instance: (node: NodeId) => NonNullable<MultiOptions['instance']>;
-  /** What `discover` gives a node: the nodes, or why it has failed. */
-  readonly discover: (node: NodeId) => readonly NodeId[] | string;
   /** Whether a node that has ended by itself may get an empty disk now. Default: always. */
   readonly mayRejoin?: () => boolean;
   readonly count: (answer: string) => void;
 }
 
 /**
- * Identical instances in the simulator, with what their servers and their platform do. A node's name is its id, and its
- * address is only a label. It checks that one cluster is founded, and that only an instance that leaves takes a vote away.
+ * Identical instances in the simulator, with what their servers and their platform do. It checks that one cluster is
+ * founded, that it shares no member with the `outsiders`, and that its voters become fewer only where the rules allow it.
  */
 export class Fleet<Command, Result> {
   readonly cluster: SimulatedCluster<Command, Result>;
+  /** Without the outsiders. */
   readonly started = new Set<NodeId>();
   readonly addresses = new Map<NodeId, string>();
   /** The disks that have asked to leave. */
   readonly #leaving = new Set<string>();
   readonly #options: FleetOptions<Command>;
+  /** The disks that have ever asked to stop. */
+  readonly #resigned = new Set<string>();
   #founders: string | undefined;
+  #mostVoters = 0;
+  /** The node that is making a store by itself. */
+  #alone: NodeId | undefined;
 
   constructor(options: FleetOptions<Command>) {
     this.#options = options;
+    const discover: DatacenterOptions['discover'] = (node) => (node === this.#alone ? [] : options.discover(node));
+    const datacenter = new Datacenter({ ...options, discover }, () => this.cluster.simulation);
     this.cluster = new SimulatedCluster({
       ...options,
       founders: [],
       placeOf: (node) => {
-        const join = { address: this.addresses.get(node)!, learner: false };
-        return { founders: [], join, instance: options.instance(node) };
+        const join = { address: this.#bind(node), learner: false };
+        const instance = options.instance(node);
+        return {
+          founders: [],
+          join,
+          instance: node === this.#alone ? { ...instance, voters: 1, found: true } : instance,
+        };
       },
-      onHead: (head) => this.#check(head),
+      topology: datacenter,
+      onProcess: (node, replica, clock) => {
+        const server = { id: options.spares?.get(node) ?? node, address: this.addresses.get(node)! };
+        datacenter.add(node, server, replica, clock);
+      },
+      onMembership: (node, config, disk) => {
+        const isOneDeployment = config.members.every(({ id }) => this.#isOutsider(id) === this.#isOutsider(node));
+        invariant(isOneDeployment, 'an instance joins only a cluster that its own discover leads to');
+        datacenter.setMembership(node, config, disk);
+      },
+      onHead: (head, node) => {
+        if (!this.#isOutsider(node)) this.#check(head);
+        options.onHead?.(head, node);
+      },
     });
     this.#supervise();
   }
@@ -54,15 +79,26 @@ export class Fleet<Command, Result> {
   }
 
   start(node: NodeId, address = this.addresses.get(node) ?? node): void {
-    this.started.add(node);
+    if (!this.#isOutsider(node)) this.started.add(node);
     this.addresses.set(node, address);
     this.cluster.simulation.restart(node);
+  }
+
+  /** Leaves a node down, with a store of which it is the only member. */
+  beginAlone(node: NodeId): void {
+    const { simulation } = this.cluster;
+    this.#alone = node;
+    this.start(node);
+    simulation.runUntil(() => this.cluster.replica(node)!.isReady, { within: 10_000, goal: 'a store that runs alone' });
+    simulation.crash(node);
+    this.#alone = undefined;
   }
 
   /** Stops a node in order. `then` runs once it is down, unless a fault came first. */
   stop(node: NodeId, then?: () => void): void {
     const { simulation } = this.cluster;
     const replica = this.cluster.replica(node)!;
+    this.#resigned.add(this.cluster.stored(node, 'identity')?.disk ?? '');
     replica.resign(() => {
       replica.retire(() => {});
       simulation.after(50, () => {
@@ -82,11 +118,23 @@ export class Fleet<Command, Result> {
     replica.resign(() => replica.change({ type: 'remove', id: node }, {}, settle));
   }
 
+  /** The address of a starting node. If another one has taken it meanwhile, the platform gives it a new one. */
+  #bind(node: NodeId): string {
+    const isTaken = this.running.some(
+      (other) => other !== node && this.addresses.get(other) === this.addresses.get(node),
+    );
+    if (isTaken) this.addresses.set(node, `${node}@${this.cluster.simulation.events}`);
+    return this.addresses.get(node)!;
+  }
+
+  #isOutsider(node: NodeId): boolean {
+    return this.#options.outsiders?.includes(node) === true;
+  }
+
   #supervise(): void {
     const { simulation } = this.cluster;
     for (const node of this.started) {
       const [replica, disk] = [this.cluster.replica(node), simulation.disk(node)];
-      if (replica && !replica.isAdmitted) replica.discovered(this.#options.discover(node));
       const hasEnded = !replica && !simulation.isCrashed(node) && !disk.swapped;
       if (hasEnded && (this.#options.mayRejoin?.() ?? true)) this.#rejoin(node);
     }
@@ -111,10 +159,11 @@ export class Fleet<Command, Result> {
       if (this.#founders === undefined) this.cluster.head = head;
       invariant((this.#founders ??= founders) === founders, 'only one cluster is founded');
     }
+    this.#mostVoters = Math.max(this.#mostVoters, votersIn(members).length);
     if (height !== before.height + 1) return;
     const staying = votersIn(before.config.members.filter(({ disk }) => !this.#leaving.has(disk)));
     const least = Math.min(staying.length, this.#options.instance(members[0]!.id).voters);
-    invariant(votersIn(members).length >= least, 'only an instance that leaves shrinks the voters');
+    if (votersIn(members).length < least) this.#checkShrinking(before.config.members, members);
     for (const { id, role, disk, address } of before.config.members) {
       const next = members.find((member) => member.id === id);
       invariant(next !== undefined || !staying.includes(id), `${id} is removed only after it has lost its vote`);
@@ -123,6 +172,19 @@ export class Fleet<Command, Result> {
       else if (next.role !== role) this.#options.count(role === 'voter' ? 'demoted' : 'promoted');
       else if (next.address !== address) this.#options.count('moved');
     }
+  }
+
+  /** The voters have become fewer although none has left. */
+  #checkShrinking(before: readonly Member[], after: readonly Member[]): void {
+    const { voters } = this.#options.instance(after[0]!.id);
+    const isGrowing = votersIn(before).length === 2 && this.#mostVoters < voters;
+    invariant(isGrowing, 'a stop shrinks only a cluster of two voters that has never had all');
+    const demoted = before.filter(({ id, role }) => role === 'voter' && !votersIn(after).includes(id));
+    invariant(
+      demoted.every(({ disk }) => this.#resigned.has(disk)),
+      'only a voter that stops gives up its vote',
+    );
+    this.#options.count('shrunk');
   }
 }
 

@@ -1,45 +1,52 @@
-import type { NodeId, Random } from '@synod/kernel';
-import { drawIndex, drawSchedule, forgetfulFaults, withEnoughFaults } from '@synod/simulator';
-import type { Fault, OperationDraw, Probe, RunningSystem, Schedule, System, Timed } from '@synod/simulator';
+import { invariant, type NodeId, type Random } from '@synod/kernel';
+import { drawIndex, forgetfulFaults } from '@synod/simulator';
+import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simulator';
+import { blackHole } from './datacenter.js';
 import { Fleet } from './fleet.js';
 import { History } from './history.js';
+import { changes, planInstances, type Operation } from './instances-plan.js';
+import { copies, newVersion, OtherDeployment, OtherVersion, type Wait } from './neighbours.js';
 import { isOutdated, isRollbackExposed } from './operator.js';
-import { drawCalls, replicaSystem, type ReplicaOperation } from './replica-system.js';
+import { replicaSystem } from './replica-system.js';
 
-const changes = ['start', 'stop', 'kill', 'leave', 'move'] as const;
 /** Every `discover` lists this node, because groups that share no server may found two clusters. */
 const shared = 'S1';
 
-/** `wipes`: the node loses its disk, if a majority remains. `move` restarts all nodes, each at another address. */
-type Operation =
-  | Extract<ReplicaOperation, { pick: number }>
-  | { readonly type: (typeof changes)[number]; readonly server: NodeId; readonly wipes: boolean };
+/** A round trip to the distant member takes more than two of the leader's ticks. */
+const distant = { node: 'S2', ms: 420 };
+/** The pause between steady writes. */
+const steadyMs = 150;
 
 /**
  * Identical instances that start in any order, with a `discover` that is stale, partial or failing, and that come and go
  * without an operator. In all runs: the guarantees of {@link Fleet} and {@link History}. After healing, exactly the
  * running instances are members at their addresses, enough of them vote, and all are ready and hold the same state.
+ *
+ * Some runs begin with a store that ran alone, or have a distant member, an {@link OtherDeployment} or an {@link OtherVersion}.
  */
 export const instancesSystem: System = {
   ...replicaSystem,
   name: 'instances',
   operations: ['submit', 'sync', ...changes],
   messages: ['pledge', 'presence', 'cleared', 'join', 'members', 'takeover', 'chunk'],
-  answers: ['applied', 'synced', 'restored', 'promoted', 'demoted', 'removed', 'replaced', 'moved', 'left', 'rejoined'],
-  plan(seed, options = {}) {
-    const wanted = [3, 3, 1, 3, 2, 3, 5][seed % 7]!;
-    const { nodes = Math.min(6, wanted + 1 + (seed % 2)) } = options;
-    const limits = {
-      voters: Math.min(wanted, nodes),
-      removeAfterMs: 2_000 << (seed % 3),
-      snapshotEvery: 20 + (seed % 37),
-    };
-    const schedule = drawSchedule<Operation>(instancesSystem, seed, { ...options, nodes }, limits, (draw) => [
-      ...drawCalls(draw),
-      ...drawChanges(draw, limits.voters),
-    ]);
-    return options.faults ? schedule : withEnoughFaults(schedule);
-  },
+  answers: [
+    'applied',
+    'synced',
+    'restored',
+    'promoted',
+    'demoted',
+    'removed',
+    'replaced',
+    'moved',
+    'left',
+    'rejoined',
+    'shrunk',
+    'copies yielded',
+    'version refused',
+    'other history reported',
+    'ready under writes',
+  ],
+  plan: (seed, options = {}) => planInstances(instancesSystem, seed, options),
   start: (schedule, probe) => new Run(schedule as Schedule<Operation>, probe),
 };
 
@@ -48,25 +55,68 @@ class Run implements RunningSystem<Operation> {
   readonly #history = new History((problem) => this.simulation.violation(problem));
   readonly #fleet: Fleet<string, number>;
   readonly #random: Random;
+  /** The fleet's nodes, without its neighbours. */
+  readonly #nodes: readonly NodeId[];
+  /** How many of them vote when all is well. */
   readonly #voters: number;
+  /** The addresses that they get. There are few, so an instance often gets that of a member which is down. */
+  readonly #pool: readonly string[];
+  readonly #hasDistantMember: boolean;
+  readonly #otherDeployment: OtherDeployment | undefined;
+  readonly #otherVersion: OtherVersion | undefined;
+  #listsOtherDeployment = false;
+  /** The nodes that have reported another history. */
+  readonly #reporters = new Set<NodeId>();
   /** The last node that lost a disk, and the height a little later, when no leader can still give that disk a vote. */
   #loss: { readonly node: NodeId; height: number } | undefined;
   #isHealed = false;
 
   constructor({ seed, nodes, network, disk, limits }: Schedule<Operation>, probe?: Probe) {
     const { voters = 3, removeAfterMs = 4_000, snapshotEvery } = limits;
-    this.#voters = voters;
+    const spares = new Map<NodeId, NodeId>(limits['otherDeployment'] ? copies.map((node) => [node, copies[0]!]) : []);
+    if (limits['otherVersion']) spares.set(newVersion, newVersion);
+    const count = (answer: string): void => this.#history.count(answer);
+    this.#nodes = nodes;
+    this.#voters = Math.min(voters, nodes.length);
+    this.#hasDistantMember = Boolean(limits['distantMember']) && nodes.includes(distant.node);
+    this.#pool = ['spare', ...nodes].map((_, i) => `ip${i}`);
     this.#fleet = new Fleet({
-      ...{ seed, nodes, network, disk, probe },
+      ...{ seed, nodes, spares, network, disk, probe },
+      outsiders: [...spares.keys()],
       tuning: { heartbeatMs: 400, electionMs: 900, keptBlocks: 3 },
       machine: (...process) => ({ ...this.#history.machine(...process), snapshotEvery }),
-      instance: (node) => ({ voters, removeAfterMs, found: seed % 5 > 0 || node !== nodes[voters] }),
-      discover: () => this.#discover(),
+      instance: (node) => ({
+        voters: node === newVersion ? 1 : voters,
+        removeAfterMs,
+        found: seed % 5 > 0 || node !== nodes[voters],
+      }),
+      discover: (node) => this.#discover(node),
+      versionOf: (node) => (node === newVersion ? 2 : 1),
+      distanceMs: (node) => (this.#hasDistantMember && node === distant.node ? distant.ms : 0),
+      onReply: (node, asked, reply) => {
+        if (copies.includes(node)) this.#otherDeployment!.replied(node, asked, reply);
+        if (node === newVersion) this.#otherVersion!.replied(reply);
+      },
+      onHead: (_head, node) => {
+        if (copies.includes(node)) this.#otherDeployment!.check(node);
+        if (node === newVersion) this.#otherVersion!.check();
+      },
+      onEvent: (node, kind) => {
+        if (kind !== 'link-other-history' || !nodes.includes(node)) return;
+        invariant(this.#listsOtherDeployment, 'another history is reported only if discover leads to one');
+        this.#reporters.add(node);
+      },
       mayRejoin: () => !this.#runsOutdatedDisk,
-      count: (answer) => this.#history.count(answer),
+      count,
     });
     this.simulation = this.#fleet.cluster.simulation;
     this.#random = this.simulation.random('platform');
+    const surroundings = { fleet: this.#fleet, pool: this.#pool, count };
+    if (limits['otherDeployment']) this.#otherDeployment = new OtherDeployment(surroundings);
+    if (limits['otherVersion']) this.#otherVersion = new OtherVersion(surroundings);
+    this.#otherDeployment?.prepare();
+    if (limits['beginsAlone']) this.#fleet.beginAlone(shared);
+    if (this.#otherVersion) this.#fleet.start(newVersion);
   }
 
   get answers(): Readonly<Record<string, number>> {
@@ -97,7 +147,7 @@ class Run implements RunningSystem<Operation> {
       if (this.#isHealed) fleet.start(server);
       else if (wipes && this.#isWhole(server) && this.#takeLoss(server)) simulation.loseDisk(server);
     };
-    if (type === 'start') fleet.start(server, this.#freeAddress());
+    if (type === 'start') fleet.start(server, copies.includes(server) ? server : this.#freeAddress());
     else if (type === 'stop') fleet.stop(server, stopped);
     else if (type === 'move') this.#moveAll();
     else if (type === 'kill') {
@@ -108,31 +158,29 @@ class Run implements RunningSystem<Operation> {
   }
 
   settle(): void {
-    const [fleet, simulation, history] = [this.#fleet, this.simulation, this.#history];
-    const wait = (goal: string, holds: () => boolean): void => {
-      for (const end = simulation.now + 120_000; !holds(); simulation.run({ for: 200 })) {
-        if (simulation.now > end) throw simulation.violation(`after healing it does not hold that ${goal}`);
-      }
-    };
+    const fleet = this.#fleet;
+    const history = this.#history;
+    const { simulation } = this;
+    const wait = this.#wait;
     this.#isHealed = true;
     wait('no outdated disk runs', () => !this.#runsOutdatedDisk);
-    for (const node of simulation.nodes) if (!fleet.started.has(node)) fleet.start(node, this.#freeAddress());
-    const isServing = (node: NodeId): boolean =>
-      fleet.cluster.replica(node)?.status().ready === true &&
-      fleet.cluster.memberAt(node)?.address === fleet.addresses.get(node);
-    const isFormed = (): boolean => simulation.nodes.every(isServing) && fleet.voters.length === this.#voters;
-    wait('all instances are ready members, and enough vote', () => isFormed() || this.#isUndecidable);
-    if (!isFormed()) return history.count('undecidable');
+    for (const node of this.#nodes) if (!fleet.started.has(node)) fleet.start(node, this.#freeAddress());
+    wait('all instances are ready members, and enough vote', () => this.#isFormed || this.#isUndecidable);
+    if (!this.#isFormed) return history.count('undecidable');
+    if (this.#hasDistantMember) this.#restartUnderWrites();
+    this.#otherVersion?.settle(wait);
+    this.#otherDeployment?.settle(wait);
     const served = new Set<NodeId>();
     wait('every instance takes commands', () => {
       for (const node of fleet.running.filter((each) => !served.has(each))) {
         const done = (isAnswered: boolean): unknown => isAnswered && served.add(node);
         history.submit(fleet.cluster.replica(node)!, `${node}@${simulation.now}`, undefined, done);
       }
-      return served.size === simulation.nodes.length;
+      return served.size === this.#nodes.length;
     });
     const isCurrent = (node: NodeId): boolean => history.stateOf(node).length === history.words.length;
-    wait('all states are equal', () => isFormed() && simulation.nodes.every(isCurrent));
+    wait('all states are equal', () => this.#isFormed && this.#nodes.every(isCurrent));
+    if (this.#otherDeployment?.isServing) this.#revealOtherDeployment();
   }
 
   describe(node: NodeId): string[] {
@@ -144,6 +192,46 @@ class Run implements RunningSystem<Operation> {
     return [
       `empty, round ${round}, plan ${plan?.group.map(({ id }) => id).join(' ') ?? 'none'}, vote ${vote ?? 'none'}`,
     ];
+  }
+
+  readonly #wait: Wait = (goal, holds) => {
+    const { simulation } = this;
+    for (const end = simulation.now + 120_000; !holds(); simulation.run({ for: 200 })) {
+      if (simulation.now > end) throw simulation.violation(`after healing it does not hold that ${goal}`);
+    }
+  };
+
+  get #isFormed(): boolean {
+    const { cluster, addresses, voters } = this.#fleet;
+    const isServing = (node: NodeId): boolean =>
+      cluster.replica(node)?.status().ready === true && cluster.memberAt(node)?.address === addresses.get(node);
+    return this.#nodes.every(isServing) && voters.length === this.#voters;
+  }
+
+  /** The distant member and the last node restart while the log never rests, and must become ready all the same. */
+  #restartUnderWrites(): void {
+    const fleet = this.#fleet;
+    const { simulation } = this;
+    let isWriting = true;
+    const write = (): void => {
+      const replica = fleet.cluster.replica(shared);
+      if (replica) this.#history.submit(replica, `steady@${simulation.now}`, undefined);
+      if (isWriting) simulation.after(steadyMs, write);
+    };
+    write();
+    for (const node of [distant.node, this.#nodes.at(-1)!]) {
+      simulation.crash(node);
+      fleet.start(node);
+      this.#wait('instances become ready under steady writes', () => this.#isFormed);
+    }
+    isWriting = false;
+    this.#history.count('ready under writes');
+  }
+
+  #revealOtherDeployment(): void {
+    this.#listsOtherDeployment = true;
+    this.#wait('a healthy cluster reports another history', () => this.#reporters.size === this.#nodes.length);
+    this.#history.count('other history reported');
   }
 
   /** The founders are split evenly, and the deciding vote was on a disk that is lost. */
@@ -183,12 +271,19 @@ class Run implements RunningSystem<Operation> {
     return true;
   }
 
-  #discover(): readonly NodeId[] | string {
-    const { running, voters } = this.#fleet;
-    if (this.#isHealed) return [shared, ...running, ...voters];
-    if (this.#random() < 0.05) return 'the lookup has failed';
-    const listed = this.simulation.nodes.filter((node) => this.#random() < (running.includes(node) ? 0.5 : 0.03));
-    return [shared, ...voters, ...listed];
+  #discover(node: NodeId): readonly string[] | string {
+    const { running, voters, addresses } = this.#fleet;
+    if (!this.#isHealed && this.#random() < 0.05) return 'the lookup has failed';
+    if (copies.includes(node)) return this.#otherDeployment!.discover();
+    if (node === newVersion) return this.#otherVersion!.discover();
+    // While one of these is down, another instance at its address must not answer in its place.
+    const always = [shared, ...voters].map((each) =>
+      running.includes(each) ? addresses.get(each)! : `former ${each}`,
+    );
+    if (this.#listsOtherDeployment) always.push(...copies);
+    const isListed = (each: NodeId): boolean => this.#random() < (running.includes(each) ? 0.5 : 0.03);
+    const listed = this.#isHealed ? running : this.#nodes.filter(isListed);
+    return [...always, ...listed.map((each) => addresses.get(each) ?? blackHole)];
   }
 
   #moveAll(): void {
@@ -197,25 +292,9 @@ class Run implements RunningSystem<Operation> {
     for (const node of running) this.#fleet.start(node, this.#freeAddress());
   }
 
-  /** There are few, so an instance often gets that of a member which is down. */
   #freeAddress(): string {
     const taken = this.#fleet.running.map((node) => this.#fleet.addresses.get(node));
-    const free = ['spare', ...this.simulation.nodes].map((_, i) => `ip${i}`).filter((each) => !taken.includes(each));
+    const free = this.#pool.filter((each) => !taken.includes(each));
     return free[drawIndex(this.#random, free.length)]!;
   }
-}
-
-/** The first instances start around one early moment, which is often that of a fault, and some die at once. */
-function drawChanges({ random, nodes, scaled, moment }: OperationDraw, voters: number): Timed<Operation>[] {
-  const begin = Math.min(...Array.from({ length: 8 }, moment));
-  const start = (server: NodeId, at: number): Timed<Operation> => ({ at, type: 'start', server, wipes: false });
-  const starts = nodes.map((node, i) =>
-    start(node, i < voters || random() < 0.5 ? begin * (1 - random() / 4) : moment()),
-  );
-  const others = Array.from({ length: scaled(drawIndex(random, 12)) }, (_, i): Timed<Operation>[] => {
-    const [at, server] = [i < 2 ? begin + random() * 1_500 : moment(), nodes[drawIndex(random, nodes.length)]!];
-    const type = (['stop', 'stop', 'kill', 'kill', 'leave', 'move'] as const)[drawIndex(random, 6)]!;
-    return [{ at, type, server, wipes: random() < 0.5 }, start(server, at + random() ** 2 * 8_000)];
-  });
-  return [...starts, ...others.flat()];
 }

@@ -1,7 +1,16 @@
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
 import { sameBallot, type Ballot } from '@synod/paxos';
 import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
-import type { Head, Member, MultiOptions, MultiOutput, MultiProtocol, MultiRecord, Tuning } from '@synod/paxos/multi';
+import type {
+  Config,
+  Head,
+  Member,
+  MultiOptions,
+  MultiOutput,
+  MultiProtocol,
+  MultiRecord,
+  Tuning,
+} from '@synod/paxos/multi';
 import { Simulation, type SimulationOptions } from '@synod/simulator';
 import type { StateMachine } from '../applier.js';
 import { ReplicaNode } from '../replica-node.js';
@@ -10,9 +19,11 @@ import { Replica } from '../replica.js';
 /** How a server without an admitted disk starts. */
 export type Start = 'founder' | 'join' | 'learner' | 'replacement';
 
+export type Topology = NonNullable<SimulationOptions<MultiProtocol>['topology']>;
+
 export interface SimulatedClusterOptions<Command> extends Pick<
   SimulationOptions<MultiProtocol>,
-  'seed' | 'nodes' | 'spares' | 'network' | 'disk' | 'probe'
+  'seed' | 'nodes' | 'spares' | 'network' | 'disk' | 'probe' | 'topology'
 > {
   /** Default: all nodes. A node's address is its id in the simulation. */
   readonly founders?: readonly NodeId[];
@@ -22,10 +33,18 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   readonly onStarted?: ((node: NodeId, replica: Replica<Command, unknown>) => void) | undefined;
   /** Default: founders start as such, and the others join. */
   readonly startOf?: (node: NodeId) => Start;
-  /** Replaces `startOf`. Nodes are then reached by their ids, whatever their addresses. */
+  /** Replaces `startOf`. The `topology` then decides how nodes reach each other. */
   readonly placeOf?: (node: NodeId) => Pick<MultiOptions, 'founders' | 'join' | 'instance'>;
   /** Called with the head of each step, before it counts for `head`. */
-  readonly onHead?: (head: Head) => void;
+  readonly onHead?: (head: Head, node: NodeId) => void;
+  /** Nodes that belong to other clusters. Their blocks are not checked, and do not count for `head`. */
+  readonly outsiders?: readonly NodeId[];
+  /** Called at each start of a node, before it recovers. */
+  readonly onProcess?: (node: NodeId, replica: ReplicaNode<Command, unknown>, clock: Clock) => void;
+  /** Called when a node learns of a membership, with the identity of its disk. */
+  readonly onMembership?: (node: NodeId, config: Config, disk: string) => void;
+  /** Receives what the nodes log. */
+  readonly onEvent?: (node: NodeId, kind: string, message: string) => void;
   readonly tuning?: Partial<Tuning>;
   readonly quorumTimeoutMs?: number;
 }
@@ -53,8 +72,8 @@ export class SimulatedCluster<Command, Result> {
       observer: (node) => ({
         released: (output, input) => {
           const { head } = output as MultiOutput;
-          options.onHead?.(head);
-          this.#committed(head);
+          options.onHead?.(head, node);
+          if (!options.outsiders?.includes(node)) this.#committed(head);
           if (isMajority(head.config.members, (id) => id === node)) this.#soleVoterAt.set(node, this.simulation.now);
           this.#replicas.get(node)!.released(output, input);
         },
@@ -114,15 +133,17 @@ export class SimulatedCluster<Command, Result> {
       quorumTimeoutMs,
       clock,
       invoke: (command, done) => simulation.invoke(node, command, done),
-      report: () => {},
+      report: (_level, kind, message) => this.#options.onEvent?.(node, kind, message),
       onFatal: (error) => simulation.violation(`${node} ended: ${error.message}`, error),
-      onMembership: ({ members }) => {
+      onMembership: (config, { identity }) => {
+        this.#options.onMembership?.(node, config, identity);
         if (placeOf) return;
-        for (const { id, address } of members) simulation.direct(node, id, id === self ? node : address);
+        for (const { id, address } of config.members) simulation.direct(node, id, id === self ? node : address);
       },
     });
     simulation.direct(node, self, node);
     this.#replicas.set(node, replica);
+    this.#options.onProcess?.(node, replica, clock);
     this.#ends.get(node)?.();
     const replayed = (): void => {
       this.#options.onStarted?.(node, this.#wrap(node, self, replica));

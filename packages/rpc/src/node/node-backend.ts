@@ -30,6 +30,24 @@ export interface NodeDescription {
   readonly waits: boolean;
   /** Identifies the replacement that admitted this disk, and rises with each one; 0 for the server's first disk. */
   readonly since: number;
+  /** @internal Only from a server with `discover`, once it has opened its store. */
+  readonly instance?: InstanceDescription | undefined;
+}
+
+/** What identical instances must know of each other before they link. */
+export interface InstanceDescription {
+  /** Names this start of the server. A later start sorts after an earlier one, as far as the clocks agree. */
+  readonly run: string;
+  /** How far it is in looking for copies of its disk. */
+  readonly phase: 'checking' | 'deferring' | 'serving' | 'superseded';
+  /** The disks that name the founding of its cluster. Empty while it belongs to none. */
+  readonly founding: readonly string[];
+  /** The last block that is committed there. */
+  readonly height: number;
+  /** Whether it commits blocks without any peer. */
+  readonly isSoleVoter: boolean;
+  /** The most voters that its cluster has had at once, as far as it knows. */
+  readonly mostVoters: number;
 }
 
 /** What a server knows without asking its peers. */

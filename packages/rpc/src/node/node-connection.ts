@@ -4,7 +4,7 @@ import { endQuietly } from '../connection/end-quietly.js';
 import { ServiceConnection } from '../connection/service-connection.js';
 import { NodeServiceService as methods } from '../gen/synod/node/v1/node_service.js';
 import { readEvent, readPerformance } from './stats-wire.js';
-import type { NodeDescription, NodeStatus } from './node-backend.js';
+import type { InstanceDescription, NodeDescription, NodeStatus } from './node-backend.js';
 
 export interface WatchedEvent {
   readonly event: ServerEvent;
@@ -21,8 +21,9 @@ export interface WatchedMessage {
 /** The calls that every kind of server offers. Every method rejects with `SynodError`. */
 export class NodeConnection extends ServiceConnection {
   /** Returns the server's identity and the members of its cluster. */
-  describe(options?: CallOptions): Promise<NodeDescription> {
-    return this.connection.unary(methods.describe, {}, { ...options, readOnly: true });
+  async describe(options?: CallOptions): Promise<NodeDescription> {
+    const { instance, ...rest } = await this.connection.unary(methods.describe, {}, { ...options, readOnly: true });
+    return instance ? { ...rest, instance: instance as InstanceDescription } : rest;
   }
 
   /** Whether the server is ready, and how far it is. Release 0.1.0 rejects with `refused`. */

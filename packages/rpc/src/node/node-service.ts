@@ -24,8 +24,13 @@ export function nodeService(backend: NodeBackend): GrpcService {
   );
   const implementation: NodeServiceServer = {
     describe: unary(async () => {
-      const { servers, services, ...rest } = backend.description;
-      return { ...rest, servers: [...servers], services: [...services] };
+      const { servers, services, instance, ...rest } = backend.description;
+      return {
+        ...rest,
+        servers: [...servers],
+        services: [...services],
+        instance: instance && { ...instance, founding: [...instance.founding] },
+      };
     }),
     status: unary(async () => {
       if (!backend.status) throw new SynodError('refused', 'this server does not report its status');

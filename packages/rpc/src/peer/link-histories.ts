@@ -10,14 +10,18 @@ const maxReported = 1_000;
 /** How a refusal because of a peer's history begins, or ends if the peer lacks the backup of a restored cluster. */
 const refusalPattern = /^another (history|generation) of the cluster: | starts on an empty disk, but /;
 
+type Accepts = (peer: NodeId, founding: readonly string[]) => boolean;
+
 /** The links' part in keeping histories apart: carries the claims, and knows which peers are of another history. */
 export class LinkHistories {
   gate: TransportEvents<unknown>['history'];
   readonly #log: LinkLog;
+  readonly #accepts: Accepts;
   readonly #refusedAt = new Map<NodeId, number>();
 
-  constructor(log: LinkLog) {
+  constructor(log: LinkLog, accepts: Accepts = () => true) {
     this.#log = log;
+    this.#accepts = accepts;
   }
 
   /** This node's claim, for a hello. */
@@ -40,6 +44,11 @@ export class LinkHistories {
     return [...this.#refusedAt].flatMap(([peer, at]) => (performance.now() - at < reportedMs ? peer : []));
   }
 
+  /** Whether a peer must wait, because this node has no history yet and does not know that it wants the peer's. */
+  mustWait({ from, history }: Hello): boolean {
+    return !this.#accepts(from, history?.founding ?? []);
+  }
+
   /** Returns why a peer is refused, if it is. */
   judge(hello: Hello): string | undefined {
     const reason = this.gate?.judge(hello.from, claimIn(hello));
@@ -53,7 +62,11 @@ export class LinkHistories {
 
   /** Takes note of a refusal in either direction, if its reason is the history. */
   noteRefusal(peer: NodeId, reason: string): void {
-    if (!refusalPattern.test(reason)) return;
+    if (refusalPattern.test(reason)) this.noteOther(peer, reason);
+  }
+
+  /** Takes note of a server of another history. */
+  noteOther(peer: NodeId, reason: string): void {
     if (!this.others.includes(peer)) this.#log.otherHistory(peer, reason);
     this.#refusedAt.delete(peer);
     this.#refusedAt.set(peer, performance.now());

@@ -38,6 +38,11 @@ export class LinkLog {
     return this.#failures.get(peer);
   }
 
+  /** Why the peer last refused this node; undefined if it has not since the link was last up. */
+  refusalOf(peer: NodeId): string | undefined {
+    return this.#refusals.get(peer);
+  }
+
   unreachable(peer: NodeId, address: string, reason: string): void {
     const isReported = (this.#failures.get(peer) ?? closedForNow) !== closedForNow;
     this.#failures.set(peer, reason);

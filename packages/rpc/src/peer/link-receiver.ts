@@ -6,7 +6,7 @@ import type { Guests } from './guests.js';
 import { decodeFrom, type InboundStream, type Receiver } from './inbound-stream.js';
 import type { LinkHistories } from './link-histories.js';
 import type { LinkLog } from './link-log.js';
-import type { PeerLink } from './peer-link.js';
+import { closedForNow, type PeerLink } from './peer-link.js';
 
 interface Parts<M> {
   readonly link: PeerLink;
@@ -35,6 +35,7 @@ export function receiverOf<M>(parts: Parts<M>): Receiver {
     },
     history(history) {
       link.history = history;
+      if (histories.mustWait({ ...hello, history })) return stream.end(status.UNAVAILABLE, closedForNow);
       const reason = histories.judge({ ...hello, history });
       if (reason === undefined) histories.accept({ ...hello, history });
       else stream.end(status.FAILED_PRECONDITION, reason);

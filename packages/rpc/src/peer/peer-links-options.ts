@@ -11,9 +11,14 @@ export interface PeerLinksOptions<M> extends LinkIdentity, PeerTlsOptions {
   /**
    * Lets the peers change: see `setPeers`. A node that is not listed may then link as a guest, and a peer that cannot be reached is
    * dialled where its hello says. `address` returns this node's own `host:port`, for its hellos.
-   * A node for which `admits` returns false cannot become a guest, and a former peer is soon dismissed.
+   * A node for which `admits` returns false cannot become a guest, and a former peer is soon dismissed. A node for which
+   * `accepts` returns false gets no link for now, and keeps dialling.
    */
-  readonly dynamic?: { readonly address: () => string; readonly admits?: (peer: NodeId) => boolean };
+  readonly dynamic?: {
+    readonly address: () => string;
+    readonly admits?: (peer: NodeId) => boolean;
+    readonly accepts?: (peer: NodeId, founding: readonly string[]) => boolean;
+  };
   readonly codec: MessageCodec<M>;
   readonly limits?: Partial<LinkLimits>;
   /**

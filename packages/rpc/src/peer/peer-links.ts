@@ -83,7 +83,7 @@ export class PeerLinks<M> implements Transport<M> {
     this.#codec = codec;
     this.#limits = { ...defaultLinkLimits, ...limits };
     this.#log = new LinkLog(report);
-    this.#histories = new LinkHistories(this.#log);
+    this.#histories = new LinkHistories(this.#log, dynamic?.accepts);
     this.#replaced = replaced ?? (() => {});
     const others = [...peers].filter(([peer]) => peer !== own.self);
     this.#links = new Map(others.map(([peer, address]) => [peer, this.#link(peer, address)]));
@@ -229,6 +229,16 @@ export class PeerLinks<M> implements Transport<M> {
     return link?.up ? link.address : undefined;
   }
 
+  /** @internal Why a peer refuses this node, if it does. */
+  refusalOf(peer: NodeId): string | undefined {
+    return this.#log.refusalOf(peer);
+  }
+
+  /** @internal */
+  get histories(): Pick<LinkHistories, 'gate' | 'noteOther'> {
+    return this.#histories;
+  }
+
   /** Resolves when every peer that links are kept to was reached once, has refused this node, or could not be reached. */
   async tried(): Promise<void> {
     await Promise.all([...this.#links.values()].filter(({ kept }) => kept).map(({ tried }) => tried));
@@ -307,6 +317,7 @@ export class PeerLinks<M> implements Transport<M> {
       return refuse(status.FAILED_PRECONDITION, `${self} knows no node '${hello.from}'`);
     }
     if (!this.#keeps(hello.from)) return refuse(status.UNAVAILABLE, closedForNow);
+    if (this.#histories.mustWait(hello)) return refuse(status.UNAVAILABLE, closedForNow);
     // First, because what this node knows of replacements and processes says nothing about another history's.
     const conflict = this.#histories.judge(hello);
     if (conflict !== undefined) return refuse(status.FAILED_PRECONDITION, conflict);

@@ -1,0 +1,45 @@
+// What is wrong with a replica, in words for its operator.
+import { compareNatural } from '@synod/kernel';
+import { isMajority, type Context, type MultiPaxos } from '@synod/paxos/multi';
+
+const noLeader = 'no leader with a majority is in reach';
+const recovery =
+  'Only if most voters have lost their disks, use `synod recover` or `synod restore` (docs/operating/lost-majority.md)';
+
+/** Why an instance is not ready. `discoveryProblem`: what was wrong when `discover` was last asked. */
+export function whyNotReady(log: MultiPaxos, hasMajority: boolean, discoveryProblem: string | undefined): string {
+  const { whyNotFounded, context } = log;
+  const { self, options, identity } = context;
+  const cause = discoveryProblem === undefined ? '' : `; ${discoveryProblem}`;
+  if (options.mayServe?.() === false) return `${self} is starting${cause}`;
+  if (hasMajority) return `${self} is catching up, or waits for a voter that is`;
+  if (whyNotFounded !== undefined) return `${self} has no cluster yet: ${whyNotFounded}${cause}`;
+  if (identity.since !== undefined) return `${whyNoMajority(context)}${cause}`;
+  const reason = discoveryProblem ?? `its id is in use, or ${noLeader}`;
+  return `${self} has not joined yet: ${reason}. It has met a cluster, and founds no other. Start any absent voters. ${recovery}`;
+}
+
+/** A recovery may lose writes, and the absent voters usually still have their disks. So they come first. */
+export function whyNoMajority({ self, identity, linked }: Context): string {
+  const absent = identity.config.members.filter(({ id, role }) => role === 'voter' && id !== self && !linked.has(id));
+  if (absent.length === 0) return `${noLeader}. Check that the voters respond and have their disks. ${recovery}`;
+  absent.sort((a, b) => compareNatural(a.id, b.id));
+  const names = absent.map(({ id, address }) => `${id} (last at ${address})`).join(', ');
+  return `${noLeader}. Start the absent voters on their disks: ${names}. ${recovery}`;
+}
+
+/** Warns of an instance that is the only voter, unless its options ask for that. */
+export function soleVoterWarning(context: Context): string | undefined {
+  const { self, options } = context;
+  if (!options.instance || options.instance.voters === 1 || !isSoleVoter(context)) return undefined;
+  const advice = `Run ${options.instance.voters} instances, or set \`voters\` to 1 to accept that`;
+  return `${self} is the only voter, so its writes are on one disk. ${advice}`;
+}
+
+/** Whether this disk commits blocks without any peer. */
+export function isSoleVoter({ self, log, identity }: Context): boolean {
+  const { config } = log.head;
+  // A restored founder is admitted only in its first step.
+  const isMember = identity.isNew || identity.selfIn(config) !== undefined;
+  return isMember && isMajority(config.members, (id) => id === self);
+}

@@ -1,0 +1,78 @@
+// Draws the schedules of the system `instances`.
+import type { NodeId } from '@synod/kernel';
+import { drawIndex, drawSchedule, seededRandom, withEnoughFaults } from '@synod/simulator';
+import type { OperationDraw, PlanOptions, Schedule, System, Timed } from '@synod/simulator';
+import { copies } from './neighbours.js';
+import { drawCalls, type ReplicaOperation } from './replica-system.js';
+
+export const changes = ['start', 'stop', 'kill', 'leave', 'move'] as const;
+
+/** `wipes`: the node loses its disk, if a majority remains. `move` restarts all nodes, each at another address. */
+export type Operation =
+  | Extract<ReplicaOperation, { pick: number }>
+  | { readonly type: (typeof changes)[number]; readonly server: NodeId; readonly wipes: boolean };
+
+/** A schedule's limits are numbers, so each of its surroundings is 1 if it is present, and 0 if not. */
+export function planInstances(system: System, seed: number, options: PlanOptions): Schedule<Operation> {
+  const random = seededRandom(seed, 'surroundings');
+  const oneIn = (count: number): number => Number(random() < 1 / count);
+  const beginsAlone = oneIn(5);
+  const wanted = beginsAlone ? 3 : [3, 3, 1, 3, 2, 3, 5][seed % 7]!;
+  const { nodes = beginsAlone ? 2 + oneIn(3) : Math.min(6, wanted + 1 + (seed % 2)) } = options;
+  const limits = {
+    voters: beginsAlone ? wanted : Math.min(wanted, nodes),
+    removeAfterMs: 2_000 << (seed % 3),
+    snapshotEvery: 20 + (seed % 37),
+    beginsAlone,
+    otherDeployment: oneIn(3),
+    otherVersion: oneIn(5),
+    distantMember: oneIn(5),
+  };
+  const schedule = drawSchedule<Operation>(system, seed, { ...options, nodes }, limits, (draw) => [
+    ...drawCalls(draw),
+    ...drawChanges(draw, beginsAlone ? 2 : limits.voters),
+    ...(beginsAlone ? drawJointStops(draw) : []),
+    ...(limits.otherDeployment ? drawCopies(draw) : []),
+  ]);
+  return options.faults ? schedule : withEnoughFaults(schedule);
+}
+
+/** The first instances start around one early moment, which is often that of a fault, and some die at once. */
+function drawChanges({ random, nodes, scaled, moment }: OperationDraw, voters: number): Timed<Operation>[] {
+  const begin = Math.min(...Array.from({ length: 8 }, moment));
+  const start = (server: NodeId, at: number): Timed<Operation> => ({ at, type: 'start', server, wipes: false });
+  const starts = nodes.map((node, i) =>
+    start(node, i < voters || random() < 0.5 ? begin * (1 - random() / 4) : moment()),
+  );
+  const others = Array.from({ length: scaled(drawIndex(random, 12)) }, (_, i): Timed<Operation>[] => {
+    const [at, server] = [i < 2 ? begin + random() * 1_500 : moment(), nodes[drawIndex(random, nodes.length)]!];
+    const type = (['stop', 'stop', 'kill', 'kill', 'leave', 'move'] as const)[drawIndex(random, 6)]!;
+    return [{ at, type, server, wipes: random() < 0.5 }, start(server, at + random() ** 2 * 8_000)];
+  });
+  return [...starts, ...others.flat()];
+}
+
+/** Two instances stop so close together that one may be in the middle of giving up its vote. */
+function drawJointStops({ random, nodes, scaled, moment }: OperationDraw): Timed<Operation>[] {
+  const moments = Array.from({ length: scaled(2) }, moment);
+  return moments.flatMap((at) =>
+    nodes.slice(0, 2).flatMap((server): Timed<Operation>[] => [
+      { at: at + random() ** 2 * 1_500, type: 'stop', server, wipes: false },
+      { at: at + 3_000 + random() * 1_000, type: 'start', server, wipes: false },
+    ]),
+  );
+}
+
+/** Most copies start within one round trip, and some much later. Each is killed once, often while they decide. */
+function drawCopies({ random, moment }: OperationDraw): Timed<Operation>[] {
+  const begin = Math.min(moment(), moment(), moment());
+  return copies.flatMap((server): Timed<Operation>[] => {
+    const startAt = random() < 0.8 ? begin + random() ** 3 * 100 : moment();
+    const killAt = startAt + random() ** 2 * 10_000;
+    return [
+      { at: startAt, type: 'start', server, wipes: false },
+      { at: killAt, type: 'kill', server, wipes: false },
+      { at: killAt + random() * 1_000, type: 'start', server, wipes: false },
+    ];
+  });
+}

@@ -1,0 +1,138 @@
+// Instances that share a network and a cluster's name with a simulated fleet, and must stay apart from it.
+import { invariant, type NodeId } from '@synod/kernel';
+import type { Reply } from '@synod/server/internal/discovery/model';
+import { blackHole } from './datacenter.js';
+import type { Fleet } from './fleet.js';
+
+/** Runs the simulation until the goal holds, or reports a violation. */
+export type Wait = (goal: string, holds: () => boolean) => void;
+
+/** The nodes of {@link OtherDeployment}. All have the id of the first, and each has its own name as its address. */
+export const copies: readonly NodeId[] = ['N1', 'N2', 'N3'];
+/** The node of {@link OtherVersion}. */
+export const newVersion: NodeId = 'V1';
+
+interface Surroundings {
+  readonly fleet: Fleet<string, number>;
+  /** The addresses that the fleet's instances get. */
+  readonly pool: readonly string[];
+  readonly count: (answer: string) => void;
+}
+
+/**
+ * A store that began alone, and whose disk was copied to three hosts. Its `discover` still lists addresses that now go to
+ * the fleet. At most one copy may serve, unless a question between the two was lost.
+ */
+export class OtherDeployment {
+  readonly #surroundings: Surroundings;
+  /** For each process, the running copies that one of its questions did not reach. */
+  readonly #missed = new WeakMap<object, Set<NodeId>>();
+  #haveServedApart = false;
+
+  constructor(surroundings: Surroundings) {
+    this.#surroundings = surroundings;
+  }
+
+  prepare(): void {
+    const { fleet } = this.#surroundings;
+    const { simulation } = fleet.cluster;
+    const [original, ...others] = copies;
+    fleet.beginAlone(original!);
+    for (const node of others) simulation.loseDisk(node, simulation.disk(original!).image());
+  }
+
+  discover(): readonly string[] {
+    const { fleet, pool } = this.#surroundings;
+    // A member that dials empty instances keeps them from founding, and the fleet would do nothing in the whole run.
+    return fleet.members.length > 0 ? [...copies, ...pool] : copies;
+  }
+
+  replied(node: NodeId, asked: NodeId | undefined, reply: Reply): void {
+    if (asked === undefined || reply.type === 'answer') return;
+    const process = this.#surroundings.fleet.cluster.replica(node)!;
+    const missed = this.#missed.get(process) ?? new Set();
+    this.#missed.set(process, missed.add(asked));
+  }
+
+  /** Called after each step of a copy. */
+  check(node: NodeId): void {
+    const serving = this.#serving;
+    if (!serving.includes(node)) return;
+    for (const other of serving.filter((each) => each !== node)) {
+      const wereApart = this.#hasMissed(node, other) || this.#hasMissed(other, node);
+      invariant(wereApart, 'of two copies that reach each other, at most one serves');
+      this.#haveServedApart = true;
+    }
+  }
+
+  settle(wait: Wait): void {
+    const { fleet, count } = this.#surroundings;
+    const { simulation } = fleet.cluster;
+    for (const node of copies) {
+      if (!simulation.isUp(node)) fleet.start(node);
+    }
+    const running = (): number => copies.filter((node) => simulation.isUp(node)).length;
+    // Two that have both served may each yield to an answer of the other, if one restarts in between.
+    const haveAllYielded = (): boolean => this.#haveServedApart && running() === 0;
+    wait('one copy serves, and the others have ended', () => haveAllYielded() || (running() === 1 && this.isServing));
+    count(this.#haveServedApart ? 'copies served apart' : 'copies yielded');
+  }
+
+  get isServing(): boolean {
+    return this.#serving.length > 0;
+  }
+
+  get #serving(): NodeId[] {
+    return copies.filter((node) => this.#surroundings.fleet.cluster.replica(node)?.isReady);
+  }
+
+  #hasMissed(node: NodeId, other: NodeId): boolean {
+    return this.#missed.get(this.#surroundings.fleet.cluster.replica(node)!)?.has(other) === true;
+  }
+}
+
+/**
+ * An empty instance with another `version`, which could found a cluster by itself. Once a member of the fleet has answered
+ * it, the fleet vanishes from its `discover` and it restarts, as in a rollout that does not wait for readiness.
+ */
+export class OtherVersion {
+  readonly #surroundings: Surroundings;
+  #stage: 'arriving' | 'alone' | 'beside the fleet' = 'arriving';
+
+  constructor(surroundings: Surroundings) {
+    this.#surroundings = surroundings;
+  }
+
+  discover(): readonly string[] {
+    const { fleet, pool } = this.#surroundings;
+    if (this.#stage === 'alone') return [newVersion];
+    if (this.#stage === 'arriving') return [newVersion, blackHole, ...pool];
+    return fleet.running.map((node) => fleet.addresses.get(node)!);
+  }
+
+  replied(reply: Reply): void {
+    const isFromMember = reply.type === 'answer' && reply.profile.founding.length > 0;
+    if (this.#stage !== 'arriving' || !isFromMember) return;
+    this.#stage = 'alone';
+    const { fleet } = this.#surroundings;
+    const { simulation } = fleet.cluster;
+    simulation.after(1_000, () => {
+      simulation.crash(newVersion);
+      fleet.start(newVersion);
+    });
+  }
+
+  /** Called after each of its steps. */
+  check(): void {
+    const replica = this.#surroundings.fleet.cluster.replica(newVersion);
+    invariant(!replica?.isAdmitted, 'an instance that a member has answered founds no cluster');
+  }
+
+  settle(wait: Wait): void {
+    const { fleet, count } = this.#surroundings;
+    this.#stage = 'beside the fleet';
+    const problem = (): string => fleet.cluster.replica(newVersion)!.status().problem!;
+    wait('a refused instance shows the reason', () => problem().includes('`version` differs'));
+    count('version refused');
+  }
+}

@@ -1,0 +1,81 @@
+// Connects the discovery of identical instances to a real server: its clock, its links and gRPC.
+import { randomBytes } from 'node:crypto';
+import { systemClock } from '@synod/kernel';
+import type { NodeConnection } from '@synod/rpc/client';
+import type { PeerLinks } from '@synod/rpc/server';
+import type { Instances } from './application.js';
+import { askAt, describe, type DiscoveryOptions, type Question } from './discovery.js';
+import { InstanceDiscovery } from './internal/discovery/instance-discovery.js';
+import type { DiscoveryPorts, InstanceDescription, LogState, Reply } from './internal/discovery/model.js';
+
+interface ServerParts extends DiscoveryOptions {
+  readonly links: Pick<PeerLinks<unknown>, 'connected' | 'missing' | 'addressOf' | 'refusalOf' | 'histories'>;
+}
+
+/** For an application that does not report its log. */
+const noLog: LogState = { height: 0, isSoleVoter: false, mostVoters: 0, knowsCluster: false, pledgedDisks: [] };
+
+/** The discovery of one server. The server listens and links before its store has recovered, so this exists sooner. */
+export class ServerDiscovery {
+  /** Undefined until the store has recovered. */
+  running: InstanceDiscovery | undefined;
+  readonly #closed = new AbortController();
+
+  start(instances: Instances, parts: ServerParts): this {
+    this.running = new InstanceDiscovery(portsOf(instances, parts, this.#closed.signal));
+    return this;
+  }
+
+  close(): void {
+    this.running?.close();
+    this.#closed.abort();
+  }
+}
+
+function portsOf(instances: Instances, parts: ServerParts, signal: AbortSignal): DiscoveryPorts {
+  const { cluster, server, members, links, events, tls } = parts;
+  const lookUp = async (): Promise<readonly string[] | string> => {
+    try {
+      return await instances.addresses();
+    } catch (error) {
+      return error instanceof Error ? error.message : String(error);
+    }
+  };
+  return {
+    clock: systemClock,
+    run: `${new Date().toISOString()} ${randomBytes(8).toString('hex')}`,
+    own() {
+      const { founding = [], view } = links.histories.gate?.claim ?? {};
+      const log = instances.log?.();
+      // Without the log, there is no telling which founding the instance has agreed to.
+      const isEmpty = log !== undefined && founding.length === 0 && view?.role === 'empty joiner';
+      return { ...(log ?? noLog), cluster, server, disk: members.disk?.identity ?? '', founding, isEmpty };
+    },
+    isNeeded: () => instances.isNeeded(),
+    lookUp: (done) => void lookUp().then(done),
+    ask: (address, done) => void askAt(address, tls, signal, askForProfile).then(done),
+    linked: () => links.connected.map((id) => ({ id, address: links.addressOf(id)! })),
+    refusalOf: (peer) => links.refusalOf(peer),
+    linkTo: (servers) => members.discover('instances', servers),
+    found: (result, findings) => instances.found(result, findings),
+    otherHistory: (peer, reason) => links.histories.noteOther(peer, reason),
+    warn: (kind, message) => events.add('warn', kind, message),
+  };
+}
+
+async function askForProfile(connection: NodeConnection, question: Question): Promise<Reply> {
+  const { cluster, server, disk, servers, instance } = await describe(connection, question);
+  if (instance) return { type: 'answer', profile: { cluster, server, disk, servers, ...instance } };
+  if (disk === '') return { type: 'silence', reason: `${server} of cluster '${cluster}' has not opened a log` };
+  // A server with a fixed configuration, or of release 0.3.0, looks for no copies. Its status has the rest.
+  const { founding, height = 0 } = await connection.status(question);
+  const fromStatus: InstanceDescription = {
+    run: '',
+    phase: 'serving',
+    founding: founding?.split(' ') ?? [],
+    height,
+    isSoleVoter: false,
+    mostVoters: 0,
+  };
+  return { type: 'answer', profile: { cluster, server, disk, servers, ...fromStatus } };
+}

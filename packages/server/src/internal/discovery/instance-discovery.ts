@@ -1,0 +1,166 @@
+import type { NodeId, Time } from '@synod/kernel';
+import type { ServerAddress } from '@synod/rpc/server';
+import { ClusterChoice } from './cluster-choice.js';
+import { CopyCheck } from './copy-check.js';
+import type { DiscoveryPorts, InstanceDescription, OwnState, Sighting } from './model.js';
+import { Survey } from './survey.js';
+
+/** The pause between two ticks grows by `step`, up to `longest`. */
+const pauseMs = { step: 100, longest: 1_000 };
+/** How often an instance of a healthy cluster looks for servers of another history. */
+const healthyPauseMs = 10_000;
+
+/**
+ * Finds the other instances, and decides what follows from their answers: whom this instance links to, which cluster it
+ * may join, and whether it may found one or serve (docs/concepts/instances.md). It takes time and IO only from its ports,
+ * so that servers and the simulator run the same code.
+ */
+export class InstanceDiscovery {
+  readonly #ports: DiscoveryPorts;
+  readonly #survey: Survey;
+  readonly #copies: CopyCheck;
+  readonly #choice: ClusterChoice;
+  #pauseMs = 0;
+  #surveyedAt: Time = -Infinity;
+  /** Why a member last refused the link. It explains the wait even after that member has gone. */
+  #refusal: string | undefined;
+  #cancelTick: () => void;
+  #isClosed = false;
+
+  constructor(ports: DiscoveryPorts) {
+    this.#ports = ports;
+    this.#survey = new Survey(ports, () => this.#review());
+    this.#copies = new CopyCheck(ports, this.#survey);
+    this.#choice = new ClusterChoice(ports, this.#survey);
+    this.#cancelTick = ports.clock.at(ports.clock.now(), () => this.#tick());
+  }
+
+  /** What this instance answers to those that discover it. */
+  get description(): InstanceDescription {
+    const { founding, height, isSoleVoter, mostVoters } = this.#ports.own();
+    return { run: this.#ports.run, phase: this.#copies.phase, founding, height, isSoleVoter, mostVoters };
+  }
+
+  /** Whether its answer also names the servers that it is linked to. Instances need that only to found a cluster. */
+  get namesAcquaintances(): boolean {
+    return !this.#ports.own().knowsCluster;
+  }
+
+  /** Whether a peer of this founding may have a link. Ask when it greets, and whenever its founding changes. */
+  accepts(peer: NodeId, founding: readonly string[]): boolean {
+    const own = this.#ports.own();
+    // Two disks with histories are compared by the links, and a peer without one has no cluster to draw this one into.
+    if (!own.isEmpty || founding.length === 0) return true;
+    if (this.#choice.allows(founding, own)) return true;
+    this.#choice.turnedAway(peer);
+    this.#ports.clock.soon(() => this.#review());
+    return false;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelTick();
+    this.#survey.close();
+  }
+
+  #tick(): void {
+    const ports = this.#ports;
+    const now = ports.clock.now();
+    this.#pauseMs = Math.min(this.#pauseMs + pauseMs.step, pauseMs.longest);
+    this.#cancelTick = ports.clock.at(now + this.#pauseMs, () => this.#tick());
+    // Any other server is watched closely, so that a report about it or a dial to it ends soon after it has gone.
+    const seesOnlyMembers = this.#survey.sightings.every(
+      ({ relation }) => relation === 'itself' || relation === 'member',
+    );
+    if (ports.isNeeded() || !seesOnlyMembers || now - this.#surveyedAt >= healthyPauseMs) {
+      this.#surveyedAt = now;
+      this.#survey.refresh();
+    }
+    this.#review();
+  }
+
+  #review(): void {
+    if (this.#isClosed) return;
+    const ports = this.#ports;
+    const own = ports.own();
+    const { sightings } = this.#survey;
+    this.#copies.review(own, sightings);
+    if (own.isEmpty) this.#choice.review(sightings);
+    this.#reportOtherHistories(own, sightings);
+
+    const members = sightings.filter(
+      ({ relation, founding }) => relation === 'member' && (!own.isEmpty || this.#choice.allows(founding, own)),
+    );
+    const empty = sightings.filter(({ relation }) => relation === 'empty');
+    const { phase, problem } = this.#copies;
+    const mayServe = phase === 'serving';
+    this.#noteRefusal(members);
+    // Even a healthy cluster dials empty instances, which keeps those with a partial view from founding another.
+    const wanted = ports.isNeeded() ? [...empty, ...members] : empty;
+    ports.linkTo(mayServe ? serversToLink(wanted, own) : []);
+    ports.found(problem ?? this.#result(own, sightings), {
+      mayServe,
+      whySuperseded: phase === 'superseded' ? problem : undefined,
+      hasMetMember: this.#choice.hasMetMember,
+      // An empty instance may still end up in another cluster than the one that it has chosen.
+      mostVoters: own.isEmpty ? 0 : Math.max(0, ...members.map(({ mostVoters }) => mostVoters)),
+    });
+  }
+
+  #reportOtherHistories(own: OwnState, sightings: readonly Sighting[]): void {
+    const others = sightings.filter(({ relation }) => relation === 'other history');
+    for (const { server, address, founding } of others) {
+      const foundings = `${own.server} is of founding ${own.founding[0]}, but ${server} at ${address} of ${founding[0]}`;
+      this.#ports.otherHistory(server, `discover leads to another history of the cluster: ${foundings}`);
+    }
+  }
+
+  #noteRefusal(members: readonly Sighting[]): void {
+    for (const { server, address } of members) {
+      const reason = this.#ports.refusalOf(server);
+      if (reason === undefined) continue;
+      this.#refusal = `the member ${server} at ${address} has refused it: ${reason}`;
+      return;
+    }
+    if (members.length > 0) this.#refusal = undefined;
+  }
+
+  /** The servers at all listed addresses, or the first thing that is wrong. */
+  #result(own: OwnState, sightings: readonly Sighting[]): NodeId[] | string {
+    const { lookup, listed } = this.#survey;
+    const obstacle = this.#refusal ?? (own.isEmpty ? this.#choice.problem : undefined);
+    if (obstacle !== undefined) return obstacle;
+    if (lookup.type === 'failed') return `discover has failed: ${lookup.reason}`;
+    if (lookup.type === 'none') return 'discover has not answered yet';
+    const servers: NodeId[] = [];
+    for (const address of listed) {
+      const reply = this.#survey.replyOf(address);
+      if (reply?.type !== 'answer') return `${address}: ${reply?.reason ?? 'it has not answered yet'}`;
+      const sighting = sightings.find((each) => each.address === address)!;
+      const problem = this.#whyUseless(sighting, own);
+      if (problem !== undefined) return `${address}: ${problem}`;
+      servers.push(sighting.server);
+    }
+    return servers;
+  }
+
+  #whyUseless({ relation, server, cluster }: Sighting, own: OwnState): string | undefined {
+    if (relation === 'itself') return undefined;
+    if (relation === 'other name') return `${server} belongs to cluster '${cluster}', not to '${own.cluster}'`;
+    if (relation === 'other history') return `${server} belongs to another history of the cluster`;
+    if (server === own.server) return `that server is also named ${server}`;
+    const refusal = this.#ports.refusalOf(server);
+    return refusal === undefined ? undefined : `${server} refuses it: ${refusal}`;
+  }
+}
+
+/** The servers that have answered, and those that they name. Of two with one id, the later one counts. */
+function serversToLink(sightings: readonly Sighting[], own: OwnState): ServerAddress[] {
+  // A peer that has linked to one copy of a disk refuses the other, so it waits until the copies have decided.
+  const others = sightings.filter(({ server, phase }) => server !== own.server && phase === 'serving');
+  const named = others.flatMap(({ servers }) => servers);
+  const answering = others.map(({ server: id, address }) => ({ id, address }));
+  // Where a server has answered itself, what others say about it does not count.
+  const unique = new Map([...named, ...answering].map((server) => [server.id, server]));
+  return [...unique.values()];
+}
