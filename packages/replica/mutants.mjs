@@ -14,6 +14,7 @@ const compaction = (test) => ({ file: 'src/rules/compaction.test.ts', test });
 const applying = (test) => ({ file: 'src/rules/applying.test.ts', test });
 const lifecycle = (test) => ({ file: 'src/rules/lifecycle.test.ts', test });
 const instances = (test) => ({ file: 'src/rules/instances.test.ts', test });
+const rejoining = (test) => ({ file: 'src/rules/rejoining.test.ts', test });
 const erring = { file: 'src/lifecycle-simulation.test.ts', test: 'no history loses a word' };
 const options = (test) => ({ file: 'src/options.test.ts', test });
 
@@ -1561,6 +1562,14 @@ export const mutants = [
     find: 'if (isReading) throw',
     replace: 'if (isReading && !restore) throw',
     killedBy: options('does not wait for its own read'),
+  },
+  {
+    name: 'a sent write that a rejoined instance repeats',
+    rule: 'a command is applied at most once',
+    file: 'src/calls.ts',
+    find: "if (call.isSent) this.#giveUp(call, 'unavailable', reason, cause);",
+    replace: "if (cause) call.isSent = false;\n      else this.#giveUp(call, 'unavailable', reason, cause);",
+    killedBy: rejoining('never repeats a write that it has sent'),
   },
   {
     name: 'a server of another version that takes part',

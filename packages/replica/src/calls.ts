@@ -1,4 +1,6 @@
-import { Alarm, SynodError, type Clock, type Time } from '@synod/kernel';
+import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
+import type { Change } from '@synod/paxos/multi';
+import type { Encoded } from './commands.js';
 import type { CallOptions } from './options.js';
 import type { Settle } from './ports.js';
 import type { Outcome } from './results.js';
@@ -6,20 +8,26 @@ import type { Outcome } from './results.js';
 /** Deadlines are checked at most this often, because a check looks at every open call. */
 const sweepMs = 10;
 
+/** What a call asks for. */
+export type CallRequest =
+  | ({ readonly type: 'submit' } & Encoded)
+  | { readonly type: 'sync' }
+  | { readonly type: 'change'; readonly change: Change };
+
 /** A `submit`, `sync` or change of membership that has not ended. */
 export interface Call {
+  readonly request: CallRequest;
   readonly settle: Settle<never>;
   readonly openedAt: Time;
   readonly deadline: Time;
   /** The caller's own time limit, if it gave one. */
   readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal | undefined;
   /** Whether it has left this server, and so may take effect even if the call fails. */
   isSent: boolean;
   /** Called if it ends before its result. */
   onGiveUp: (() => void) | undefined;
   stopListening: (() => void) | undefined;
-  /** Called when it ends, however it does. */
-  readonly onEnd: CallListener | undefined;
 }
 
 /** Receives how a call ended, and how long it took. */
@@ -31,14 +39,22 @@ export class Calls {
   readonly #clock: Clock;
   readonly #quorumTimeoutMs: number;
   readonly #whyNotReady: () => string | undefined;
+  readonly #onSubmitted: CallListener | undefined;
   readonly #alarm: Alarm;
   #alarmAt: Time = Infinity;
   #refusal: SynodError | undefined;
 
-  constructor(clock: Clock, quorumTimeoutMs: number, whyNotReady: () => string | undefined) {
+  /** `onSubmitted` is called when a `submit` ends, however it does. */
+  constructor(
+    clock: Clock,
+    quorumTimeoutMs: number,
+    whyNotReady: () => string | undefined,
+    onSubmitted?: CallListener,
+  ) {
     this.#clock = clock;
     this.#quorumTimeoutMs = quorumTimeoutMs;
     this.#whyNotReady = whyNotReady;
+    this.#onSubmitted = onSubmitted;
     this.#alarm = new Alarm(clock, () => this.#sweep());
   }
 
@@ -51,7 +67,7 @@ export class Calls {
   }
 
   /** Throws `SynodError` if an option is invalid, the signal has fired, or the replica is stopping. */
-  open<T>(settle: Settle<T>, { signal, timeoutMs }: CallOptions, onEnd?: CallListener): Call {
+  open<T>(request: CallRequest, settle: Settle<T>, { signal, timeoutMs }: CallOptions): Call {
     if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
       throw new SynodError('invalid_argument', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
     }
@@ -63,27 +79,44 @@ export class Calls {
     const openedAt = this.#clock.now();
     const deadline = openedAt + (timeoutMs ?? this.#quorumTimeoutMs);
     const call: Call = {
+      request,
       settle,
       openedAt,
       deadline,
       timeoutMs,
-      onEnd,
+      signal,
       isSent: false,
       onGiveUp: undefined,
       stopListening: undefined,
     };
-    this.#open.add(call);
-    if (deadline < this.#alarmAt) this.#alarm.set((this.#alarmAt = deadline));
-    call.stopListening =
-      signal && addAbortListener(signal, () => this.#giveUp(call, 'cancelled', 'cancelled', signal.reason));
+    this.#add(call);
     return call;
+  }
+
+  /** Moves the open calls of a removed server here, with their deadlines and signals. Returns them, oldest first. */
+  takeOver(previous: Calls): Call[] {
+    // A call that is overdue must not be sent just because its timer is late.
+    previous.#sweep();
+    previous.#alarm.set(undefined);
+    // In the simulator, each server's clock begins at 0.
+    const shiftMs = this.#clock === previous.#clock ? 0 : this.#clock.now() - previous.#clock.now();
+    const calls: Call[] = [];
+    for (const old of previous.#open) {
+      invariant(!old.isSent, 'a call that may have been sent is not repeated');
+      old.stopListening?.();
+      const call = { ...old, openedAt: old.openedAt + shiftMs, deadline: old.deadline + shiftMs, onGiveUp: undefined };
+      this.#add(call);
+      calls.push(call);
+    }
+    previous.#open.clear();
+    return calls;
   }
 
   /** Ends a call, unless it has ended. */
   settle(call: Call, { threw, value }: Outcome): void {
     if (!this.#open.delete(call)) return;
     call.stopListening?.();
-    call.onEnd?.(threw, this.#clock.now() - call.openedAt);
+    if (call.request.type === 'submit') this.#onSubmitted?.(threw, this.#clock.now() - call.openedAt);
     if (threw) call.settle.reject(value);
     else call.settle.resolve(value as never);
   }
@@ -106,6 +139,24 @@ export class Calls {
   end(reason: string, cause: Error | undefined): void {
     for (const call of this.#open) this.#giveUp(call, 'unavailable', reason, cause);
     this.#alarm.set(undefined);
+  }
+
+  /** Ends the calls that may have taken effect. The others stay open. */
+  endSent(reason: string, cause: Error | undefined): void {
+    for (const call of this.#open) {
+      if (call.isSent) this.#giveUp(call, 'unavailable', reason, cause);
+    }
+  }
+
+  #add(call: Call): void {
+    const { deadline, signal } = call;
+    this.#open.add(call);
+    if (deadline < this.#alarmAt) {
+      this.#alarmAt = deadline;
+      this.#alarm.set(deadline);
+    }
+    call.stopListening =
+      signal && addAbortListener(signal, () => this.#giveUp(call, 'cancelled', 'cancelled', signal.reason));
   }
 
   #sweep(): void {

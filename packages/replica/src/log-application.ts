@@ -175,8 +175,8 @@ class ReplicaGate extends RequestGate<MultiProtocol> {
 
   override close(cause?: Error): void {
     super.close(cause);
-    this.#node.close(this.refusal!);
     if (cause) this.#node.end(cause);
+    else this.#node.close(this.refusal!);
   }
 
   override get underWay(): number {

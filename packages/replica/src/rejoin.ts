@@ -1,6 +1,10 @@
-// What a removed instance writes into its new store, in a real process and in the simulator.
-import { ByteWriter } from '@synod/kernel';
+// How a removed instance joins afresh, in a real process and in the simulator.
+import { ByteWriter, SynodError } from '@synod/kernel';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
+
+export function isRemoval(error: unknown): boolean {
+  return error instanceof SynodError && error.code === 'removed';
+}
 
 /** The record that keeps an empty store from founding a cluster. */
 export function rejoinRecord(): { key: string; value: Uint8Array } {

@@ -10,9 +10,10 @@ import type { Ports, Settle } from './ports.js';
 import { overridden } from './overridden.js';
 import { isSoleVoter } from './problems.js';
 import { tagOf } from './provenance.js';
+import { isRemoval } from './rejoin.js';
 import { StatusTracker, type StatusOwner } from './status-tracker.js';
 import type { ReplicaStatus } from './status.js';
-import { Submissions } from './submissions.js';
+import { Submissions, type Sender } from './submissions.js';
 
 const maxIdLength = 256;
 /** How long an instance tries to hand over its vote. */
@@ -37,6 +38,7 @@ export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' |
 /**
  * A replica without its server: the log's machine, the application's state, and the calls between them. Its owner runs
  * `definition` in a loop, passes on what that releases, and calls `replay`, `goLive`, and at last `close`, `retire` and `end`.
+ * If it `isRejoining` then, the owner passes it to `takeOver` of the next node, or calls `cancelRejoin`.
  */
 export class ReplicaNode<Command, Result> {
   readonly definition: MachineDefinition<MultiProtocol>;
@@ -52,13 +54,15 @@ export class ReplicaNode<Command, Result> {
   #tracker!: StatusTracker;
   #isStopping = false;
   #hasEnded = false;
+  /** What ended the server, unless it was stopped. */
+  #cause: Error | undefined;
   #term = 0;
   /** See `Findings.mayServe`. */
   #mayServe: boolean;
 
   constructor(options: ReplicaNodeOptions<Command>) {
     this.#options = options;
-    this.#calls = new Calls(options.clock, options.quorumTimeoutMs, () => this.#whyNotReady());
+    this.#calls = new Calls(options.clock, options.quorumTimeoutMs, () => this.#whyNotReady(), options.onSubmitted);
     const applied = (): number => (this.mismatch ? 0 : this.#applier.height);
     const storeNote = (): string => this.#applier.storeNote;
     this.#mayServe = options.log.instance === undefined;
@@ -72,6 +76,7 @@ export class ReplicaNode<Command, Result> {
   }
 
   get hasCaughtUp(): boolean {
+    if (this.isRejoining) return false;
     return this.#applier.height >= (this.#log.context.identity.since ?? Infinity);
   }
 
@@ -82,6 +87,16 @@ export class ReplicaNode<Command, Result> {
 
   get isStopping(): boolean {
     return this.#isStopping;
+  }
+
+  /** Whether its server has ended by a removal, and it keeps calls for the next one. */
+  get isRejoining(): boolean {
+    return this.#hasEnded && !this.#isStopping;
+  }
+
+  /** Whether another server can go on from the application's state. */
+  get isStateWhole(): boolean {
+    return this.included !== undefined && !this.mismatch;
   }
 
   /** False until an instance has caught up and taken any vacant vote. Calls wait for that. */
@@ -146,21 +161,21 @@ export class ReplicaNode<Command, Result> {
       throw new SynodError('invalid_argument', `id: must be a string of 1 to ${maxIdLength} characters`);
     }
     const data = encodeCommand(command, this.#options.machine.codec);
-    this.#submissions.submit({ data, id, call: this.#calls.open(settle, options, this.#options.onSubmitted) });
+    this.#submissions.add(this.#calls.open({ type: 'submit', data, id }, settle, options));
   }
 
   sync(options: CallOptions, settle: Settle<void>): void {
-    const call = this.#calls.open(settle, options);
-    this.#submissions.sync(call, () => this.#calls.settle(call, { threw: false, value: undefined }));
+    this.#submissions.add(this.#calls.open({ type: 'sync' }, settle, options));
   }
 
   /** Resolves to the height at which the server concerned was admitted. */
   change(change: Change, options: CallOptions, settle: Settle<number>): void {
-    this.#submissions.change(this.#calls.open(settle, options), change);
+    this.#submissions.add(this.#calls.open({ type: 'change', change }, settle, options));
   }
 
   status(): ReplicaStatus {
-    return this.#tracker.status();
+    const status = this.#tracker.status();
+    return this.isRejoining ? { ...status, problem: `${status.id} was removed, and is joining afresh` } : status;
   }
 
   /** Refuses new calls with this error. */
@@ -223,16 +238,50 @@ export class ReplicaNode<Command, Result> {
     this.#ports.invoke({ type: 'handOver', to }, () => {});
   }
 
-  /** Ends all open calls and timers. `cause`: what ended the server, unless it was stopped. */
+  /**
+   * Ends all open calls and timers. An instance that was removed keeps the calls that it has not sent, and takes new
+   * ones. `cause`: what ended the server, unless it was stopped.
+   */
   end(cause?: Error): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    this.#cause = cause;
+    this.#applier.end();
+    // The log cannot tell that a new disk repeats a write of the old one, so a call that was sent must end here.
+    if (this.#rejoinsAfter(cause))
+      this.#calls.endSent(`${this.#options.log.self} was removed before it answered`, cause);
+    else this.#endCalls(cause);
+    this.#tracker.announceStatus();
+  }
+
+  /** Continues the calls that a removed node has kept. To keep their order, call it before this node takes any other. */
+  takeOver(previous: ReplicaNode<Command, Result>): void {
+    // This server may have failed while it started.
+    if (this.#isStopping) return previous.cancelRejoin(this.#cause);
+    for (const call of this.#calls.takeOver(previous.#calls)) this.#submissions.add(call);
+  }
+
+  /** Fails the calls that it has kept, if any, because no server follows. `cause`: why not, unless it was stopped. */
+  cancelRejoin(cause?: Error): void {
+    if (this.isRejoining) this.#endCalls(cause);
+  }
+
+  #rejoinsAfter(error: Error | undefined): boolean {
+    if (!this.#options.log.instance || !isRemoval(error)) return false;
+    return !this.isLeaving && !this.#isStopping && this.isStateWhole;
+  }
+
+  #endCalls(cause: Error | undefined): void {
     const { self } = this.#options.log;
     const why = cause ? ` (${cause.message})` : '';
     this.close(new SynodError('unavailable', `${self} has ended${why}; nothing was done`, { cause }));
-    this.#applier.end();
     this.#calls.end(`${self} stopped before it answered${why}`, cause);
-    this.#tracker.announceStatus();
+  }
+
+  #canSend(): boolean {
+    // Between its removal and its end, a server would only make the outcome of a call unknown.
+    if (this.#hasEnded || this.#rejoinsAfter(this.#log.context.identity.end)) return false;
+    return this.#log.route !== undefined && this.#log.isReady;
   }
 
   #recovered(log: MultiPaxos): void {
@@ -247,13 +296,17 @@ export class ReplicaNode<Command, Result> {
       refuse: (error) => this.#calls.refuse(error),
     });
     if (this.mismatch) throw this.#options.startError?.(this.mismatch) ?? this.mismatch;
-    const hasLeader = (): boolean => log.route !== undefined && log.isReady;
-    this.#submissions = new Submissions(this.#ports, this.#calls, this.#applier, hasLeader, tagOf(machine.version));
+    const sender: Sender = {
+      isInstance: this.#options.log.instance !== undefined,
+      canSend: () => this.#canSend(),
+      rejoinsAfter: (error) => this.#rejoinsAfter(error),
+    };
+    this.#submissions = new Submissions(this.#ports, this.#calls, this.#applier, sender, tagOf(machine.version));
     for (const message of overridden(context)) report('warn', 'option-overridden', message);
     this.#tracker = new StatusTracker(log, this.#applier, {
       clock,
       report,
-      isStopping: () => this.#isStopping,
+      isStopping: () => this.#isStopping || this.#hasEnded,
       hasEnded: () => this.#hasEnded,
       onRoute: () => this.#submissions.wake(),
       onChange: (events, status) => this.onChange?.(events, status),
@@ -273,7 +326,8 @@ export class ReplicaNode<Command, Result> {
   }
 
   #whyNotReady(): string | undefined {
-    if (!this.isReady) return this.status().problem;
+    if (this.isRejoining) return this.status().problem;
+    if (!this.isReady) return [this.status().problem, ...(this.#options.refusals?.() ?? [])].join('; ');
     if (this.isAdmitted) return undefined;
     const { self, join } = this.#options.log;
     const replacement = !join && !this.#log.context.identity.isNew;

@@ -6,7 +6,7 @@ import { setStoreAside } from '@synod/server/internal/instance-store';
 import type { CheckedOptions } from './check-options.js';
 import { logApplication } from './log-application.js';
 import type { ExactOptions } from './options.js';
-import { rejoinRecord } from './rejoin.js';
+import { isRemoval, rejoinRecord } from './rejoin.js';
 import type { ReplicaNode } from './replica-node.js';
 import { Replica, type ReplicaParts } from './replica.js';
 import { sleep } from './sleep.js';
@@ -59,7 +59,11 @@ export class ReplicaServer<Command, Result> implements ReplicaParts<Command, Res
       node.onChange = previous?.onChange;
       return built.application;
     });
-    [this.#running, this.node] = [server, node];
+    this.#running = server;
+    this.node = node;
+    // A stop that came during this start waits for it, and calls must stay refused meanwhile.
+    if (this.#isStopped) node.close(new SynodError('unavailable', `${options.id} is stopping; nothing was done`));
+    if (previous) node.takeOver(previous);
     this.#offerBackups();
     const replayed = new Promise<undefined>((resolve) => {
       if (!server.failed) node.replay(() => resolve(undefined));
@@ -71,17 +75,17 @@ export class ReplicaServer<Command, Result> implements ReplicaParts<Command, Res
     }
     setImmediate(() => node.goLive()); // once the caller has the replica
     void server.ended.then((error) => {
-      if (!error || (node.isLeaving && isRemoval(error))) this.#resolveEnded(undefined);
-      else this.#restarted = this.#rejoin(error).catch(this.#resolveEnded);
+      if (!error || (node.isLeaving && isRemoval(error))) this.#end(undefined);
+      else this.#restarted = this.#rejoin(error).catch((failure: Error) => this.#end(failure));
     });
   }
 
   /** Throws the error again, unless it is the removal of an instance. */
   async #rejoin(error: unknown): Promise<void> {
     const { id, cluster, dataDirectory } = this.#options;
-    const isStateWhole = !this.#running || (this.node.included !== undefined && !this.node.mismatch);
+    const isStateWhole = !this.#running || this.node.isStateWhole;
     if (!this.#checked.instance || !isRemoval(error) || !isStateWhole) throw error;
-    if (this.#isStopped) return this.#resolveEnded(undefined);
+    if (this.#isStopped) return this.#end(undefined);
     await this.#running?.stop();
     const contents = { records: [rejoinRecord()], isEmpty };
     const aside = await setStoreAside(dataDirectory, { cluster, node: id }, this.#store, contents);
@@ -91,15 +95,18 @@ export class ReplicaServer<Command, Result> implements ReplicaParts<Command, Res
     this.node.report('warn', 'store-set-aside', `${id} was removed, and joins afresh. Its old store is in ${aside}`);
   }
 
+  /** No further server follows. */
+  #end(error: Error | undefined): void {
+    this.#resolveEnded(error);
+    this.node.cancelRejoin(error);
+  }
+
   async #stop(): Promise<void> {
     this.#isStopped = true;
+    this.node.cancelRejoin();
     if (this.#restarted) await this.#restarted;
     await this.#running!.stop();
   }
-}
-
-function isRemoval(error: unknown): boolean {
-  return error instanceof SynodError && error.code === 'removed';
 }
 
 function isEmpty(store: Storage): boolean {

@@ -153,8 +153,9 @@ export class Replica<Command, Result> {
    * @throws {@link SynodError} as `removeServer` does. The server then keeps running.
    */
   async leave(options?: CallOptions): Promise<void> {
-    const node = this.#node;
     await this.sync(options);
+    // Only now, because the instance may have joined afresh during the sync.
+    const node = this.#node;
     node.isLeaving = true;
     await new Promise<void>((resolve) => node.resign(resolve));
     try {

@@ -22,6 +22,15 @@ export interface Progress {
   checkHeight(height: number): void;
 }
 
+/** What the submissions need to know about their server. */
+export interface Sender {
+  readonly isInstance: boolean;
+  /** Whether it runs, is ready and has a leader. */
+  canSend(): boolean;
+  /** Whether the error is its removal, after which it joins afresh. */
+  rejoinsAfter(error: Error): boolean;
+}
+
 /**
  * Passes calls to the machine, those of one turn together. They wait here while there is no leader, so that a call
  * which ends meanwhile has certainly had no effect.
@@ -30,7 +39,7 @@ export class Submissions {
   readonly #ports: Ports;
   readonly #calls: Calls;
   readonly #progress: Progress;
-  readonly #hasLeader: () => boolean;
+  readonly #sender: Sender;
   readonly #version: VersionTag;
   #queue: Submission[] = [];
   /** How many calls in the queue have ended. */
@@ -41,36 +50,55 @@ export class Submissions {
   readonly #syncs = new Map<Call, () => void>();
   #isSyncing = false;
   #isScheduled = false;
+  /**
+   * An instance that had no leader may have been removed meanwhile, and may hear the leader before it learns of that.
+   * Its writes would all end as unknown, so they wait for a sync, which only a member gets an answer to.
+   */
+  #mayBeRemoved = false;
 
-  constructor(ports: Ports, calls: Calls, progress: Progress, hasLeader: () => boolean, version: VersionTag) {
+  constructor(ports: Ports, calls: Calls, progress: Progress, sender: Sender, version: VersionTag) {
     this.#version = version;
     this.#ports = ports;
     this.#calls = calls;
     this.#progress = progress;
-    this.#hasLeader = hasLeader;
+    this.#sender = sender;
   }
 
-  submit(submission: Submission): void {
+  /** Sends an open call as soon as that is possible. */
+  add(call: Call): void {
+    const { request } = call;
+    switch (request.type) {
+      case 'submit':
+        return this.#submit({ data: request.data, id: request.id, call });
+      case 'sync':
+        return this.#sync(call, () => this.#calls.settle(call, { threw: false, value: undefined }));
+      case 'change':
+        return this.#change(call, request.change);
+    }
+  }
+
+  #submit(submission: Submission): void {
     submission.call.onGiveUp = this.#dropGivenUp;
     this.#queue.push(submission);
     this.wake();
   }
 
   /** Calls `then` once the state is current. */
-  sync(call: Call, then: () => void): void {
+  #sync(call: Call, then: () => void): void {
     call.onGiveUp = () => this.#syncs.delete(call);
     this.#syncs.set(call, then);
     this.wake();
   }
 
   /** Syncs first, so that the change is judged by the current membership. */
-  change(call: Call, change: Change): void {
-    this.sync(call, () => {
+  #change(call: Call, change: Change): void {
+    this.#sync(call, () => {
       const ticket = ++this.#lastTicket;
       call.isSent = true;
       call.onGiveUp = () => this.#ports.invoke({ type: 'abandon', ticket });
       this.#ports.invoke({ type: 'change', ticket, change }, (result) => {
         const threw = result.type === 'error';
+        if (threw && this.#sender.rejoinsAfter(result.error)) return takeBack(call);
         this.#calls.settle(call, { threw, value: threw ? result.error : result.height });
       });
     });
@@ -91,7 +119,14 @@ export class Submissions {
     this.#isScheduled = true;
     this.#ports.clock.soon(() => {
       this.#isScheduled = false;
-      if (!this.#hasLeader()) return;
+      if (!this.#sender.canSend()) {
+        this.#mayBeRemoved = this.#sender.isInstance;
+        return;
+      }
+      if (this.#mayBeRemoved) {
+        if (!this.#isSyncing) this.#sendSync();
+        return;
+      }
       while (this.#queue.length > 0 && this.#bytesInFlight < limits.window) this.#sendBatch();
       if (this.#syncs.size > 0 && !this.#isSyncing) this.#sendSync();
     });
@@ -131,6 +166,11 @@ export class Submissions {
     this.#ports.invoke({ type: 'append', ticket, ...packBatch(submissions, this.#version) }, (result) => {
       this.#bytesInFlight -= bytes;
       this.wake();
+      if (result.type === 'error' && this.#sender.rejoinsAfter(result.error)) {
+        this.#sent.delete(ticket);
+        for (const { call } of submissions) takeBack(call);
+        return;
+      }
       const settle = (outcome: (id: string | undefined) => Outcome): void => {
         if (this.#sent.delete(ticket)) for (const { call, id } of submissions) this.#calls.settle(call, outcome(id));
       };
@@ -147,6 +187,7 @@ export class Submissions {
     this.#ports.invoke({ type: 'sync' }, (result) => {
       if (result.type === 'error') return; // the replica is ending
       this.#isSyncing = false;
+      this.#mayBeRemoved = false;
       const waiting = covered.map((call) => [call, this.#syncs.get(call)] as const);
       for (const call of covered) this.#syncs.delete(call);
       this.wake();
@@ -156,4 +197,13 @@ export class Submissions {
       });
     });
   }
+}
+
+/**
+ * Keeps a call for the next server. The machine answers with `removed` only if it knew of its removal before it got the
+ * request, so nothing has left this server.
+ */
+function takeBack(call: Call): void {
+  call.isSent = false;
+  call.onGiveUp = undefined;
 }
