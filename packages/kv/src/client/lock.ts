@@ -55,7 +55,7 @@ async function acquire(context: ClientContext, name: string, task: unknown, opti
       const isOver = closing.aborted || signal?.aborted || limit.signal.aborted;
       outage = isTransient(failure) ? failure : contender.isBlocked ? undefined : outage;
       const released = contender.release({ awaitsDelete: true });
-      if (!isOver && (isLost || (isTransient(failure) && options.timeoutMs))) {
+      if (!isOver && (isLost || isCutOffByRemoval(failure) || (isTransient(failure) && options.timeoutMs))) {
         // A store that is too slow for the renewals would only get slower by new leases.
         const ms = isLost ? Math.min(retryMs * (2 ** losses++ - 1), maxRetryMs) : retryMs;
         if (ms > 0) await sleepUnless(clock, ms, closing, signal, limit.signal);
@@ -71,6 +71,14 @@ async function acquire(context: ClientContext, name: string, task: unknown, opti
   } finally {
     cancelLimit?.();
   }
+}
+
+/**
+ * Whether the embedded server was removed while a write was in flight. An instance joins afresh, and the wait goes on
+ * with a new lease. Whatever the write has left ends with the old one.
+ */
+function isCutOffByRemoval(error: unknown): boolean {
+  return isTransient(error) && !error.definite && hasCode(error.cause, 'removed');
 }
 
 function busy(name: string, timeoutMs: number): SynodError {

@@ -14,10 +14,13 @@ export function whyClosed(node: KvNode): Error | undefined {
 }
 
 /** The status that ends a stream or a wait. Only a running member that has lost its majority says `no leader`. */
-export function endStatus({ node: { replica }, hadMajority }: Port, error: unknown): ReturnType<typeof statusOf> {
+export function endStatus({ node, hadMajority }: Port, error: unknown): ReturnType<typeof statusOf> {
   const end = statusOf(error);
   if (end.details !== noLeader.details) return end;
   if (!hadMajority) return statusOf(catchingUp);
+  const { replica } = node;
   const { id, members } = replica.status();
-  return replica.isStopping || !members.some((member) => member.id === id) ? statusOf(stopped) : end;
+  if (replica.isStopping || !members.some((member) => member.id === id)) return statusOf(stopped);
+  // An instance that joins afresh had its majority on an earlier disk.
+  return node.isJoining ? statusOf(catchingUp) : end;
 }
