@@ -29,7 +29,7 @@ async function fromFlags(flags: Arguments): Promise<KvInstanceOptions> {
   return {
     ...runOptions(flags),
     ...{ id, cluster: cluster!, address: address!, voters, removeAfterMs, found: found ? undefined : false },
-    discover: discover?.includes(',') ? discover.split(',').map((each) => each.trim()) : discover!,
+    discover: discover!,
     tls: cert === undefined ? undefined : () => readCertificates({ ca: ca!, cert, key: key! }),
     access:
       access === undefined ? undefined : (readYaml(await loadText(access), access, { most: 1 })[0] as AccessConfig),

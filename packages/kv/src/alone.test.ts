@@ -58,6 +58,7 @@ test.each([
   [{ memory: true }, 'dataDirectory: cannot be combined with `memory`'],
   [{ cluster: 'app', discover: undefined }, 'servers'],
   [{ address: '127.0.0.1:1', discover: ['127.0.0.1:1'] }, 'cluster: is missing'],
+  [{ cluster: 'app', address: '127.0.0.1:1', discover: '127.0.0.1:1,7002' }, 'discover: "7002" in'],
   [{ cluster: '(alone)' }, 'cluster: must not be'],
 ])('a directory with %j does not run alone', async (options, text) => {
   await expect(openKv({ ...(options as object), dataDirectory })).rejects.toThrow(text);

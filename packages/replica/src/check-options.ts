@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import type { Cluster } from '@synod/cluster';
 import { checkCluster } from '@synod/cluster/check';
+import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@synod/kernel';
 import type { MultiOptions } from '@synod/paxos/multi';
 import { runOptionNames, type RunOptions } from '@synod/server/embed';
@@ -149,12 +150,11 @@ function joiner({ cluster, id, servers, address, join, learner }: Place): Checke
 }
 
 function instanceOf(
-  options: OfInstance & Pick<Options, 'address' | 'learner' | 'replacement'>,
+  options: OfInstance & Pick<Options, 'address' | 'learner' | 'replacement' | 'tls'>,
 ): CheckedOptions['instance'] {
-  const { address, discover, voters = 3, removeAfterMs = 60_000, found = true } = options;
-  const isSource = (value: unknown): boolean => isFunction(value) || isAddress(value) || isAddressList(value);
+  const { address, voters = 3, removeAfterMs = 60_000, found = true } = options;
+  const discover = normaliseDiscover(options.discover, Boolean(options.tls));
   const isLong = (ms: unknown): boolean => typeof ms === 'number' && ms >= 1_000;
-  demand(options, 'discover', must('be a DNS name with a port, a list of host:port, or a function', isSource));
   demand(options, 'voters', aCount(1));
   demand(options, 'removeAfterMs', must('be at least 1000 milliseconds', isLong));
   demand(options, 'found', aBoolean);
@@ -164,7 +164,29 @@ function instanceOf(
   if (!isAddress(address) || /^(0\.0\.0\.0|\[::\]|undefined):/.test(address)) {
     throw wrong('address', `must be the host:port at which the other instances reach this one, got ${show(address)}`);
   }
-  return { discover: discover!, voters, removeAfterMs, found };
+  return { discover, voters, removeAfterMs, found };
+}
+
+/** Reads addresses as a client reads its `endpoints`. Only a DNS name stays a string. */
+function normaliseDiscover(discover: unknown, hasTls: boolean): Discover {
+  // An array that needs no change is not copied, because the program may keep it up to date.
+  if (isFunction(discover) || isAddressList(discover)) return discover as Discover;
+  const addressOf = (entry: unknown): string => {
+    const { scheme, address } = parseEndpoint(entry) ?? {};
+    if (!isAddress(address)) {
+      throw wrong('discover', `${show(entry)} in ${show(discover)} is not host:port, for example 10.0.0.1:7001`);
+    }
+    if (scheme === 'https' && !hasTls) throw wrong('discover', `${show(entry)} needs the option tls`);
+    return address;
+  };
+  const isDnsName = isAddress(parseEndpoint(discover)?.address);
+  if (isDnsName) return addressOf(discover);
+  const entries = typeof discover === 'string' && discover.includes(',') ? discover.split(',') : discover;
+  if (!Array.isArray(entries) || entries.length === 0) {
+    const forms = 'a DNS name with a port, a list such as host1:7001,host2:7001, or a function';
+    throw wrong('discover', `must be ${forms}, got ${show(discover)}`);
+  }
+  return [...new Set(entries.map(addressOf))];
 }
 
 function alone({ cluster, id, address }: Place): CheckedOptions['cluster'] {

@@ -175,7 +175,10 @@ export interface ReplicaOptions<Command, Result>
   readonly patienceMs?: number;
 }
 
-/** A DNS name with a port, a list of `host:port`, or a function that returns such a list. */
+/**
+ * A DNS name with a port, a list of `host:port` as an array or separated by commas, or a function that returns such an
+ * array. A string without a comma is a DNS name.
+ */
 export type Discover = string | readonly string[] | (() => readonly string[] | PromiseLike<readonly string[]>);
 
 /** Options of identical instances, which form, heal and scale their cluster themselves. They replace `servers` and `join`. */

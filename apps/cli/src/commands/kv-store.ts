@@ -1,8 +1,8 @@
 // What all `synod kv` commands share: their flags, and a client for the time of one command.
 import { Option, type Command } from 'commander';
+import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
 import { openKv, type Kv, type RemoteOptions } from '@synod/kv';
-import { parse as parseEndpoint } from '@synod/kv/internal/endpoints';
 import { remoteTls, tlsOptionsOf } from '@synod/lab/internal/tls';
 import type { ExitCode } from '../exit-codes.js';
 import { wholeNumberFrom } from './arguments.js';

@@ -1,3 +1,4 @@
+import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
 import { sleep, type KvClock } from '../clock.js';
 import type { RemoteOptions } from '../options.js';
@@ -152,7 +153,7 @@ export class Endpoints {
   #learn(link: Link): void {
     const hasTls = this.#options.tls !== undefined;
     const take = (urls: readonly string[]): void => {
-      const usable = urls.flatMap((url) => (url.startsWith('https:') === hasTls && parse(url)?.address) || []);
+      const usable = urls.flatMap((url) => (url.startsWith('https:') === hasTls && parseEndpoint(url)?.address) || []);
       this.#addresses = [...new Set([...this.#given, ...usable])];
       for (const open of this.#open) this.#closeIfUnused(open);
     };
@@ -174,14 +175,8 @@ export class Refusals {
   }
 }
 
-export function parse(endpoint: unknown): { scheme: string | undefined; address: string } | undefined {
-  const pattern = /^(?:(https?):\/\/)?((?:[\w.-]+|\[[\da-f:.]+\]):(\d{1,5}))\/?$/i;
-  const [, scheme, address, port] = (typeof endpoint === 'string' && pattern.exec(endpoint.trim())) || [];
-  return address && Number(port) <= 65_535 ? { scheme, address } : undefined;
-}
-
 function addressOf(endpoint: unknown, hasTls: boolean): string {
-  const { scheme, address } = parse(endpoint) ?? {};
+  const { scheme, address } = parseEndpoint(endpoint) ?? {};
   if (!address) throw wrongEndpoint(endpoint, 'is not host:port, for example 127.0.0.1:2379');
   if (scheme === 'https' && !hasTls) throw wrongEndpoint(endpoint, 'needs the option tls');
   return address;
