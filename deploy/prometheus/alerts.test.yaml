@@ -244,3 +244,25 @@ tests:
       - { alertname: SynodEventLoopBlocked, eval_time: 8m }
       - { alertname: SynodEventLoopBlocked, eval_time: 9m }
       - { alertname: SynodEventLoopBlocked, eval_time: 10m }
+  # S1 fills up, and one of its scrapes fails. S2 has a larger quota. A compaction ends the peak of S3.
+  - interval: 1m
+    input_series:
+      - series: 'synod_kv_used_bytes{server="S1"}'
+        values: 700 800 810 820 stale 840+10x10
+      - series: 'synod_kv_quota_bytes{server="S1"}'
+        values: 1000x3 stale 1000x10
+      - series: 'synod_kv_used_bytes{server="S2"}'
+        values: 700 800+10x14
+      - series: 'synod_kv_quota_bytes{server="S2"}'
+        values: 2000x15
+      - series: 'synod_kv_used_bytes{server="S3"}'
+        values: 500 500 900 500x12
+      - series: 'synod_kv_quota_bytes{server="S3"}'
+        values: 1000x15
+    alert_rule_test:
+      - { alertname: SynodStoreNearlyFull, eval_time: 6m }
+      - alertname: SynodStoreNearlyFull
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1 }
+            exp_annotations: { summary: The key-value store uses more than 80 % of the quota of S1 }

@@ -46,6 +46,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.server }} has seen more than 4 changes of leader in 15 minutes'
+      - alert: SynodStoreNearlyFull
+        expr: max_over_time(synod_kv_used_bytes[2m]) / last_over_time(synod_kv_quota_bytes[2m]) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The key-value store uses more than 80 % of the quota of {{ $labels.server }}'
       - alert: SynodSlowDisk
         expr: histogram_quantile(0.99, rate(synod_write_duration_seconds_bucket[5m])) > 0.25
         for: 10m

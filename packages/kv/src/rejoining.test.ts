@@ -107,6 +107,12 @@ describe('an instance that joins afresh (large)', () => {
     expect(await learner.get('config')).toMatchObject({ value: 'on' });
   });
 
+  test('still serves the metrics of its store', async () => {
+    await removeLearner(() => learner.put('second', ''));
+    const page = await fetch(`http://${addresses[2]}/metrics`);
+    expect(await page.text()).toMatch(/^synod_kv_keys\{.*\} 2$/m);
+  });
+
   test('leaves for good if it is asked to between its servers', async () => {
     await removeLearner(() => learner.leave());
     expect(await learner.replica.ended).toBeUndefined();

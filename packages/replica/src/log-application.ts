@@ -2,6 +2,7 @@ import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
 import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
 import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@synod/server/embed';
 import type { Application, Instruments } from '@synod/server/embed';
+import { gaugeSources } from '@synod/server/internal/gauges';
 import type { CheckedOptions } from './check-options.js';
 import { addressesOf, hostOf } from './discover.js';
 import { format } from './format.js';
@@ -142,6 +143,11 @@ export function logApplication<Command, Result>(
     progress(responds) {
       started();
       return progressOf(node, responds);
+    },
+    gauges() {
+      const replica = owner.replica();
+      const read = replica && gaugeSources.get(replica);
+      return read?.() ?? [];
     },
     async recovered() {
       const { height } = node.status();

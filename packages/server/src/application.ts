@@ -11,6 +11,7 @@ import type {
 import type { StoreConfiguration } from './data-directory.js';
 import type { RequestGate } from './handlers/request-gate.js';
 import type { Findings, LogState } from './internal/discovery/model.js';
+import type { Gauge } from './internal/gauges.js';
 import type { Instruments } from './observation/instruments.js';
 import type { ServedProtocol } from './served-protocol.js';
 
@@ -70,6 +71,8 @@ export interface Application<P extends ServedProtocol> {
    * write. `responds`: whether a member, this one included, can be counted towards a majority now.
    */
   progress?(responds: (member: NodeId) => boolean): Progress | Promise<Progress>;
+  /** @internal What it adds to `/metrics`. */
+  gauges?(): readonly Gauge[];
   /** What was found in the store, for the event `server-started`. Asked once the gate is open. */
   recovered(): Promise<Recovered>;
   /** Begins what runs beside the machine. Called once, when the gate is open. */

@@ -135,7 +135,7 @@ function openPage<P extends ServedProtocol>(
   { server, metrics, application, links, monitor, events }: Assembly<P>,
 ): Promise<HealthPage> {
   return HealthPage.listen(address, {
-    metrics: async () => metrics.prometheus(statusMetrics(server, await monitor.observe())),
+    metrics: async () => metrics.prometheus(statusMetrics(server, await monitor.observe(), application.gauges?.())),
     status: () => monitor.observe(),
     ready: () => application.ready(),
     missing: () => links.missing,

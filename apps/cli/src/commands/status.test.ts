@@ -136,7 +136,8 @@ test(
     );
     const alerts = await readFile(new URL('../../../../deploy/prometheus/alerts.yaml', import.meta.url), 'utf8');
     const served = lines.map((line) => /^\w+/.exec(line)?.[0]);
-    expect(alerts.match(/synod_\w+/g)!.filter((name) => !served.includes(name))).toEqual(['synod_layout_changing']);
+    const ofOtherSystems = ['synod_layout_changing', 'synod_kv_used_bytes', 'synod_kv_quota_bytes'];
+    expect(alerts.match(/synod_\w+/g)!.filter((name) => !served.includes(name))).toEqual(ofOtherSystems);
 
     await Promise.all(replicas.slice(1).map((replica) => replica.stop()));
     await untilStatus(5, 'not-ready down down', ...connect);

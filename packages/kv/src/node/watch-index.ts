@@ -25,6 +25,13 @@ export class WatchIndex {
     this.revision = store.revision;
   }
 
+  /** @internal The number of subscribers. */
+  get size(): number {
+    let size = this.#ofRange.size;
+    for (const subscribers of this.#ofKey.values()) size += subscribers.size;
+    return size;
+  }
+
   add(subscriber: Subscriber): void {
     const { from, to } = subscriber.span;
     if (to === `${from}\0`) this.#ofKey.set(from, (this.#ofKey.get(from) ?? new Set()).add(subscriber));

@@ -4,6 +4,7 @@ import { SynodError } from '@synod/kernel';
 import { startReplica, type InstanceOptions } from '@synod/replica';
 import { openClientPort, type ClientPort } from '@synod/server/embed';
 import { alone } from '@synod/server/internal/alone';
+import { gaugeSources } from '@synod/server/internal/gauges';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
 import { every } from '../clock.js';
 import { etcdVersion, KvNode } from '../node/kv-node.js';
@@ -12,6 +13,7 @@ import type { EmbeddedOptions, MemoryOptions } from '../options.js';
 import { commandCodec, format } from '../store/commands.js';
 import { whyClosed } from './availability.js';
 import { EtcdServices } from './etcd-services.js';
+import { storeGauges } from './store-gauges.js';
 
 /** etcd's clients keep a stream open for each watch, and expect the server to take them all. */
 const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemoryMiB: 512 };
@@ -79,6 +81,7 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
     version: format,
   });
   node.attach(replica);
+  gaugeSources.set(replica, () => storeGauges(node, quotaBytes));
   if (client === undefined) return { node, clientAddress: undefined, stop: () => replica.stop() };
 
   const scheme = tls ? 'https' : 'http';

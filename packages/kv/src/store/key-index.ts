@@ -46,6 +46,11 @@ export class KeyIndex {
     return this.#root.stored;
   }
 
+  /** @internal How many keys exist at the current revision. */
+  get liveKeys(): number {
+    return this.#root.live;
+  }
+
   get(key: string): History | undefined {
     const path = this.#path;
     if (key !== this.#sought) {

@@ -1,12 +1,13 @@
 import type { NodeId } from '@synod/kernel';
 import type { MetricFamily } from '@synod/metrics';
 import type { PeerState } from '@synod/rpc/server';
+import type { Gauge } from '../internal/gauges.js';
 import type { Observation } from './monitor.js';
 
 type Value = number | boolean | undefined;
 
 /** A server's status as metrics. What does not apply to its application is left out. */
-export function statusMetrics(self: NodeId, observation: Observation): MetricFamily[] {
+export function statusMetrics(self: NodeId, observation: Observation, gauges: readonly Gauge[] = []): MetricFamily[] {
   const { problem, hasMajority, peers, commonVersion, progress, founding, otherHistoryPeers } = observation;
   const { height, lag, rounds, leader, members = {}, snapshots, layout } = progress;
   const one = (value: Value, labels = {}): MetricFamily['values'] =>
@@ -47,6 +48,7 @@ export function statusMetrics(self: NodeId, observation: Observation): MetricFam
     ['link_version', 'The link version agreed with a peer', byPeer(({ version }) => version)],
     ['common_link_version', 'The highest link version that all members speak', one(commonVersion)],
   ];
+  for (const { name, help, value } of gauges) rows.push([name, help, one(value)]);
   return rows
     .filter(([, , values]) => values.length > 0)
     .map(([name, help, values]) => {
