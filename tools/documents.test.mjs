@@ -54,7 +54,7 @@ describe('docs/concepts/guarantees.md', () => {
   });
 });
 
-test('three servers of examples/words.mjs count the same word', async () => {
+test('three servers of examples/words.mjs count the same word, and exit with 0 on SIGTERM', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-words-'));
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
   writeFileSync(join(folder, 'server.mjs'), await onFreePorts(read('examples/words.mjs')));
@@ -63,6 +63,11 @@ test('three servers of examples/words.mjs count the same word', async () => {
   } finally {
     rmSync(folder, { recursive: true });
   }
+});
+
+test("the manual's shutdown recipe is the code of the example service", () => {
+  const [, recipe] = /^## Shutting down$.*?^```js\n(.*?)^```/ms.exec(read('docs/operating/instances.md'));
+  for (const paragraph of recipe.split('\n\n')) expect(read('examples/kv/service.mjs')).toContain(paragraph);
 });
 
 /** All Markdown below a folder of the repository, without what is installed or made. */
@@ -121,5 +126,6 @@ async function printed(folder, names) {
   );
   for (const server of servers) server.kill();
   await Promise.all(servers.map((server) => once(server, 'close')));
+  expect(servers.map(({ exitCode }) => exitCode)).toEqual(names.map(() => 0));
   return lines;
 }

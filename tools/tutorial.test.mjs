@@ -168,9 +168,20 @@ async function run(command) {
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { cwd: folder });
     return stdout + stderr;
   }
+  if (command.startsWith('kill $')) {
+    await Promise.all(command.split(' ').slice(1).map(terminate));
+    return '';
+  }
   if (!command.startsWith('kill -9 ')) throw new Error(`this test cannot run: ${command}`);
   await Promise.all(command.split(' ').slice(2).map(kill));
   return '';
+}
+
+async function terminate(variable) {
+  const { child, closed } = servers.get(variable);
+  child.kill('SIGTERM');
+  const [exitCode] = await closed;
+  expect(exitCode).toBe(0);
 }
 
 async function kill(variable) {

@@ -2,6 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openKv } from '@synod/kv';
 
+// Synod handles no signal. Listen before it starts, and with `on`, so that a second signal does not end the process.
+const stopRequested = new Promise((resolve) => {
+  process.on('SIGTERM', resolve);
+  process.on('SIGINT', resolve);
+});
+
 const kv = await openKv(JSON.parse(process.env.KV)); // the one line that says where the store is
 
 async function runJobs({ signal, token }) {
@@ -11,4 +17,9 @@ async function runJobs({ signal, token }) {
     await sleep(1000, undefined, { signal });
   }
 }
-await kv.elect('cron', runJobs, { ttl: 3 });
+
+try {
+  await Promise.race([stopRequested, kv.elect('cron', runJobs, { ttl: 3 })]);
+} finally {
+  await kv.close(); // the next instance takes over at once
+}
