@@ -1,4 +1,5 @@
 # The key-value store on one machine, without TLS: docker compose -f deploy/compose.yaml up
+# The cluster is named after the project (-p NAME), unless SYNOD_CLUSTER is set. A volume remembers that name.
 name: synod
 
 x-instance: &instance
@@ -6,11 +7,14 @@ x-instance: &instance
   init: true
   read_only: true
   restart: unless-stopped
+  # A stop waits up to 20 seconds to hand over the vote, and some more for calls and the store.
+  stop_grace_period: 45s
   command:
     - sh
     - -c
     - >-
-      exec synod-kv-server --cluster=synod --address=$$HOSTNAME:7001 --discover=kv1:7001,kv2:7001,kv3:7001
+      exec synod-kv-server --cluster=${SYNOD_CLUSTER:-${COMPOSE_PROJECT_NAME}}
+      --address=$$HOSTNAME:7001 --discover=kv1:7001,kv2:7001,kv3:7001
       --data=/var/lib/synod/data --client=0.0.0.0:2379 --admin=0.0.0.0:8001
   healthcheck:
     test: [CMD, node, -e, "fetch('http://127.0.0.1:8001/readyz').then(({ ok }) => process.exit(ok ? 0 : 1))"]

@@ -63,7 +63,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      # A stop waits up to 20 seconds to hand over the vote, and some more for calls and the store.
+      terminationGracePeriodSeconds: 45
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -83,19 +84,23 @@ spec:
           image: synod:0.3.0 # replace with the image that you built and pushed
           command: [synod-kv-server]
           args:
-            - --cluster=synod
+            # A volume remembers this name. Write --cluster=synod for volumes from the manifest of 0.3.0.
+            - --cluster=$(POD_NAMESPACE)
             - --address=$(POD_IP):7001
-            - --discover=synod.synod-kv.svc:7001
+            - --discover=synod.$(POD_NAMESPACE).svc:7001
             - --data=/var/lib/synod/data
             - --client=0.0.0.0:2379
             - --admin=0.0.0.0:8001
             - --tls-ca=/etc/synod/tls/ca.pem
-            - --tls-cert=/etc/synod/tls/synod.synod-kv.svc.pem
-            - --tls-key=/etc/synod/tls/synod.synod-kv.svc.key
+            - --tls-cert=/etc/synod/tls/synod.$(POD_NAMESPACE).svc.pem
+            - --tls-key=/etc/synod/tls/synod.$(POD_NAMESPACE).svc.key
           env:
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: { fieldPath: metadata.namespace }
           ports:
             - { name: grpc, containerPort: 7001 }
             - { name: client, containerPort: 2379 }

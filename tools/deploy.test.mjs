@@ -106,6 +106,8 @@ test('a pod without peers starts on its volumes, is live but not ready, and stop
 describe('the key-value store', () => {
   const [clients, peers, budget, set] = parseAllDocuments(read('deploy/kubernetes-kv.yaml')).map((it) => it.toJS());
   const [instance] = set.spec.template.spec.containers;
+  const podArgsIn = (namespace) => instance.args.map((arg) => arg.replace('$(POD_NAMESPACE)', namespace));
+  const podArgs = podArgsIn(set.metadata.namespace);
   const services = Object.entries(parse(read('deploy/compose.yaml'), { merge: true }).services);
   const nameOf = ({ metadata }) => `${metadata.name}.${metadata.namespace}.svc`;
   const cleanups = [];
@@ -149,7 +151,7 @@ describe('the key-value store', () => {
 
   test('pods discover each other before they are ready, and clients reach only ready ones', () => {
     const { labels } = set.spec.template.metadata;
-    expect(kvFlags(instance.args)).toMatchObject({
+    expect(kvFlags(podArgs)).toMatchObject({
       address: `$(${instance.env[0].name}):${peers.spec.ports[0].port}`,
       discover: `${nameOf(peers)}:${peers.spec.ports[0].port}`,
       client: `0.0.0.0:${clients.spec.ports[0].port}`,
@@ -159,6 +161,27 @@ describe('the key-value store', () => {
     expect(set.spec).toMatchObject({ serviceName: peers.metadata.name, podManagementPolicy: 'Parallel' });
     expect(budget.spec).toEqual({ maxUnavailable: 1, selector: { matchLabels: labels } });
     expect(read('deploy/restart-pods.sh')).toContain(`statefulset/${set.metadata.name} `);
+  });
+
+  test('pods in another namespace have their own cluster name, peers and certificate', () => {
+    const variable = instance.env.find(({ name }) => name === 'POD_NAMESPACE');
+    expect(variable.valueFrom.fieldRef.fieldPath).toBe('metadata.namespace');
+    const args = podArgsIn('staging');
+    expect(kvFlags(args)).toMatchObject({ cluster: 'staging', discover: 'synod.staging.svc:7001' });
+    expect(args.join(' ')).not.toContain(set.metadata.namespace);
+  });
+
+  test('the compose project names the cluster, with the released name as its default', () => {
+    expect(parse(read('deploy/compose.yaml')).name).toBe('synod');
+    for (const [, { command }] of services) {
+      expect(command.at(-1)).toContain('--cluster=${SYNOD_CLUSTER:-${COMPOSE_PROJECT_NAME}} ');
+    }
+  });
+
+  test('pods and compose services get the time to stop that the manual asks for', () => {
+    const [, seconds] = /Allow (\d+) seconds before SIGKILL/.exec(read('docs/operating/instances.md'));
+    expect(set.spec.template.spec.terminationGracePeriodSeconds).toBe(Number(seconds));
+    for (const [, service] of services) expect(service.stop_grace_period).toBe(`${seconds}s`);
   });
 
   test.each(services)('the compose service %s discovers all, and has a volume of its own', (name, service) => {
@@ -187,7 +210,7 @@ describe('the key-value store', () => {
     const ports = await freePorts(12);
     const startPod = async (i) => {
       const [peer, client, admin] = [ports[i], ports[4 + i], ports[8 + i]];
-      const args = instance.args.map((arg) =>
+      const args = podArgs.map((arg) =>
         arg
           .replace('=/', `=${directory}/`)
           .replace(/\/data$/, `/data${i}`)
