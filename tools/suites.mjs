@@ -11,6 +11,7 @@ const toolSuites = [
   'newest-node',
   'long-runs',
   'network',
+  'deployments',
   'kubernetes',
   'programs',
   'proxies',
