@@ -1,6 +1,7 @@
-import { historyRecord, invariant, type NodeId } from '@synod/kernel';
+import { historyRecord, invariant, SynodError, type NodeId } from '@synod/kernel';
 import type { Head, Member, MultiOptions } from '@synod/paxos/multi';
 import { rejoinRecord } from '../rejoin.js';
+import type { ReplicaNode } from '../replica-node.js';
 import { Datacenter, type DatacenterOptions } from './datacenter.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
 
@@ -27,6 +28,8 @@ export class Fleet<Command, Result> {
   readonly #options: FleetOptions<Command>;
   /** The disks that have ever asked to stop. */
   readonly #resigned = new Set<string>();
+  /** The last process of each node, also after it has ended. */
+  readonly #processes = new Map<NodeId, ReplicaNode<Command, unknown>>();
   #founders: string | undefined;
   #mostVoters = 0;
   /** The node that is making a store by itself. */
@@ -51,6 +54,7 @@ export class Fleet<Command, Result> {
       topology: datacenter,
       onProcess: (node, replica, clock) => {
         const server = { id: options.spares?.get(node) ?? node, address: this.addresses.get(node)! };
+        this.#processes.set(node, replica);
         datacenter.add(node, server, replica, clock);
       },
       onMembership: (node, config, disk) => {
@@ -141,15 +145,21 @@ export class Fleet<Command, Result> {
     simulation.after(superviseMs, () => this.#supervise());
   }
 
-  /** The new store has what `ReplicaServer` gives it. */
+  /** The new store has what `ReplicaServer` gives it, and the new process takes over the calls that were not sent. */
   #rejoin(node: NodeId): void {
     const { simulation } = this.cluster;
     const records = new Map([...simulation.durable(node)].filter(([key]) => key === historyRecord.key));
     const { key, value } = rejoinRecord();
     records.set(key, value);
     simulation.loseDisk(node, { name: `${node}@${simulation.now}`, records, number: 1, heard: new Map(), cut: false });
+    const previous = this.#processes.get(node)!;
     simulation.restart(node);
     this.#options.count('rejoined');
+    // A process whose recovery has failed has no calls, and cannot be ended.
+    if (previous.inFlight === 0) return;
+    previous.end(new SynodError('removed', `${node} was removed`));
+    if (previous.inFlight > 0) this.#options.count('carried over');
+    this.cluster.replica(node)?.takeOver(previous as ReplicaNode<Command, Result>);
   }
 
   #check(head: Head): void {

@@ -40,6 +40,7 @@ export const instancesSystem: System = {
     'moved',
     'left',
     'rejoined',
+    'carried over',
     'shrunk',
     'copies yielded',
     'version refused',
