@@ -27,7 +27,7 @@ function storeOptions() {
     dataDirectory: DATA,
     cluster: CLUSTER,
     address: ADDRESS,
-    discover: DISCOVER?.includes(',') ? DISCOVER.split(',') : DISCOVER,
+    discover: DISCOVER,
     voters: Number(VOTERS),
     found: FOUND === 'true',
   };
