@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { Http2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { isPromise } from 'node:util/types';
-import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
+import { Server, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import { Authoriser, type AccessControl } from '../access/authoriser.js';
 import type { Backlog } from '../session/backlog.js';
@@ -10,6 +10,7 @@ import { joinWrites, readFast } from '../stream/fast-path.js';
 import { RefusalLog } from '../tls/refusal-log.js';
 import type { ServerTls } from '../tls/server-tls.js';
 import { TlsAcceptor } from '../tls/tls-acceptor.js';
+import { bind } from './bind.js';
 import { CallGuard } from './call-guard.js';
 import { watchCalls } from './call-watch.js';
 import { countCalls, refuseForOthers, refuseOtherClusters, refusePlainText, widenWindows } from './call-watchers.js';
@@ -28,6 +29,8 @@ import { acceptUrlAuthority } from './url-authority.js';
 export interface GrpcHostOptions {
   /** `host:port`; port 0 takes a free one. */
   readonly address: string;
+  /** @internal `address` is the path of a local socket instead. */
+  readonly isSocket?: boolean;
   readonly services: readonly GrpcService[];
   /** Clients that name another cluster are refused. */
   readonly cluster?: string;
@@ -66,7 +69,9 @@ export class GrpcHost {
   readonly #server: Server;
   readonly #services: readonly GrpcService[];
   readonly #health = new Health();
+  /** Or the path of its socket. */
   readonly #hostname: string;
+  readonly #isSocket: boolean;
   readonly #guard: CallGuard;
   readonly #barrier: FaultBarrier;
   #port = 0;
@@ -76,7 +81,8 @@ export class GrpcHost {
   private constructor(options: GrpcHostOptions, limits: GrpcLimits) {
     const { address, services, cluster, server, calls, backlog, tls, access } = options;
     this.#services = services;
-    this.#hostname = splitAddress(address);
+    this.#isSocket = options.isSocket === true;
+    this.#hostname = this.#isSocket ? address : splitAddress(address);
     this.#barrier = new FaultBarrier(options.report);
     this.#guard = new CallGuard(limits, { backlog, essential: services.filter(({ essential }) => essential) });
     const watchers = [this.#guard.watcher];
@@ -115,7 +121,7 @@ export class GrpcHost {
       : undefined;
     const host = new GrpcHost(options, limits);
     if (gateway) allowManyCancellations(host.#server);
-    host.#port = await bind(host.#server, options.address).catch((error: unknown) => {
+    host.#port = await bind(host.#server, options.address, host.#isSocket).catch((error: unknown) => {
       host.#guard.close();
       throw error;
     });
@@ -160,7 +166,7 @@ export class GrpcHost {
 
   /** `host:port`, with the port that was taken. */
   get address(): string {
-    return `${this.#hostname}:${this.#port}`;
+    return this.#isSocket ? this.#hostname : `${this.#hostname}:${this.#port}`;
   }
 
   get port(): number {
@@ -243,16 +249,6 @@ function splitAddress(address: string): string {
     throw new SynodError('config', `address '${address}' is not host:port`);
   }
   return hostname;
-}
-
-function bind(server: Server, address: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    server.bindAsync(address, ServerCredentials.createInsecure(), (error, port) => {
-      if (!error) return resolve(port);
-      const problem = error.message.includes('EADDRINUSE') ? 'is already in use' : `cannot be bound: ${error.message}`;
-      reject(new SynodError('config', `address ${address} ${problem}`, { cause: error }));
-    });
-  });
 }
 
 /**

@@ -46,7 +46,12 @@ export class HealthPage {
     });
     server.maxConnections = most.connections;
     const colon = address.lastIndexOf(':');
-    server.listen({ host: address.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(address.slice(colon + 1)) });
+    // Without `exclusive`, the workers of `node:cluster` would share the port, and answer for each other.
+    server.listen({
+      exclusive: true,
+      host: address.slice(0, colon).replace(/^\[|\]$/g, ''),
+      port: Number(address.slice(colon + 1)),
+    });
     try {
       await once(server, 'listening');
     } catch (cause) {
