@@ -3,16 +3,25 @@ import type { EmbeddedKv, FullKv, KvInstance } from './api.js';
 import { KvClient } from './client/kv-client.js';
 import { RemoteBackend } from './client/remote-backend.js';
 import { embeddedOptionNames, remoteOptionNames } from './options.js';
-import type { AloneOptions, EmbeddedOptions, KvInstanceOptions, MemoryOptions, RemoteOptions } from './options.js';
+import type {
+  AloneOptions,
+  EmbeddedOptions,
+  KvInstanceOptions,
+  MemoryOptions,
+  RemoteOptions,
+  SharedOptions,
+} from './options.js';
 
 type TlsMayBeOff<O extends { readonly tls?: unknown }> = GivenOptions<O, never>;
 type ServerOptions =
   TlsMayBeOff<EmbeddedOptions> | TlsMayBeOff<KvInstanceOptions> | TlsMayBeOff<AloneOptions> | MemoryOptions;
+type MayBeShared = { readonly shared?: unknown };
 
 /**
  * Opens the store. With `endpoints`, it is a client of Synod's servers or of etcd, and connects at the first request.
  * With the options of a replica, this process becomes one of the store's servers. With only `dataDirectory` it is
- * the only one and opens no port, and with `memory: true` it has no files either.
+ * the only one and opens no port, and with `memory: true` it has no files either. With `shared: true`, several
+ * processes can open one `dataDirectory`.
  *
  * @throws {@link SynodError} `config` if an option is invalid, and whatever `startReplica` throws.
  *
@@ -25,9 +34,10 @@ type ServerOptions =
  * await kv.close();
  * ```
  */
+export async function openKv(options: Exclude<ServerOptions, MemoryOptions> & SharedOptions): Promise<FullKv>;
 export async function openKv(options: TlsMayBeOff<EmbeddedOptions>): Promise<EmbeddedKv>;
 export async function openKv(options: ServerOptions): Promise<KvInstance>;
-export async function openKv(options: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<FullKv>;
+export async function openKv(options: TlsMayBeOff<RemoteOptions> | (ServerOptions & MayBeShared)): Promise<FullKv>;
 export async function openKv(options: TlsMayBeOff<RemoteOptions> | TlsMayBeOff<EmbeddedOptions>): Promise<FullKv>;
 export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions): Promise<FullKv> {
   const isRemote = (given as Partial<RemoteOptions> | undefined)?.endpoints !== undefined;
@@ -48,12 +58,17 @@ export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions):
     throw new SynodError('config', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
   }
   if (endpoints !== undefined) return new KvClient(new RemoteBackend(options), timeoutMs);
+  const { shared, ...serverOptions } = { ...(options as object), timeoutMs: undefined } as EmbeddedOptions &
+    MayBeShared;
+  // Any other value may be a setting of the program itself, but this one comes from a variable of the environment.
+  if (shared === 'true') throw new SynodError('config', 'shared: must be true or false, got the text "true"');
   // A remote client does not load the server and its native modules.
+  if (shared === true) {
+    const { openShared } = await import('./shared/open-shared.js');
+    return openShared(serverOptions, timeoutMs);
+  }
   const { startNode } = await import('./server/start-node.js');
-  const { node, clientAddress, stop } = await startNode({
-    ...(options as object),
-    timeoutMs: undefined,
-  } as EmbeddedOptions);
+  const { node, clientAddress, stop } = await startNode(serverOptions);
   const { replica } = node;
   let end = stop;
   const backend = node.backend(() => end());

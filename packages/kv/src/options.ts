@@ -77,6 +77,12 @@ export interface MemoryOptions extends Pick<EmbeddedOptions, (typeof memoryOptio
   readonly memory: true;
 }
 
+/** Lets the processes of one user on one host open the same `dataDirectory`, such as the workers of pm2. */
+export interface SharedOptions {
+  /** One of the processes runs the store for all. When it closes or dies, another one takes over. */
+  readonly shared: true;
+}
+
 export const defaults = { quotaBytes: 512 << 20, keepRevisions: 100_000 };
 
 export const remoteOptionNames: OptionNames<RemoteOptions> = {
@@ -88,7 +94,8 @@ export const remoteOptionNames: OptionNames<RemoteOptions> = {
   password: true,
 };
 
-export const embeddedOptionNames: OptionNames<EmbeddedOptions & InstanceOptions & MemoryOptions> = {
+export const embeddedOptionNames: OptionNames<EmbeddedOptions & InstanceOptions & MemoryOptions & SharedOptions> = {
+  shared: true,
   memory: true,
   cluster: true,
   servers: true,

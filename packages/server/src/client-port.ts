@@ -11,7 +11,7 @@ export interface ClientPortOptions
     Pick<ServerOptions, 'id' | 'tls' | 'access'>,
     Pick<
       GrpcHostOptions,
-      'address' | 'services' | 'limits' | 'backlog' | 'acceptsUrlAuthority' | 'etcdVersion' | 'probedState'
+      'address' | 'isSocket' | 'services' | 'limits' | 'backlog' | 'acceptsUrlAuthority' | 'etcdVersion' | 'probedState'
     > {
   /** Overrides the setting of `tls` for this port. */
   readonly clientCertificate?: ServerCertificates['clientCertificate'];

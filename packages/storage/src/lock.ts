@@ -17,9 +17,13 @@ const held = new Set<string | undefined>(['EBUSY', 'EACCES']);
  * strings are compared. This one belongs to a single open file (an OFD lock on Linux, `flock` on macOS, `LockFileEx` on
  * Windows). The system releases it when the process dies, and child processes do not inherit it.
  *
- * Where the addon or the file system has no such lock, it warns and leaves the store to LevelDB's.
+ * Where the addon or the file system has no such lock, it warns and leaves the store to LevelDB's. A caller that
+ * cannot accept that passes `refuse`, which gets the reason and throws.
  */
-export async function lockDirectory(directory: string): Promise<(() => void) | undefined> {
+export async function lockDirectory(
+  directory: string,
+  refuse?: (reason: string) => never,
+): Promise<(() => void) | undefined> {
   const descriptor = openSync(join(directory, LOCK_FILE), 'a');
   try {
     // Loaded here, because LevelDB has binaries for platforms that this addon lacks. Its 1.6.0 crashes Node 20.
@@ -36,6 +40,10 @@ export async function lockDirectory(directory: string): Promise<(() => void) | u
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (!held.has(code)) {
+      if (refuse) {
+        closeSync(descriptor);
+        refuse(message.split('\n')[0]!);
+      }
       const risk = 'do not copy its files or open it twice in this process';
       process.emitWarning(`the store in ${directory} has only LevelDB's lock (${message.split('\n')[0]}): ${risk}`, {
         code: 'SYNOD_WEAK_LOCK',

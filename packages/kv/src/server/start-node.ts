@@ -1,28 +1,25 @@
+import { chmod } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import { startReplica, type InstanceOptions } from '@synod/replica';
-import { openClientPort, type ClientPort } from '@synod/server/embed';
+import { checkOptions, usableOptions } from '@synod/replica/internal/check-options';
+import { DataDirectoryError } from '@synod/server/embed';
 import { alone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
-import { every } from '../clock.js';
-import { etcdVersion, KvNode } from '../node/kv-node.js';
+import { isInUse } from '@synod/server/internal/shared-directory';
+import { KvNode } from '../node/kv-node.js';
 import { clusterOptionNames, defaults, memoryOptionNames } from '../options.js';
 import type { EmbeddedOptions, MemoryOptions } from '../options.js';
 import { commandCodec, format } from '../store/commands.js';
-import { whyClosed } from './availability.js';
-import { EtcdServices } from './etcd-services.js';
+import { openEtcdPort, type EtcdPort } from './etcd-port.js';
 import { storeGauges } from './store-gauges.js';
 
-/** etcd's clients keep a stream open for each watch, and expect the server to take them all. */
-const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemoryMiB: 512 };
-/** How long a stop waits for the calls of clients. */
-const graceMs = 1_000;
-/** How often health is checked, because neither catching up nor an import causes an event. */
-const healthMs = 100;
+/** The options that are not passed on to the replica. */
+const ownOptionNames = ['client', 'advertiseClient', 'clientCertificate', 'quotaBytes', 'keepRevisions'] as const;
 
-type NodeOptions = Omit<EmbeddedOptions, 'timeoutMs'> & Partial<InstanceOptions & MemoryOptions>;
+export type NodeOptions = Omit<EmbeddedOptions, 'timeoutMs'> & Partial<InstanceOptions & MemoryOptions>;
 
 export interface StartedNode {
   readonly node: KvNode;
@@ -31,10 +28,6 @@ export interface StartedNode {
 }
 
 async function startInMemory(options: NodeOptions, sizes: typeof defaults): Promise<StartedNode> {
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || ['memory', ...memoryOptionNames].includes(name)) continue;
-    throw new SynodError('config', `${name}: cannot be combined with \`memory\``);
-  }
   const { startTestCluster } = await import('@synod/replica/testing');
   const [id, { logger }] = ['memory', options];
   const node = new KvNode({ ...sizes, cluster: alone.cluster, id });
@@ -44,11 +37,37 @@ async function startInMemory(options: NodeOptions, sizes: typeof defaults): Prom
   return { node, clientAddress: undefined, stop: () => replica.stop() };
 }
 
-/** Starts the replica and the client port. Rejects as `startReplica` does. */
-export async function startNode(options: NodeOptions): Promise<StartedNode> {
-  const { client, advertiseClient, clientCertificate, ...rest } = options;
-  const { quotaBytes = defaults.quotaBytes, keepRevisions = defaults.keepRevisions, ...replicaOptions } = rest;
-  const { dataDirectory, memory, tls, access, discover } = options;
+/** Starts the replica, and serves the client port and a shared store's `socket`. Rejects as `startReplica` does. */
+export async function startNode(options: NodeOptions, socket?: string): Promise<StartedNode> {
+  checkOwnOptions(options);
+  const { dataDirectory, discover, quotaBytes = defaults.quotaBytes, keepRevisions = defaults.keepRevisions } = options;
+  if (isInMemory(options)) return startInMemory(options, { quotaBytes, keepRevisions });
+  const namesItself = isAlone(options) || discover !== undefined;
+  const id = namesItself ? (options.id ?? (await instanceIdIn(dataDirectory))) : options.id;
+  const place = replicaOptionsOf(options, id);
+  const node = new KvNode({ cluster: place.cluster, id, quotaBytes, keepRevisions });
+  const { apply, snapshot, restore } = node;
+  const replica = await startReplica({ ...place, apply, snapshot, restore }).catch(async (error: unknown) => {
+    throw await withSharingAdvice(error, dataDirectory);
+  });
+  node.attach(replica);
+  gaugeSources.set(replica, () => storeGauges(node, quotaBytes));
+  return serve(node, options, socket);
+}
+
+/** Throws `SynodError` `config` for what can be found wrong without the data directory and the ports. */
+export function checkWithoutStart(options: NodeOptions): { readonly quorumTimeoutMs: number } {
+  checkOwnOptions(options);
+  const unused = (): never => {
+    throw new SynodError('internal', 'the options were only to be checked');
+  };
+  const place = replicaOptionsOf(options, options.id ?? 'unnamed');
+  return checkOptions(usableOptions({ ...place, apply: unused, snapshot: unused, restore: unused }));
+}
+
+function checkOwnOptions(options: NodeOptions): void {
+  const { client, advertiseClient, clientCertificate, tls } = options;
+  const { quotaBytes = defaults.quotaBytes, keepRevisions = defaults.keepRevisions } = options;
   const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 1;
   const isAddress = (value: unknown): boolean => typeof value === 'string' && addressPattern.test(value);
   const demand = (name: keyof typeof options, holds: boolean, must: string): void => {
@@ -62,64 +81,85 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
   demand('clientCertificate', ['required', 'optional'].includes(clientCertificate!), 'be required or optional');
   demand('clientCertificate', tls !== undefined, 'go with tls');
   demand('cluster', options.cluster !== alone.cluster, 'not be the name of a store that runs alone');
+  if (!isInMemory(options)) return;
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || ['memory', ...memoryOptionNames].includes(name)) continue;
+    throw new SynodError('config', `${name}: cannot be combined with \`memory\``);
+  }
+}
 
-  const isAlone = clusterOptionNames.every((name) => options[name] === undefined);
-  // Beside the options of a cluster, `memory` may be a setting of the program itself.
-  if (memory && (isAlone || dataDirectory === undefined)) return startInMemory(options, { quotaBytes, keepRevisions });
-  const cluster = isAlone ? alone.cluster : options.cluster;
-  const id = isAlone || discover !== undefined ? (options.id ?? (await instanceIdIn(dataDirectory))) : options.id;
-  const node = new KvNode({ cluster, id, quotaBytes, keepRevisions });
-  const { apply, snapshot, restore } = node;
-  const replica = await startReplica({
-    ...replicaOptions,
-    ...(isAlone && { cluster, servers: [{ id, address: alone.address }] }),
-    id,
-    apply,
-    snapshot,
-    restore,
-    codec: commandCodec,
-    version: format,
-  });
-  node.attach(replica);
-  gaugeSources.set(replica, () => storeGauges(node, quotaBytes));
-  if (client === undefined) return { node, clientAddress: undefined, stop: () => replica.stop() };
+function isAlone(options: NodeOptions): boolean {
+  return clusterOptionNames.every((name) => options[name] === undefined);
+}
 
+/** Beside the options of a cluster, `memory` may be a setting of the program itself. */
+function isInMemory(options: NodeOptions): boolean {
+  return Boolean(options.memory) && (isAlone(options) || options.dataDirectory === undefined);
+}
+
+/** The options of the store's replica, except for the functions of its state machine. */
+function replicaOptionsOf(
+  options: NodeOptions,
+  id: string,
+): NodeOptions & { codec: typeof commandCodec; version: string } {
+  const replicaOptions = { ...options, id, codec: commandCodec, version: format };
+  for (const name of ownOptionNames) delete replicaOptions[name];
+  if (!isAlone(options)) return replicaOptions;
+  return { ...replicaOptions, cluster: alone.cluster, servers: [{ id, address: alone.address }] };
+}
+
+/** A second process fails at the store's lock, or before that at a port. Under pm2, that is every worker but one. */
+async function withSharingAdvice(error: unknown, dataDirectory: string): Promise<unknown> {
+  // An error about an option has no cause.
+  const isFromSystem = error instanceof SynodError && error.code === 'config' && error.cause !== undefined;
+  if (isFromSystem && (await isInUse(dataDirectory))) {
+    const advice =
+      'To use one data directory from several processes, give `openKv` the option `shared: true` in all of them';
+    const message = `${error.message}. ${advice}`;
+    const Kind = error instanceof DataDirectoryError ? DataDirectoryError : SynodError;
+    return new Kind('config', message, { cause: error.cause });
+  }
+  return error;
+}
+
+async function serve(node: KvNode, options: NodeOptions, socket: string | undefined): Promise<StartedNode> {
+  const { replica } = node;
+  const { client, clientCertificate, tls, access } = options;
   const scheme = tls ? 'https' : 'http';
-  const etcd = new EtcdServices(node, scheme);
-  const events = { add: replica.log.bind(replica) };
-  const probedState = () => ({
-    whyClosed: whyClosed(node)?.message,
-    isLearner: replica.status().members.some((member) => member.id === id && member.role !== 'voter'),
-  });
-  let port: ClientPort | undefined;
+  const ports: EtcdPort[] = [];
+  const closeAll = async (): Promise<void> => {
+    if (ports.length > 0) await Promise.all(ports.map((port) => port.close()));
+    await replica.stop();
+  };
   let stopped: Promise<void> | undefined;
-  const stop = (): Promise<void> =>
-    (stopped ??= (async () => {
-      etcd.close();
-      await port?.close(graceMs);
-      await replica.stop();
-    })());
+  const stop = (): Promise<void> => {
+    stopped ??= closeAll();
+    return stopped;
+  };
+  let clientAddress: string | undefined;
   try {
-    const host = { address: client, services: etcd.services, backlog: etcd.backlog, limits, etcdVersion };
-    port = await openClientPort({ ...host, probedState, id, tls, access, clientCertificate, events });
+    if (client !== undefined) {
+      const port = await openEtcdPort(node, scheme, { address: client, tls, access, clientCertificate });
+      ports.push(port);
+      clientAddress = port.address;
+      node.clientUrl = `${scheme}://${options.advertiseClient ?? reachableAt(port.address, replica.id, options)}`;
+      replica.log('info', 'client-port-open', `serving etcd's protocol on ${port.address}`, { address: port.address });
+    }
+    if (socket !== undefined) {
+      // Whoever reaches the socket could also open the data directory, so it needs neither TLS nor access rules.
+      ports.push(await openEtcdPort(node, scheme, { address: socket, isSocket: true }));
+      await chmod(socket, 0o600);
+    }
   } catch (error) {
     await stop();
     throw error;
   }
   void replica.ended.then(stop);
-  let wasHealthy: boolean | undefined;
-  const reportHealth = (): void => {
-    const { hasMajority, ready = hasMajority } = replica.status();
-    const isHealthy = ready && !stopped && !whyClosed(node);
-    if (isHealthy !== wasHealthy) port.setServing(isHealthy);
-    wasHealthy = isHealthy;
-  };
-  reportHealth();
-  replica.on('status', reportHealth);
-  void replica.ended.then(every(node.clock, healthMs, reportHealth, { background: true }));
-  const peerAddress = options.address ?? options.servers?.find((server) => server.id === id)!.address ?? hostname();
-  const reachable = port.address.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, () => peerAddress.replace(/:\d+$/, ''));
-  node.clientUrl = `${scheme}://${advertiseClient ?? reachable}`;
-  replica.log('info', 'client-port-open', `serving etcd's protocol on ${port.address}`, { address: port.address });
-  return { node, clientAddress: port.address, stop };
+  return { node, clientAddress, stop };
+}
+
+/** A port that is bound on all interfaces is reached at the host that the peers use. */
+function reachableAt(bound: string, id: string, { address, servers }: NodeOptions): string {
+  const peerAddress = address ?? servers?.find((server) => server.id === id)!.address ?? hostname();
+  return bound.replace(/^(0\.0\.0\.0|\[::\])(?=:)/, () => peerAddress.replace(/:\d+$/, ''));
 }

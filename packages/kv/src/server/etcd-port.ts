@@ -1,0 +1,55 @@
+import { openClientPort, type ClientPortOptions } from '@synod/server/embed';
+import { every } from '../clock.js';
+import { etcdVersion, type KvNode } from '../node/kv-node.js';
+import { whyClosed } from './availability.js';
+import { EtcdServices } from './etcd-services.js';
+
+/** etcd's clients keep a stream open for each watch, and expect the server to take them all. */
+const limits = { maxConcurrentStreams: 65_536, maxCalls: 65_536, maxSessionMemoryMiB: 512 };
+/** How long a stop waits for the calls of clients. */
+const graceMs = 1_000;
+/** How often health is checked, because neither catching up nor an import causes an event. */
+const healthMs = 100;
+
+type Place = Pick<ClientPortOptions, 'address' | 'isSocket' | 'tls' | 'access' | 'clientCertificate'>;
+
+export interface EtcdPort {
+  readonly address: string;
+  close(): Promise<void>;
+}
+
+/** Serves etcd's protocol from a node. `scheme`: that of the links between the servers. Rejects with `SynodError` `config`. */
+export async function openEtcdPort(node: KvNode, scheme: string, place: Place): Promise<EtcdPort> {
+  const { replica } = node;
+  const { id } = replica;
+  const etcd = new EtcdServices(node, scheme);
+  const events = { add: replica.log.bind(replica) };
+  const probedState: ClientPortOptions['probedState'] = () => ({
+    whyClosed: whyClosed(node)?.message,
+    isLearner: replica.status().members.some((member) => member.id === id && member.role !== 'voter'),
+  });
+  const host = { services: etcd.services, backlog: etcd.backlog, limits, etcdVersion, probedState };
+  const port = await openClientPort({ ...place, ...host, id, events }).catch((error: unknown) => {
+    etcd.close();
+    throw error;
+  });
+  let wasHealthy: boolean | undefined;
+  const reportHealth = (): void => {
+    const { hasMajority, ready = hasMajority } = replica.status();
+    const isHealthy = ready && !whyClosed(node);
+    if (isHealthy !== wasHealthy) port.setServing(isHealthy);
+    wasHealthy = isHealthy;
+  };
+  reportHealth();
+  replica.on('status', reportHealth);
+  const stopChecks = every(node.clock, healthMs, reportHealth, { background: true });
+  return {
+    address: port.address,
+    close() {
+      stopChecks();
+      replica.off('status', reportHealth);
+      etcd.close();
+      return port.close(graceMs);
+    },
+  };
+}

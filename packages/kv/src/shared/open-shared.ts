@@ -1,0 +1,57 @@
+import { resolve } from 'node:path';
+import { SynodError } from '@synod/kernel';
+import { SharedDirectory } from '@synod/server/internal/shared-directory';
+import { Channel } from '../client/channel.js';
+import { KvClient } from '../client/kv-client.js';
+import { RemoteBackend } from '../client/remote-backend.js';
+import { GrpcTransport } from '../client/transport.js';
+import { realClock } from '../clock.js';
+import { checkWithoutStart, startNode, type NodeOptions } from '../server/start-node.js';
+import { Ownership } from './ownership.js';
+
+/**
+ * Opens a store that the processes of one host share. Each is a remote client of the socket, the owner included, so a
+ * change of owner is to all of them the restart of a server.
+ */
+export async function openShared(given: NodeOptions, timeoutMs: number | undefined): Promise<KvClient> {
+  if (typeof given.dataDirectory !== 'string' || given.dataDirectory === '') {
+    throw new SynodError('config', `shared: needs a \`dataDirectory\`, got ${JSON.stringify(given.dataDirectory)}`);
+  }
+  // A takeover may come after the program has changed its working directory.
+  const dataDirectory = resolve(given.dataDirectory);
+  const options = { ...given, dataDirectory };
+  // A process with a wrong option must fail now, and not when it is the last one that could take over.
+  const { quorumTimeoutMs } = checkWithoutStart(options);
+  const directory = await SharedDirectory.open(dataDirectory);
+  const ownership = new Ownership({
+    dataDirectory,
+    directory,
+    start: () => startNode(options, directory.socket),
+    warn: (message) => process.emitWarning(message, { code: 'SYNOD_SHARED_STORE' }),
+  });
+  const leave = (): Promise<void> => ownership.close().finally(() => directory.close());
+  try {
+    await ownership.open();
+  } catch (error) {
+    await leave();
+    throw error;
+  }
+  return new KvClient(new SocketBackend(directory.socket, leave), timeoutMs ?? quorumTimeoutMs);
+}
+
+class SocketBackend extends RemoteBackend {
+  readonly #leave: () => Promise<void>;
+
+  /** `leave` runs after the client has closed, because the client needs a server to release its locks. */
+  constructor(socket: string, leave: () => Promise<void>) {
+    const dial = (): Channel => new Channel(new GrpcTransport(`unix:${socket}`, undefined), realClock);
+    // The endpoint only names the one connection, and is never dialled.
+    super({ endpoints: 'shared.invalid:1' }, realClock, dial);
+    this.#leave = leave;
+  }
+
+  override async close(): Promise<void> {
+    await super.close();
+    await this.#leave();
+  }
+}

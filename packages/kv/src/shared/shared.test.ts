@@ -1,0 +1,162 @@
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { freeAddresses } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
+import { TestCa } from '@synod/rpc/testing';
+import { DataDirectoryError } from '@synod/server/embed';
+import { SharedDirectory } from '@synod/server/internal/shared-directory';
+import { openKv, type FullKv, type KvInstance } from '../index.js';
+
+let root: string;
+let dataDirectory: string;
+const opened: FullKv[] = [];
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'synod-kv-'));
+  dataDirectory = join(root, 'data');
+});
+afterEach(async () => {
+  jest.restoreAllMocks();
+  await Promise.all(opened.splice(0).map((kv) => kv.close()));
+  rmSync(root, { recursive: true });
+});
+
+async function open(options: object = {}): Promise<FullKv> {
+  const kv = await openKv({ dataDirectory, shared: true, ...options });
+  opened.push(kv);
+  return kv;
+}
+
+test('opens that race for a new directory share one store, on a socket that only their user can reach', async () => {
+  const all = await Promise.all([open(), open(), open()]);
+  await Promise.all(all.map((kv, i) => kv.put(`k${i}`, i)));
+  for (const kv of all) expect(await kv.list('k')).toHaveLength(3);
+  const modeOf = (path: string) => statSync(join(dataDirectory, path)).mode & 0o777;
+  expect([modeOf('shared'), modeOf('shared/socket')]).toEqual([0o700, 0o600]);
+});
+
+test.each([
+  ['a short path', 'data'],
+  ['a path that is too long for a socket', `${'é ?#%'.repeat(30)}/data`],
+])('with %s, a lock and a watch outlast the owner', async (_, path) => {
+  dataDirectory = join(root, path);
+  const owner = await open();
+  const other = await open();
+  const events = other.watch('k', { fromRevision: 1 });
+  await owner.put('k', 'before');
+  expect((await events.next()).value.entry.value).toBe('before');
+  const write = await other.lock(
+    'job',
+    async ({ guard }) => {
+      await owner.close();
+      return other.transaction({ if: [guard], then: [{ put: 'k', value: 'after' }] });
+    },
+    { ttl: 600 },
+  );
+  expect([write.succeeded, (await events.next()).value.entry.value]).toEqual([true, 'after']);
+  await other.close();
+  expect(readdirSync(join(dataDirectory, 'shared'))).toEqual(['LOCK.synod']);
+});
+
+test('no write fails while one owner after another closes (large)', async () => {
+  for (let round = 0; round < 10; round++) {
+    const owner = await open();
+    const writer = await open();
+    let isWriting = true;
+    let written = 0;
+    const writes = Array.from({ length: 8 }, async () => {
+      while (isWriting) {
+        await writer.put(`k${round}`, '');
+        written++;
+      }
+    });
+    await until(() => written > round * 10);
+    await owner.close();
+    isWriting = false;
+    await Promise.all(writes);
+    expect((await writer.get(`k${round}`))!.version).toBe(written);
+    await writer.close();
+  }
+});
+
+test('a stale socket is removed only by the holder of the lock, and an open folder is made private', async () => {
+  const holder = await SharedDirectory.open(dataDirectory);
+  const unlock = (await holder.lock())!;
+  writeFileSync(holder.socket, '');
+  chmodSync(join(dataDirectory, 'shared'), 0o777);
+  const probes = jest.spyOn(SharedDirectory.prototype, 'isServed');
+  const opening = open();
+  await until(() => probes.mock.calls.length > 1);
+  expect([statSync(holder.socket).isFile(), readdirSync(dataDirectory)]).toEqual([true, ['shared']]);
+  unlock();
+  expect(await (await opening).put('k', 'v')).toBe(2);
+  expect(statSync(join(dataDirectory, 'shared')).mode & 0o777).toBe(0o700);
+  await holder.close();
+});
+
+test.each([
+  [true, false],
+  [false, true],
+  [false, false],
+])('beside an open with shared: %s, one with %s is refused and names the option', async (first, second) => {
+  await open({ shared: first });
+  const refused = open({ shared: second });
+  await expect(refused).rejects.toThrow(/is locked: .*`shared: true` in all of them/);
+  await expect(refused).rejects.toBeInstanceOf(DataDirectoryError);
+});
+
+test.each([
+  [{ quotaBytes: 0 }, 'quotaBytes: must be'],
+  [{ cluster: 'app', address: '127.0.0.1:1', discover: 'peers' }, 'discover: '],
+  [{ memory: true }, 'cannot be combined with `memory`'],
+  [{ memory: true, dataDirectory: undefined }, 'shared: needs a `dataDirectory`'],
+  [{ shared: 'true' }, 'shared: must be true or false'],
+])('%j is refused at once, although another process runs the store', async (options, text) => {
+  await open();
+  await expect(open(options)).rejects.toMatchObject({ code: 'config', message: expect.stringContaining(text) });
+});
+
+test('a folder that is a link, or belongs to another user, is refused', async () => {
+  mkdirSync(dataDirectory);
+  symlinkSync(root, join(dataDirectory, 'shared'));
+  await expect(open()).rejects.toThrow('is a link');
+  rmSync(join(dataDirectory, 'shared'));
+  const otherUser = process.geteuid!() + 1;
+  jest.spyOn(process as { geteuid(): number }, 'geteuid').mockReturnValue(otherUser);
+  await expect(open()).rejects.toThrow('belongs to the user');
+});
+
+test('a process that cannot take over warns, and is served once another one does', async () => {
+  const logger = { debug() {}, info() {}, warn: jest.fn(), error() {} };
+  const [address] = await freeAddresses(1);
+  const instance = { cluster: 'app', address, discover: [address], voters: 1 };
+  const owner = await open(instance);
+  const outdated = await open({ logger });
+  await outdated.put('k', 'v');
+  await owner.close();
+  await until(() => /cannot take over .* cannot be opened alone/.test(JSON.stringify(logger.warn.mock.calls)));
+  await open(instance);
+  expect((await outdated.get('k'))!.value).toBe('v');
+});
+
+test('with `discover` and TLS each host is one instance, whichever of its processes runs it (large)', async () => {
+  const discover = await freeAddresses(3);
+  const common = { cluster: 'app', discover, tls: new TestCa().server('app'), access: { admins: ['root'] } };
+  const hosts = discover.map((address, i) => ({ ...common, address, dataDirectory: join(root, `host${i}`) }));
+  const owners = await Promise.all(hosts.map(open));
+  const others = await Promise.all(hosts.map(open));
+  for (const [i, owner] of owners.entries()) {
+    await owner.put(`k${i}`, '');
+    await owner.close();
+    expect(await others[i]!.list('k')).toHaveLength(i + 1);
+  }
+  await others[0]!.close();
+  const { replica } = (await open({ ...hosts[0], shared: false })) as KvInstance;
+  expect(
+    replica
+      .status()
+      .members.map(({ address }) => address)
+      .sort(),
+  ).toEqual(discover.toSorted());
+});

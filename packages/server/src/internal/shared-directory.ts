@@ -1,0 +1,130 @@
+// The folder `shared` of a data directory, through which the processes of one user share a server.
+import { existsSync } from 'node:fs';
+import { chmod, lstat, mkdir, mkdtemp, open, rm, symlink } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { SynodError } from '@synod/kernel';
+import { isLocked } from '@synod/storage';
+import { lockDirectory } from '@synod/storage/internal/lock';
+import { DataDirectoryError, storeIn } from '../data-directory.js';
+import { ensureWritable } from '../writable.js';
+
+const socketName = 'socket';
+/** The longest path of a socket on macOS; Linux allows 107 bytes. Node 20 cuts a longer one without an error. */
+const maxSocketBytes = 103;
+const onlyOwner = 0o700;
+
+/** A path to a folder that is short enough for a socket in it. It is valid in this process until it is closed. */
+interface ShortPath {
+  readonly path: string;
+  close(): Promise<void>;
+}
+
+/**
+ * Holds the socket, and the lock that says who serves it. The store's own lock cannot say that: it is taken only after
+ * the ports are bound, and an instance that joins afresh gives it up for a moment.
+ */
+export class SharedDirectory {
+  /** Where this process binds or dials the socket. */
+  readonly socket: string;
+  readonly #folder: string;
+  readonly #short: ShortPath;
+
+  private constructor(folder: string, short: ShortPath) {
+    this.#folder = folder;
+    this.#short = short;
+    this.socket = join(short.path, socketName);
+  }
+
+  /** `dataDirectory` must be absolute. Rejects with `SynodError`. */
+  static async open(dataDirectory: string): Promise<SharedDirectory> {
+    if (process.platform === 'win32') throw refusal('Windows has no socket that only one user can reach');
+    const folder = join(dataDirectory, 'shared');
+    try {
+      if (!existsSync(folder)) await ensureWritable('the data directory', dataDirectory);
+      await makePrivate(folder);
+      return new SharedDirectory(folder, await shortPathTo(folder));
+    } catch (error) {
+      if (error instanceof SynodError && error.code === 'config') throw error;
+      throw new DataDirectoryError('storage_failed', (error as Error).message, { cause: error });
+    }
+  }
+
+  /**
+   * Takes the lock, and removes the socket of a process that has died. Returns the function that releases the lock, or
+   * undefined if another process has it. A socket that does not answer proves nothing: its process may only be busy.
+   */
+  async lock(): Promise<(() => void) | undefined> {
+    const unlock = await lockDirectory(this.#folder, (reason) => {
+      throw refusal(`${this.#folder} cannot be locked reliably (${reason})`);
+    });
+    if (!unlock) return undefined;
+    try {
+      await rm(join(this.#folder, socketName), { force: true });
+      return unlock;
+    } catch (error) {
+      unlock();
+      throw error;
+    }
+  }
+
+  /** Whether a process listens on the socket. */
+  isServed(): Promise<boolean> {
+    return new Promise((resolve) => {
+      const connection = connect({ path: this.socket });
+      connection.on('error', () => resolve(false));
+      connection.on('connect', () => {
+        connection.destroy();
+        resolve(true);
+      });
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#short.close();
+  }
+}
+
+/** Whether a running process has the store of a data directory open. */
+export function isInUse(dataDirectory: string): Promise<boolean> {
+  return isLocked(storeIn(dataDirectory));
+}
+
+/** The socket checks no rights, so the folder must keep other users away from it. */
+async function makePrivate(folder: string): Promise<void> {
+  await mkdir(folder, { recursive: true, mode: onlyOwner });
+  const found = await lstat(folder);
+  if (!found.isDirectory()) throw refusal(`${folder} is a link, and must be a folder of its own`);
+  if (found.uid !== process.geteuid!()) {
+    throw refusal(`${folder} belongs to the user ${found.uid}, and only that user's processes can share the store`);
+  }
+  // A copy, or a platform that hands volumes to a group, may have opened it up.
+  await chmod(folder, onlyOwner);
+  const { mode } = await lstat(folder);
+  if ((mode & 0o777) !== onlyOwner) throw refusal(`the file system of ${folder} cannot keep other users out`);
+}
+
+async function shortPathTo(folder: string): Promise<ShortPath> {
+  if (fitsSocket(folder)) return { path: folder, close: async () => {} };
+  // On Linux an open folder has a short name, which needs no other writable place and leaves nothing behind.
+  if (existsSync('/proc/self/fd')) {
+    const handle = await open(folder);
+    return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() };
+  }
+  const parent = await mkdtemp(join(tmpdir(), 'synod-'));
+  const link: ShortPath = { path: join(parent, 'link'), close: () => rm(parent, { recursive: true, force: true }) };
+  await symlink(folder, link.path);
+  if (fitsSocket(link.path)) return link;
+  await link.close();
+  throw refusal(`both ${folder} and the folder for temporary files are too long a path for a socket`);
+}
+
+function fitsSocket(folder: string): boolean {
+  return Buffer.byteLength(join(folder, socketName)) <= maxSocketBytes;
+}
+
+function refusal(problem: string): SynodError {
+  const advice = 'Use another data directory, or run `synod-kv-server` and connect with `endpoints`';
+  return new SynodError('config', `shared: ${problem}. ${advice}`);
+}
