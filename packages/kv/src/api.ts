@@ -149,6 +149,27 @@ export interface LockOptions {
   readonly permits?: number | undefined;
 }
 
+export interface RunOnceOptions extends Pick<LockOptions, 'ttl' | 'signal'> {
+  /** Seconds for which the record lasts; at least 2. `Infinity` keeps it for ever. Default: a week. */
+  readonly keep?: number | undefined;
+  /**
+   * Limits the wait before the task, and again the wait for its record, but not the task. With 0, the call does not
+   * wait for another runner. Default: no limit.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** `ran` says whether the recorded run is this caller's. `value` is what its task returned. */
+export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { readonly ran: false };
+
+export interface CloseOptions {
+  /**
+   * Lets the running tasks of `lock`, `elect` and `runOnce` finish for up to so many milliseconds, or `Infinity`. Their
+   * locks are renewed, and they can use the store. Every wait for a lock is cancelled at once. Default 0.
+   */
+  readonly graceMs?: number | undefined;
+}
+
 /** What the holder of a lock or a leadership gets. */
 export interface Held {
   /**
@@ -255,7 +276,11 @@ export interface Kv<H extends Held = Held> {
  * What `openKv` returns, always with all of these methods. Later releases may add more. The compiler also takes a plain
  * {@link Kv} for it, so that a variable which `openKv` has filled can be given a fake or a wrapper.
  */
-export interface FullKv extends Kv<Holding>, Added<FullKvMethods> {}
+export interface FullKv extends Kv<Holding>, Added<FullKvMethods> {
+  /** With `graceMs`, it first lets running tasks finish. Later calls wait for the first one. */
+  close(options: CloseOptions | undefined): Promise<void>;
+  close(): Promise<void>;
+}
 
 interface FullKvMethods {
   /** Ends any lease, and deletes its keys. It also resolves if the lease has ended before. */

@@ -6,6 +6,7 @@
 
 export { SynodError, type ErrorCode } from '@synod/kernel';
 export type {
+  CloseOptions,
   Condition,
   DeleteOptions,
   EmbeddedKv,
@@ -24,6 +25,8 @@ export type {
   PutOptions,
   ReadOptions,
   Registration,
+  RunOnceOptions,
+  RunOnceResult,
   Transaction,
   TransactionResult,
   Value,
@@ -39,3 +42,4 @@ export type {
   MemoryOptions,
   RemoteOptions,
 } from './options.js';
+export { runOnce } from './run-once.js';

@@ -1,6 +1,7 @@
 import { after, sleep, type KvClock } from '../clock.js';
 import { EtcdError, ignoring, isTransient } from '../errors.js';
 import type { Backend, BackendOptions } from '../protocol.js';
+import type { RunningTasks } from './running-tasks.js';
 
 const timing = {
   attemptMs: 10_000,
@@ -106,6 +107,9 @@ export interface ClientContext {
   readonly backend: Backend;
   readonly clock: KvClock;
   readonly cleanups: Cleanups;
-  /** Fires when the client closes. */
+  readonly tasks: RunningTasks;
+  /** Fires when `close` is called. No task begins afterwards. */
+  readonly draining: AbortSignal;
+  /** Fires when the client closes, which is after the grace period of its tasks. */
   readonly closing: AbortSignal;
 }

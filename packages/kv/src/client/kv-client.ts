@@ -8,10 +8,12 @@ import { WriteOrder, type Place } from '../write-order.js';
 import { Cleanups, type ClientContext } from './cleanups.js';
 import { RenewedLease } from './lease.js';
 import { elect, lock } from './lock.js';
+import type { ClientParts } from './once-call.js';
 import { holdersOf, keysBelow, leaders } from './queue.js';
 import { register } from './registration.js';
 import { invalid, keysOf, keyValuesOf, leaseIdOf, optionCheck, putOf, rangeOf, revisionOf } from './requests.js';
 import { StoredEntry, txnOf, wholeNumber } from './requests.js';
+import { RunningTasks } from './running-tasks.js';
 import { changesAfter, scan, stateAndChanges } from './scans.js';
 import { follow, waitWithin } from './signals.js';
 import { TtlLeases } from './ttl-leases.js';
@@ -44,6 +46,15 @@ const check = {
   elect: optionCheck('elect', 'signal', 'ttl', 'value'),
 };
 
+/** A hidden property, which unlike a private field is also found through a proxy. */
+const partsKey = Symbol('parts');
+
+export function partsOf(kv: api.Kv): ClientParts {
+  const parts = (kv as { readonly [partsKey]?: ClientParts } | undefined)?.[partsKey];
+  if (!parts) throw invalid('kv', 'be the client that openKv resolves to (in tests, use memory: true)', kv);
+  return parts;
+}
+
 /** Implements {@link api.FullKv} on any backend. */
 export class KvClient implements api.FullKv {
   /** The backend as it was given, and with this client's time limit and order of writes. */
@@ -51,6 +62,7 @@ export class KvClient implements api.FullKv {
   readonly #backend: Backend;
   readonly #defaultTimeoutMs: number | undefined;
   readonly #context: ClientContext;
+  readonly #draining = new AbortController();
   readonly #closing = new AbortController();
   readonly #order = new WriteOrder();
   readonly #watches = new Watches(this.#closing.signal, this.#order);
@@ -72,8 +84,17 @@ export class KvClient implements api.FullKv {
       },
     };
     const cleanups = new Cleanups(this.#backend, clock);
-    this.#context = { backend: this.#backend, clock, cleanups, closing: this.#closing.signal };
+    this.#context = {
+      backend: this.#backend,
+      clock,
+      cleanups,
+      tasks: new RunningTasks(clock),
+      draining: this.#draining.signal,
+      closing: this.#closing.signal,
+    };
     this.#ttls = new TtlLeases(this.#context, random);
+    const parts: ClientParts = { context: this.#context, ttls: this.#ttls };
+    Object.defineProperty(this, partsKey, { value: parts });
   }
 
   async get(key: api.Key, options: api.ReadOptions = {}): Promise<api.Entry | undefined> {
@@ -263,14 +284,16 @@ export class KvClient implements api.FullKv {
     return holders;
   }
 
-  close(): Promise<void> {
-    this.end();
-    return (this.#closed ??= (async () => {
-      await this.#context.cleanups.idle(closeMs);
-      // A task that is still running keeps others out until its lease expires.
-      this.#context.cleanups.stop();
-      await this.#backend.close();
-    })());
+  close(options?: api.CloseOptions): Promise<void> {
+    // As a listener, it is given other things than options, such as the name of a signal.
+    const graceMs = options?.graceMs ?? 0;
+    if (!(typeof graceMs === 'number' && graceMs >= 0))
+      return Promise.reject(invalid('graceMs', 'be 0 or more milliseconds, or Infinity', graceMs));
+    // Signals fire before the promise is made, because their listeners may call `close` too.
+    if (graceMs > 0) this.#draining.abort(endReason());
+    else if (!this.#closed) this.end();
+    this.#closed ??= this.#close(graceMs);
+    return this.#closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -279,11 +302,22 @@ export class KvClient implements api.FullKv {
 
   /** Ends watches and waits, and fires the signals of locks. `cause`: why the embedded server has failed. */
   end(cause?: Error): void {
-    const code = cause ? 'unavailable' : 'cancelled';
-    this.#closing.abort(
-      new SynodError(code, cause ? `the server has ended: ${cause.message}` : 'the client is closed', { cause }),
-    );
+    const reason = endReason(cause);
+    this.#draining.abort(reason);
+    this.#closing.abort(reason);
     if (cause) this.#context.cleanups.stop();
+  }
+
+  async #close(graceMs: number): Promise<void> {
+    const { tasks, cleanups, closing } = this.#context;
+    if (graceMs > 0) {
+      await tasks.idle(graceMs, closing);
+      this.end();
+    }
+    await cleanups.idle(closeMs);
+    // A task that is still running keeps others out until its lease expires.
+    cleanups.stop();
+    await this.#backend.close();
   }
 
   /** The write takes its place before the grant of its lease, so that later writes do not overtake it. */
@@ -321,6 +355,11 @@ export class KvClient implements api.FullKv {
   #withTimeout<M extends Method>(options: BackendOptions<M>): BackendOptions<M> {
     return { ...options, signal: options.signal, timeoutMs: options.timeoutMs ?? this.#defaultTimeoutMs };
   }
+}
+
+function endReason(cause?: Error): SynodError {
+  if (cause) return new SynodError('unavailable', `the server has ended: ${cause.message}`, { cause });
+  return new SynodError('cancelled', 'the client is closed');
 }
 
 function readOf({ revision, stale }: api.ReadOptions): Partial<pb.RangeRequest> {

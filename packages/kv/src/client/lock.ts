@@ -19,7 +19,7 @@ const watchAfterMs = 100;
 const [retryMs, maxRetryMs] = [200, 5_000];
 const keyIsGone = 'has expired or was revoked, or its key was deleted or written without it';
 
-type Task<T> = (held: Holding) => T | PromiseLike<T>;
+export type Task<T> = (held: Holding) => T | PromiseLike<T>;
 
 export async function lock<T>(context: ClientContext, name: string, task: Task<T>, options: LockOptions): Promise<T> {
   const outcome = await (await acquire(context, name, task, options)).run(task);
@@ -34,35 +34,51 @@ export async function elect<T>(context: ClientContext, name: string, lead: Task<
   }
 }
 
-/** Queues until it holds the lock. It queues again after losing its lease, and within a given time limit after an outage. */
-async function acquire(context: ClientContext, name: string, task: unknown, options: LockOptions): Promise<Contender> {
-  const { clock, closing } = context;
-  const { timeoutMs = Infinity, signal } = options;
+export function checkWait(task: unknown, { signal, timeoutMs = Infinity }: CallOptions): void {
   if (typeof task !== 'function') throw invalid('task', 'be a function', task);
   checkSignal(signal);
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0)) throw invalid('timeoutMs', 'be 0 or more', timeoutMs);
-  const value = bytesOf(options.value === undefined ? `${hostname()}:${process.pid}` : options.value);
+}
+
+export function defaultHolder(): string {
+  return `${hostname()}:${process.pid}`;
+}
+
+/** Queues until it holds the lock. It queues again after losing its lease, and within a given time limit after an outage. */
+export async function acquire(
+  context: ClientContext,
+  name: string,
+  task: unknown,
+  options: LockOptions,
+): Promise<Contender> {
+  const { clock, draining } = context;
+  const { timeoutMs = Infinity, signal } = options;
+  checkWait(task, options);
+  const value = bytesOf(options.value === undefined ? defaultHolder() : options.value);
   const limit = new AbortController();
   const cancelLimit = timeoutMs > 0 && timeoutMs < 2 ** 31 ? after(clock, timeoutMs, () => limit.abort()) : undefined;
+  // The limit ends only the wait, so a holder does not hear of a `close` that lets it finish.
+  const unfollow = follow(limit, draining);
   let outage: SynodError | undefined;
   try {
     for (let losses = 0; ;) {
+      draining.throwIfAborted();
       const contender = new Contender(context, name, options, limit.signal);
       let failure: unknown;
       const isFirst = await contender.queue(value, timeoutMs > 0).catch((error: unknown) => void (failure = error));
       if (isFirst && !contender.signal.aborted) return contender;
       const isLost = contender.isLost || hasCode(failure, 'unknown_lease');
-      const isOver = closing.aborted || signal?.aborted || limit.signal.aborted;
+      const isOver = signal?.aborted || limit.signal.aborted;
       outage = isTransient(failure) ? failure : contender.isBlocked ? undefined : outage;
       const released = contender.release({ awaitsDelete: true });
       if (!isOver && (isLost || isCutOffByRemoval(failure) || (isTransient(failure) && options.timeoutMs))) {
         // A store that is too slow for the renewals would only get slower by new leases.
         const ms = isLost ? Math.min(retryMs * (2 ** losses++ - 1), maxRetryMs) : retryMs;
-        if (ms > 0) await sleepUnless(clock, ms, closing, signal, limit.signal);
+        if (ms > 0) await sleepUnless(clock, ms, signal, limit.signal);
         continue;
       }
       const isReachable = await released;
-      closing.throwIfAborted();
+      draining.throwIfAborted();
       if (signal?.aborted)
         throw new SynodError('cancelled', `the wait for ${name} was cancelled`, { cause: signal.reason });
       if (isFirst === false || (isOver && contender.isBlocked && isReachable)) throw busy(name, timeoutMs);
@@ -70,6 +86,7 @@ async function acquire(context: ClientContext, name: string, task: unknown, opti
     }
   } finally {
     cancelLimit?.();
+    unfollow();
   }
 }
 
@@ -166,6 +183,7 @@ class Contender {
 
   /** Runs the task, and releases the lock. */
   async run<T>(task: Task<T>): Promise<{ value: T } | { lost: SynodError }> {
+    const endTask = this.#context.tasks.begin();
     const cancelWatch = after(this.#context.clock, watchAfterMs, () => void this.#watchOwnKey());
     try {
       const [token, guard] = [this.#token, guardOf(this.#key, this.#token, this.#lease.id)];
@@ -177,6 +195,7 @@ class Contender {
       throw error;
     } finally {
       cancelWatch();
+      endTask();
       await this.release({ awaitsDelete: this.isLost });
     }
   }

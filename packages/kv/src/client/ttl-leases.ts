@@ -38,7 +38,7 @@ export class TtlLeases {
   async with<T>(
     options: PutOptions,
     write: (lease: bigint) => Promise<T>,
-    hasWritten: (result: T) => boolean,
+    hasWritten: (result: T, lease: bigint) => boolean,
   ): Promise<T> {
     const { ttl, lease, signal, timeoutMs } = options;
     if (lease !== undefined) throw invalid('ttl', 'not be combined with lease', ttl);
@@ -57,7 +57,7 @@ export class TtlLeases {
       if (error.definite) await cleanups.briefly(cleanups.revoke(ID));
       throw error;
     });
-    if (!hasWritten(result)) await cleanups.briefly(cleanups.revoke(ID));
+    if (!hasWritten(result, ID)) await cleanups.briefly(cleanups.revoke(ID));
     return result;
   }
 

@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { TestClock } from '@synod/kernel/testing';
 import { startTestCluster } from '@synod/replica/testing';
-import type { FullKv } from '../api.js';
+import type { CloseOptions, FullKv } from '../api.js';
 import { optionCheck } from '../client/requests.js';
 import { KvNode } from '../node/kv-node.js';
 import { defaults } from '../options.js';
@@ -88,10 +88,10 @@ export async function startTestKv(options: { readonly servers?: number | undefin
         { random: Math.random, timeoutMs },
       );
       const closeNow = kv.close.bind(kv);
-      const close = async (): Promise<void> => {
+      const close = async (closeOptions?: CloseOptions): Promise<void> => {
         if (!faults.isAlive) return;
         faults.resume();
-        return clock.advanceUntil(closeNow());
+        return clock.advanceUntil(closeNow(closeOptions));
       };
       return Object.assign(kv, { faults, close });
     },

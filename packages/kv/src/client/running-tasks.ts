@@ -1,0 +1,32 @@
+import type { KvClock } from '../clock.js';
+import { follow, sleepUnless } from './signals.js';
+
+/** Counts the tasks that run under a client's locks, so that `close` can let them finish. */
+export class RunningTasks {
+  readonly #clock: KvClock;
+  #count = 0;
+  #onIdle = (): void => {};
+
+  constructor(clock: KvClock) {
+    this.#clock = clock;
+  }
+
+  /** Returns the function to call when the task has ended. */
+  begin(): () => void {
+    this.#count++;
+    return () => {
+      this.#count--;
+      if (this.#count === 0) this.#onIdle();
+    };
+  }
+
+  /** Resolves when no task is left, after `ms`, or when the signal fires. */
+  async idle(ms: number, signal: AbortSignal): Promise<void> {
+    if (this.#count === 0) return;
+    const idle = new AbortController();
+    this.#onIdle = () => idle.abort();
+    // A timer of Node that is set for longer would run at once.
+    if (ms < 2 ** 31) await sleepUnless(this.#clock, ms, idle.signal, signal);
+    else await new Promise((resolve) => follow({ abort: resolve }, idle.signal, signal));
+  }
+}
