@@ -15,6 +15,7 @@ const toolSuites = [
   'kubernetes',
   'programs',
   'proxies',
+  'pm2',
   'workflow',
 ];
 

@@ -80,7 +80,7 @@ test(
 );
 
 test(
-  'the program with a lock prints what the README shows',
+  'the program that runs a job once prints what the README shows',
   async () => {
     const section = sectionOf('In your program');
     const [, file] = /Save it in the clone as `(.+?)`/.exec(section);
