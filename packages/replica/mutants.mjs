@@ -47,7 +47,7 @@ export const mutants = [
     name: 'an instance that goes ahead of a copy of lower rank',
     rule: 'at most one copy of a disk serves',
     file: discovery('copy-check'),
-    find: "superior ?? copies.find(({ phase }) => phase === 'checking');",
+    find: "superior ?? rivals.find(({ phase }) => phase === 'checking');",
     replace: 'superior;',
     killedBy: discovering('has missed it'),
   },

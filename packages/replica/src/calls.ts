@@ -171,8 +171,11 @@ export class Calls {
   }
 
   #expire(call: Call): void {
-    if (call.timeoutMs !== undefined) return this.#giveUp(call, 'deadline', `no answer within ${call.timeoutMs} ms`);
     const why = this.#whyNotReady();
+    if (call.timeoutMs !== undefined) {
+      const cause = why === undefined ? '' : ` (${why})`;
+      return this.#giveUp(call, 'deadline', `no answer within ${call.timeoutMs} ms${cause}`);
+    }
     if (why === undefined) return this.#giveUp(call, 'no_quorum', 'no majority answered in time');
     this.settle(call, { threw: true, value: new SynodError('not_ready', why) });
     call.onGiveUp?.();

@@ -2,6 +2,7 @@ import { cp, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
+import { NodeConnection } from '@synod/rpc/client';
 import { cleanup, TestCa } from '@synod/rpc/testing';
 import { WordCluster, type Words } from '../test/words.js';
 import type { GivenInstanceOptions } from './options.js';
@@ -209,6 +210,10 @@ describe('instances (large)', () => {
     listed = [s.address(4)];
     await settled([production, added], ['order'], 1);
     await s.logged(1, /link-other-history/);
+    const connection = keep(new NodeConnection(s.address(1)));
+    await until(async () =>
+      (await connection.status()).warning?.includes('another history of this cluster runs on S3'),
+    );
   });
 
   test('let one copy of a sole voter serve, and the others never again', async () => {
@@ -247,6 +252,7 @@ describe('instances (large)', () => {
     discover.mockClear().mockReturnValue([s.address(2)]);
     await until(() => discover.mock.calls.length >= 4);
     expect(next.status()).toMatchObject({ members: [], problem: expect.stringMatching(reason) });
+    await expect(next.sync({ timeoutMs: 1 })).rejects.toThrow(reason);
   });
 
   test('take over a fixed cluster one server at a time, and then heal it', async () => {

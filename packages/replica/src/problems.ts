@@ -11,12 +11,14 @@ export function whyNotReady(log: MultiPaxos, hasMajority: boolean, discoveryProb
   const { whyNotFounded, context } = log;
   const { self, options, identity } = context;
   const cause = discoveryProblem === undefined ? '' : `; ${discoveryProblem}`;
+  if (identity.end) return identity.end.message;
   if (options.mayServe?.() === false) return `${self} is starting${cause}`;
   if (hasMajority) return `${self} is catching up, or waits for a voter that is`;
   if (whyNotFounded !== undefined) return `${self} has no cluster yet: ${whyNotFounded}${cause}`;
   if (identity.since !== undefined) return `${whyNoMajority(context)}${cause}`;
-  const reason = discoveryProblem ?? `its id is in use, or ${noLeader}`;
-  return `${self} has not joined yet: ${reason}. It has met a cluster, and founds no other. Start any absent voters. ${recovery}`;
+  const reason = discoveryProblem ?? 'no leader has admitted it';
+  const checks = 'If this lasts, check that its options fit that cluster, that its id is free, and that the voters run';
+  return `${self} has met a cluster, and has not joined yet: ${reason}. ${checks}. ${recovery}`;
 }
 
 /** A recovery may lose writes, and the absent voters usually still have their disks. So they come first. */

@@ -193,12 +193,13 @@ export class ReplicaNode<Command, Result> {
 
   /** @internal What the discovery of instances must know about the log. */
   get logState(): LogState {
-    const { context, pledge } = this.#log;
+    const { context, pledge, route } = this.#log;
     const { plan, knowsCluster } = pledge;
     return {
       height: context.log.head.height,
       isSoleVoter: isSoleVoter(context),
       mostVoters: context.log.mostVoters.count,
+      hasMajority: route !== undefined,
       knowsCluster,
       pledgedDisks: plan?.group.slice(0, plan.founders).map(({ disk }) => disk) ?? [],
     };

@@ -13,7 +13,14 @@ interface ServerParts extends DiscoveryOptions {
 }
 
 /** For an application that does not report its log. */
-const noLog: LogState = { height: 0, isSoleVoter: false, mostVoters: 0, knowsCluster: false, pledgedDisks: [] };
+const noLog: LogState = {
+  height: 0,
+  isSoleVoter: false,
+  mostVoters: 0,
+  hasMajority: false,
+  knowsCluster: false,
+  pledgedDisks: [],
+};
 
 /** The discovery of one server. The server listens and links before its store has recovered, so this exists sooner. */
 export class ServerDiscovery {
@@ -68,7 +75,7 @@ async function askForProfile(connection: NodeConnection, question: Question): Pr
   if (instance) return { type: 'answer', profile: { cluster, server, disk, servers, ...instance } };
   if (disk === '') return { type: 'silence', reason: `${server} of cluster '${cluster}' has not opened a log` };
   // A server with a fixed configuration, or of release 0.3.0, looks for no copies. Its status has the rest.
-  const { founding, height = 0 } = await connection.status(question);
+  const { founding, height = 0, hasMajority } = await connection.status(question);
   const fromStatus: InstanceDescription = {
     run: '',
     phase: 'serving',
@@ -76,6 +83,7 @@ async function askForProfile(connection: NodeConnection, question: Question): Pr
     height,
     isSoleVoter: false,
     mostVoters: 0,
+    hasMajority,
   };
   return { type: 'answer', profile: { cluster, server, disk, servers, ...fromStatus } };
 }

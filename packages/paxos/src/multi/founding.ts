@@ -56,7 +56,8 @@ export class Founding {
     if ([...statements.values()].some(({ knowsCluster }) => knowsCluster)) {
       return 'another instance has seen a cluster that is out of reach';
     }
-    return `a founding needs ${voters} empty instances and an answer from every address, and it sees ${statements.size}`;
+    const needed = voters === 1 ? 'one empty instance' : `${voters} empty instances`;
+    return `a founding needs ${needed} and an answer from every address, and it sees ${statements.size}`;
   }
 
   discovered(ids: readonly NodeId[] | undefined): void {

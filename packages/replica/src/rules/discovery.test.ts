@@ -59,6 +59,27 @@ describe('beside another deployment of the same name', () => {
     ready();
   });
 
+  test('a sole voter does not begin to serve while discover leads to that cluster and it has a majority', () => {
+    const { fleet, simulation, startThree, ready, run, status } = deployments({ N1: ['S1'] });
+    simulation.crash('N1');
+    startThree();
+    ready();
+    fleet.start('N1');
+    run(12_000);
+    expect(status('N1')).toMatchObject({ ready: false, problem: expect.stringContaining('which S1 runs at S1') });
+    for (const node of ['S2', 'S3']) simulation.crash(node);
+    ready(['N1']);
+  });
+
+  test('of two sole voters that start together and list each other, one serves', () => {
+    const { fleet, simulation, run, status } = deployments({ N1: ['S1'], S1: ['N1'] });
+    simulation.crash('N1');
+    fleet.beginAlone('S1');
+    for (const node of ['S1', 'N1']) fleet.start(node);
+    run(12_000);
+    expect(['S1', 'N1'].filter((node) => status(node)!.ready)).toHaveLength(1);
+  });
+
   test('a healthy cluster reports it for as long as discover lists it, and keeps serving', () => {
     const records: Records = { N1: [] };
     const { startThree, ready, run, until, logged, submit } = deployments(records);

@@ -275,7 +275,7 @@ class Run implements RunningSystem<Operation> {
   #discover(node: NodeId): readonly string[] | string {
     const { running, voters, addresses } = this.#fleet;
     if (!this.#isHealed && this.#random() < 0.05) return 'the lookup has failed';
-    if (copies.includes(node)) return this.#otherDeployment!.discover();
+    if (copies.includes(node)) return this.#otherDeployment!.discover(node);
     if (node === newVersion) return this.#otherVersion!.discover();
     // While one of these is down, another instance at its address must not answer in its place.
     const always = [shared, ...voters].map((each) =>

@@ -41,8 +41,10 @@ export class OtherDeployment {
     for (const node of others) simulation.loseDisk(node, simulation.disk(original!).image());
   }
 
-  discover(): readonly string[] {
+  discover(node: NodeId): readonly string[] {
     const { fleet, pool } = this.#surroundings;
+    // A starting copy would wait for as long as it sees the fleet.
+    if (!this.#serving.includes(node)) return copies;
     // A member that dials empty instances keeps them from founding, and the fleet would do nothing in the whole run.
     return fleet.members.length > 0 ? [...copies, ...pool] : copies;
   }

@@ -48,6 +48,8 @@ export interface InstanceDescription {
   readonly isSoleVoter: boolean;
   /** The most voters that its cluster has had at once, as far as it knows. */
   readonly mostVoters: number;
+  /** Whether it reaches a leader with a majority. */
+  readonly hasMajority: boolean;
 }
 
 /** What a server knows without asking its peers. */

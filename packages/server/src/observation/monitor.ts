@@ -47,7 +47,16 @@ export class Monitor {
     const problem = progress.problem ?? (hasMajority ? undefined : 'no majority');
     const [founding, otherHistoryPeers] = [history?.founding, history?.others.length];
     const status = { problem, hasMajority, height, lag, leader: leader?.id, peers, commonVersion, founding };
-    return { ...status, warning: progress.warning, progress, otherHistoryPeers };
+    const warning = progress.warning ?? this.#otherHistoryWarning;
+    return { ...status, warning, progress, otherHistoryPeers };
+  }
+
+  /** A discovered server of another history is no peer, so nothing else in the status would show it. */
+  get #otherHistoryWarning(): string | undefined {
+    if (!this.#application.dynamic?.instances) return undefined;
+    const { others } = this.#links.history;
+    if (others.length === 0) return undefined;
+    return `another history of this cluster runs on ${others.toSorted().join(', ')}: see link-other-history in the log`;
   }
 
   async #ask(): Promise<Progress> {

@@ -5,7 +5,8 @@ import type { Survey } from './survey.js';
 /** How long a sole voter waits for a `discover` that fails. An outage of DNS must not keep the store down. */
 const patienceMs = 10_000;
 
-const advice = 'Start this instance on an empty data directory. Keep this one if it may hold writes of its own';
+const advice =
+  'Start this instance on an empty data directory. Keep this one if it may hold writes of its own: `synod recover` reads it';
 
 /**
  * Lets at most one copy of a disk serve. Peers refuse a second process, but a sole voter needs no peer.
@@ -13,6 +14,9 @@ const advice = 'Start this instance on an empty data directory. Keep this one if
  * An instance first shows that it is `checking`, and then asks the others. It serves only if no copy was checking or
  * serving. Of two copies that reach each other, the one that asks later sees the other, so they cannot both go ahead.
  * If each sees the other, the one of lower rank is `deferring` until the other serves or is gone.
+ *
+ * A sole voter contends in the same way with another history, such as a second restore of its backup. It only waits for
+ * that one, because a stale address may have led to another deployment.
  */
 export class CopyCheck {
   phase: InstanceDescription['phase'] = 'checking';
@@ -33,19 +37,19 @@ export class CopyCheck {
     const copies = sightings.filter(({ relation, phase }) => relation === 'copy' && phase !== 'superseded');
     const serving = copies.filter(({ phase }) => phase === 'serving');
     if (this.phase === 'serving') return this.#reviewWhileServing(own, serving);
-    if (serving[0]) return this.#yieldTo(serving[0]);
+    if (serving[0]) return this.#yieldTo(serving[0], own);
     // No block is committed without a sole voter. If one was, the cluster has gone on with another copy of this disk.
     const ahead = sightings.find(({ relation, height }) => relation === 'member' && height > own.height);
     if (ahead && own.isSoleVoter && own.founding.length > 0) {
       const evidence = `it ends at block ${own.height}, but ${ahead.server} at ${ahead.address} has block ${ahead.height}`;
       return this.#supersede(`${own.server} starts on an outdated copy of its data directory: ${evidence}`);
     }
-    this.#contend(own, copies);
+    const otherClusters = own.isSoleVoter ? sightings.filter(isOtherWorkingCluster) : [];
+    this.#contend(own, [...copies, ...otherClusters]);
   }
 
-  /** Decides among copies that are all starting. */
-  #contend(own: OwnState, copies: readonly Sighting[]): void {
-    const superior = copies.find((copy) => this.#isOutrankedBy(copy, own));
+  #contend(own: OwnState, rivals: readonly Sighting[]): void {
+    const superior = rivals.find((rival) => rival.phase === 'serving' || this.#isOutrankedBy(rival, own));
     if (superior) {
       this.phase = 'deferring';
     } else if (this.phase === 'deferring') {
@@ -54,8 +58,8 @@ export class CopyCheck {
       this.#survey.askAgain();
     }
     // A copy of lower rank that is still checking may have missed this one.
-    const rival = superior ?? copies.find(({ phase }) => phase === 'checking');
-    this.problem = rival ? `a copy of its data directory is starting at ${rival.address}` : this.#whyIncomplete(own);
+    const rival = superior ?? rivals.find(({ phase }) => phase === 'checking');
+    this.problem = rival ? whyWaitingFor(rival) : this.#whyIncomplete(own);
     if (this.problem !== undefined) return;
     this.phase = 'serving';
     if (own.isSoleVoter && this.#survey.lookup.type !== 'listed') {
@@ -87,11 +91,12 @@ export class CopyCheck {
     }
     // With other voters, its cluster would go on without it, so stopping would not help.
     const older = copies.find(({ run }) => run < this.#ports.run);
-    if (older && own.isSoleVoter) this.#yieldTo(older);
+    if (older && own.isSoleVoter) this.#yieldTo(older, own);
   }
 
-  #yieldTo({ server, address }: Sighting): void {
-    this.#supersede(`${server} was already serving at ${address}, on a copy of this data directory`);
+  #yieldTo({ server, address, height }: Sighting, own: OwnState): void {
+    const heights = `that one ends at block ${height}, and this one at block ${own.height}`;
+    this.#supersede(`${server} was already serving at ${address}, on a copy of this data directory: ${heights}`);
   }
 
   /** This is final. At a later start, the other copy might be down, and this one would serve without its writes. */
@@ -99,4 +104,15 @@ export class CopyCheck {
     this.phase = 'superseded';
     this.problem = `${reason}. ${advice}`;
   }
+}
+
+/** The survivors of a cluster that has lost its majority must not hold up the one that was recovered from them. */
+function isOtherWorkingCluster({ relation, isSoleVoter, hasMajority }: Sighting): boolean {
+  return relation === 'other history' && (isSoleVoter || hasMajority);
+}
+
+function whyWaitingFor({ relation, server, address }: Sighting): string {
+  if (relation === 'copy') return `a copy of its data directory is starting at ${address}`;
+  const choice = 'Stop that cluster, or start this instance on an empty data directory to join it';
+  return `discover leads to another history of the cluster, which ${server} runs at ${address}. ${choice}`;
 }

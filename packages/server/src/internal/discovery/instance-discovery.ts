@@ -37,8 +37,8 @@ export class InstanceDiscovery {
 
   /** What this instance answers to those that discover it. */
   get description(): InstanceDescription {
-    const { founding, height, isSoleVoter, mostVoters } = this.#ports.own();
-    return { run: this.#ports.run, phase: this.#copies.phase, founding, height, isSoleVoter, mostVoters };
+    const { founding, height, isSoleVoter, mostVoters, hasMajority } = this.#ports.own();
+    return { run: this.#ports.run, phase: this.#copies.phase, founding, height, isSoleVoter, mostVoters, hasMajority };
   }
 
   /** Whether its answer also names the servers that it is linked to. Instances need that only to found a cluster. */

@@ -14,7 +14,7 @@ export type Reply =
   | { readonly type: 'silence'; readonly reason: string };
 
 /** What an instance's protocol contributes to its discovery. */
-export interface LogState extends Pick<InstanceDescription, 'height' | 'isSoleVoter' | 'mostVoters'> {
+export interface LogState extends Pick<InstanceDescription, 'height' | 'isSoleVoter' | 'mostVoters' | 'hasMajority'> {
   /** Whether it is an empty instance that has ever met a member. */
   readonly knowsCluster: boolean;
   /** The disks of the founders, if it has agreed to a founding. */
