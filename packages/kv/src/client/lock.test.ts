@@ -113,6 +113,21 @@ test.each([
   expect(seen).toEqual([false]);
 });
 
+test.each([
+  [599_000, true],
+  [601_000, false],
+])('a guard that is used right after its embedded server was blocked for %d ms holds: %s', async (ms, holds) => {
+  const { a, clock } = await startCluster();
+  const { guard, release } = await hold(a, 'x', long);
+  const later = clock.now() + ms;
+  const now = jest.spyOn(clock, 'now').mockReturnValue(later);
+  const read = a.transaction({ if: [guard] });
+  const written = a.transaction({ if: [guard], then: [{ put: 'late', value: '' }] });
+  now.mockRestore();
+  expect([(await read).succeeded, (await written).succeeded]).toEqual([holds, holds]);
+  await release().catch(() => {});
+});
+
 test('a lease is renewed for as long as the task runs', async () => {
   const { clock, a, b } = await startCluster();
   const { signal, release } = await hold(a, 'x', { ttl: 2 });

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import { SynodError, type Random } from '@synod/kernel';
 import type { CallOptions, FullPosition, Replica } from '@synod/replica';
+import { waitWithin } from '../client/signals.js';
 import { nextTurn, realClock, type KvClock } from '../clock.js';
 import { EtcdError, type Refusal } from '../errors.js';
-import { isRead, isTtlLease, newLeaseId } from '../protocol.js';
+import { isLocal, isRead, isTtlLease, newLeaseId } from '../protocol.js';
 import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../protocol.js';
 import { importLevel, type Command, type LoggedMethod } from '../store/commands.js';
 import { KvMachine } from '../store/kv-machine.js';
@@ -93,7 +94,12 @@ export class KvNode implements Omit<Backend, 'close'> {
 
   async call<M extends Method>(method: M, request: Request<M>, options: NodeOptions<M>): Promise<Response<M>> {
     validateSize(method, request, this.#options.quotaBytes);
-    const response = await this.#handlers[method](request, options);
+    this.#upkeep.expireAfterStall(this.#replica);
+    // A write follows these expiries in the log, but a read would overtake them.
+    const { expiring } = this.#upkeep;
+    const mustWait = expiring && isRead(method, request) && !isLocal(method, request);
+    const limited = mustWait ? { ...options, ...(await waitWithin(this.clock, expiring, options)) } : options;
+    const response = await this.#handlers[method](request, limited);
     const header = (response.header ??= this.header());
     header.clusterId = this.#ids.clusterId;
     header.memberId = this.#ids.memberId;

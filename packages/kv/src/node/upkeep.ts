@@ -29,6 +29,9 @@ export class Upkeep {
   readonly #poll: LevelPoll;
   #leadsSince: number | undefined;
   #isBusy = false;
+  /** When the timer last ran, or a request stood in for it. */
+  #awakeAt = Infinity;
+  #expiring: Promise<void> | undefined;
 
   constructor(server: Server, options: UpkeepOptions) {
     this.#server = server;
@@ -41,6 +44,7 @@ export class Upkeep {
   start(replica: Replica<Command, unknown>): void {
     this.leaseClock.setRunning(replica.status().hasMajority);
     replica.on('majority', ({ hasMajority }) => this.leaseClock.setRunning(hasMajority));
+    this.#awakeAt = this.#server.clock.now();
     const stop = every(this.#server.clock, everyMs, () => this.#submitDue(replica), { background: true });
     void replica.ended.then(stop);
   }
@@ -55,9 +59,40 @@ export class Upkeep {
     else if (agedAt === index) this.leaseClock.aged();
   }
 
+  /**
+   * Ends the leases that ran out while this process was blocked. Call it before each request: the code that blocked the
+   * process goes on before any timer does, and its guard would still hold.
+   */
+  expireAfterStall(replica: Replica<Command, unknown>): void {
+    const now = this.#server.clock.now();
+    const isTimerLate = now - this.#awakeAt > 2 * everyMs;
+    if (!isTimerLate) return;
+    this.#awakeAt = now;
+    const { leader, hasMajority } = replica.status();
+    if (leader !== this.#options.id || !hasMajority) return;
+    this.#submitExpiries(replica, this.#expiries());
+  }
+
+  /** Settles when the expiries after a stall have been applied or have failed. Undefined if there are none. */
+  get expiring(): Promise<void> | undefined {
+    return this.#expiring;
+  }
+
+  /** One that fails is due again when the timer runs. */
+  #submitExpiries(replica: Replica<Command, unknown>, expiries: readonly Command[]): void {
+    if (expiries.length === 0) return;
+    const submitted = expiries.map((command) => replica.submit(command, { timeoutMs }));
+    const expiring = Promise.allSettled(submitted).then(() => {
+      if (this.#expiring === expiring) this.#expiring = undefined;
+    });
+    this.#expiring = expiring;
+  }
+
   /** A command that fails is due again at the next call. */
   #submitDue(replica: Replica<Command, unknown>): void {
-    if (this.#isBusy) return;
+    this.expireAfterStall(replica);
+    this.#awakeAt = this.#server.clock.now();
+    if (this.#isBusy || this.#expiring) return;
     const { id: self } = this.#options;
     const { machine, clock, clientUrl: url = '' } = this.#server;
     const { leader, hasMajority, members } = replica.status();
