@@ -2,6 +2,8 @@ import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
 import type { EmbeddedKv, FullKv, KvInstance } from './api.js';
 import { KvClient } from './client/kv-client.js';
 import { RemoteBackend } from './client/remote-backend.js';
+import { embeddedReporter, remoteReporter } from './client/reporter.js';
+import { realClock } from './clock.js';
 import { embeddedOptionNames, remoteOptionNames } from './options.js';
 import type {
   AloneOptions,
@@ -57,10 +59,11 @@ export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions):
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw new SynodError('config', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
   }
-  if (endpoints !== undefined) return new KvClient(new RemoteBackend(options), timeoutMs);
-  const { shared, ...serverOptions } = { ...(options as object), timeoutMs: undefined } as EmbeddedOptions &
-    MayBeShared;
-  // Any other value may be a setting of the program itself, but this one comes from a variable of the environment.
+  if (endpoints !== undefined)
+    return new KvClient(new RemoteBackend(options), timeoutMs, realClock, undefined, remoteReporter(options));
+  const embedded = { ...(options as object), timeoutMs: undefined } as EmbeddedOptions & MayBeShared;
+  const { shared, ...serverOptions } = embedded;
+  // Any other value may be a setting of the program itself, but this one comes from an environment variable.
   if (shared === 'true') throw new SynodError('config', 'shared: must be true or false, got the text "true"');
   // A remote client does not load the server and its native modules.
   if (shared === true) {
@@ -72,7 +75,7 @@ export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions):
   const { replica } = node;
   let end = stop;
   const backend = node.backend(() => end());
-  const kv = new KvClient(backend, timeoutMs);
+  const kv = new KvClient(backend, timeoutMs, realClock, undefined, embeddedReporter(replica, options.logger));
   let left: Promise<void> | undefined;
   const leave = async (): Promise<void> => {
     // The client closes first, because only a member can release its locks.

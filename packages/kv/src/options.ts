@@ -1,5 +1,5 @@
 import type { OptionNames } from '@synod/kernel';
-import type { InstanceOptions, ReplicaOptions } from '@synod/replica';
+import type { InstanceOptions, Logger, ReplicaOptions } from '@synod/replica';
 
 /** A client's certificates, each as PEM and not as a path. */
 export interface ClientCertificates {
@@ -21,6 +21,8 @@ export interface RemoteOptions {
   readonly password?: string | undefined;
   /** Also uses the addresses that the servers list as their members', and keeps them up to date. */
   readonly learnEndpoints?: boolean | undefined;
+  /** Gets the warning that a wait cannot reach a working store. Default: `process.emitWarning`. */
+  readonly logger?: Logger | undefined;
 }
 
 /** Runs one server of the store in this process. It has the options of `startReplica`, except for the state machine's. */
@@ -92,6 +94,7 @@ export const remoteOptionNames: OptionNames<RemoteOptions> = {
   learnEndpoints: true,
   user: true,
   password: true,
+  logger: true,
 };
 
 export const embeddedOptionNames: OptionNames<EmbeddedOptions & InstanceOptions & MemoryOptions & SharedOptions> = {

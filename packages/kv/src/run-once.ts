@@ -11,7 +11,7 @@ import { OnceCall } from './client/once-call.js';
  *
  * @param kv - A client from {@link openKv} or `startTestKv`.
  * @throws Whatever `task` threw, or a {@link SynodError}: `cancelled` by the signal or by `close`, `deadline` or the
- * error of an outage after `timeoutMs`, and `lock_lost` if the task has lost its lock twice.
+ * error of an outage after `timeoutMs`, and `lock_lost` if the task has lost its lock twice, or after `timeoutMs`.
  *
  * @example
  * ```ts

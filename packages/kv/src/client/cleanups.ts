@@ -2,6 +2,7 @@ import { after, sleep, type KvClock } from '../clock.js';
 import { EtcdError, ignoring, isTransient } from '../errors.js';
 import type { Backend, BackendOptions } from '../protocol.js';
 import type { RunningTasks } from './running-tasks.js';
+import type { Waits } from './waits.js';
 
 const timing = {
   attemptMs: 10_000,
@@ -107,6 +108,7 @@ export interface ClientContext {
   readonly backend: Backend;
   readonly clock: KvClock;
   readonly cleanups: Cleanups;
+  readonly waits: Waits;
   readonly tasks: RunningTasks;
   /** Fires when `close` is called. No task begins afterwards. */
   readonly draining: AbortSignal;

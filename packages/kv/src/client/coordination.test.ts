@@ -112,6 +112,58 @@ test('a registered key comes back after an outage and after a delete, and goes w
   expect([await isThere(2_500), await other.leases()]).toEqual([false, []]);
 });
 
+test('an update of a registered key goes under its lease, and is the value that returns after an outage', async () => {
+  const { store, kv, other } = await startStore(1);
+  await kv.register('web/1', 'up', { ttl: 2 });
+  const { lease } = (await other.get('web/1'))!;
+  await other.put('web/1', 'draining');
+  await store.advance(0);
+  expect(await other.get('web/1')).toMatchObject({ value: 'draining', lease });
+  kv.faults.cut();
+  await store.advance(3_000);
+  expect(await other.get('web/1')).toBeUndefined();
+  kv.faults.heal();
+  await store.advance(2_000);
+  expect((await other.get('web/1'))?.value).toBe('draining');
+});
+
+test('a registration does not undo an update that it has not seen yet', async () => {
+  const { store, kv, other } = await startStore(1);
+  await kv.register('web/1', 'up');
+  await store.advance(0);
+  kv.faults.delay(100);
+  await other.put('web/1', 'first');
+  await store.advance(150);
+  await other.put('web/1', 'second');
+  await store.advance(1_000);
+  expect(await other.get('web/1')).toMatchObject({ value: 'second', lease: expect.any(BigInt) });
+});
+
+test('a registration that closes deletes an update that it has not seen yet', async () => {
+  const { store, kv, other } = await startStore(1);
+  await kv.register('web/1', 'up');
+  await store.advance(0);
+  kv.faults.delay(100);
+  await other.put('web/1', 'draining');
+  await kv.close();
+  expect(await other.get('web/1')).toBeUndefined();
+});
+
+test("a registration leaves a successor's key alone: at an update, after an outage, and when it closes", async () => {
+  const { store, kv, other } = await startStore(1);
+  const old = await kv.register('web/1', 'old', { ttl: 2 });
+  await other.register('web/1', 'new');
+  const { lease } = (await other.get('web/1'))!;
+  await other.put('web/1', 'newer');
+  await store.advance(0);
+  kv.faults.cut();
+  await store.advance(3_000);
+  kv.faults.heal();
+  await store.advance(2_000);
+  await old.close();
+  expect(await other.get('web/1')).toMatchObject({ value: 'newer', lease, version: 4 });
+});
+
 test.each([{ mode: 'read' }, { permits: 0 }, { permits: 1.5 }, { mode: 'exclusive', permits: 2 }])(
   'a lock with %j is refused',
   async (options) => {

@@ -11,12 +11,14 @@ import { elect, lock } from './lock.js';
 import type { ClientParts } from './once-call.js';
 import { holdersOf, keysBelow, leaders } from './queue.js';
 import { register } from './registration.js';
+import type { Reporter } from './reporter.js';
 import { invalid, keysOf, keyValuesOf, leaseIdOf, optionCheck, putOf, rangeOf, revisionOf } from './requests.js';
 import { StoredEntry, txnOf, wholeNumber } from './requests.js';
 import { RunningTasks } from './running-tasks.js';
 import { changesAfter, scan, stateAndChanges } from './scans.js';
 import { follow, waitWithin } from './signals.js';
 import { TtlLeases } from './ttl-leases.js';
+import { Waits } from './waits.js';
 import { Watches } from './watches.js';
 
 /** How long `close` waits for the tasks of locks, and for revocations. */
@@ -65,12 +67,18 @@ export class KvClient implements api.FullKv {
   readonly #draining = new AbortController();
   readonly #closing = new AbortController();
   readonly #order = new WriteOrder();
-  readonly #watches = new Watches(this.#closing.signal, this.#order);
+  readonly #watches: Watches;
   readonly #ttls: TtlLeases;
   #closed: Promise<void> | undefined;
 
-  /** `defaultTimeoutMs` applies to calls that have no limit of their own. */
-  constructor(backend: Backend, defaultTimeoutMs: number | undefined, clock: KvClock = realClock, random?: Random) {
+  /** `defaultTimeoutMs` applies to calls that have no limit of their own. `reporter` hears of waits during an outage. */
+  constructor(
+    backend: Backend,
+    defaultTimeoutMs: number | undefined,
+    clock: KvClock = realClock,
+    random?: Random,
+    reporter?: Reporter,
+  ) {
     this.#store = backend;
     this.#defaultTimeoutMs = defaultTimeoutMs;
     this.#backend = {
@@ -84,10 +92,13 @@ export class KvClient implements api.FullKv {
       },
     };
     const cleanups = new Cleanups(this.#backend, clock);
+    const waits = new Waits(backend, clock, reporter);
+    this.#watches = new Watches(this.#closing.signal, this.#order, waits);
     this.#context = {
       backend: this.#backend,
       clock,
       cleanups,
+      waits,
       tasks: new RunningTasks(clock),
       draining: this.#draining.signal,
       closing: this.#closing.signal,
@@ -187,6 +198,7 @@ export class KvClient implements api.FullKv {
     const backend = this.#backend;
     const first = rangeOf(initial ? keys : keysOf(keys.key), { countOnly: !initial });
     return this.#watches.open(
+      keys.key,
       options.signal,
       async (signal) => (fromRevision ? { kvs: [], revision: fromRevision - 1 } : scan(backend, first, { signal })),
       (listing, signal) =>
@@ -272,6 +284,7 @@ export class KvClient implements api.FullKv {
     check.observe(options);
     const [backend, keys] = [this.#backend, keysBelow(name)];
     return this.#watches.open(
+      keys.key,
       options.signal,
       (signal) => scan(backend, rangeOf(keys), { signal }),
       (listing, signal) => leaders(name, stateAndChanges(backend, keys, listing, signal), listing.kvs.length === 0),

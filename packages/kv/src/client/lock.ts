@@ -40,10 +40,6 @@ export function checkWait(task: unknown, { signal, timeoutMs = Infinity }: CallO
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0)) throw invalid('timeoutMs', 'be 0 or more', timeoutMs);
 }
 
-export function defaultHolder(): string {
-  return `${hostname()}:${process.pid}`;
-}
-
 /** Queues until it holds the lock. It queues again after losing its lease, and within a given time limit after an outage. */
 export async function acquire(
   context: ClientContext,
@@ -54,7 +50,8 @@ export async function acquire(
   const { clock, draining } = context;
   const { timeoutMs = Infinity, signal } = options;
   checkWait(task, options);
-  const value = bytesOf(options.value === undefined ? defaultHolder() : options.value);
+  const value = bytesOf(options.value === undefined ? `${hostname()}:${process.pid}` : options.value);
+  const endWait = context.waits.begin('the wait for the lock', prefixOf(name));
   const limit = new AbortController();
   const cancelLimit = timeoutMs > 0 && timeoutMs < 2 ** 31 ? after(clock, timeoutMs, () => limit.abort()) : undefined;
   // The limit ends only the wait, so a holder does not hear of a `close` that lets it finish.
@@ -87,6 +84,7 @@ export async function acquire(
   } finally {
     cancelLimit?.();
     unfollow();
+    endWait();
   }
 }
 

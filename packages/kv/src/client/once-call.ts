@@ -1,12 +1,12 @@
 // One call of `runOnce`: it looks for the record, takes the lock, looks again, runs the task, and writes the record.
 import { isText, SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Holding, RunOnceOptions, RunOnceResult } from '../api.js';
+import type { Holding, RunOnceOptions, RunOnceResult, Value } from '../api.js';
 import { hasCode, isTransient } from '../errors.js';
 import type { KeyValue } from '../protocol.js';
 import type { ClientContext } from './cleanups.js';
 import { checkTtl } from './lease.js';
-import { acquire, checkWait, defaultHolder, type Task } from './lock.js';
+import { acquire, checkWait, type Task } from './lock.js';
 import { invalid, keysOf, keyValuesOf, optionCheck, rangeOf, txnOf } from './requests.js';
 import { follow, sleepUnless } from './signals.js';
 import type { TtlLeases } from './ttl-leases.js';
@@ -45,12 +45,14 @@ export class OnceCall<T> {
   readonly #options: RunOnceOptions;
   /** Fires when the caller's signal does, or the client begins to close. */
   readonly #cancelled = new AbortController();
+  readonly #holder: Value | undefined;
   #deadline = Infinity;
   #starts = 0;
   #completion: Completion<T> | undefined;
   #record: KeyValue | undefined;
 
-  constructor({ context, ttls }: ClientParts, name: string, task: Task<T>, options: RunOnceOptions) {
+  /** `holder`: the value of its lock. The default names the process, which a simulation must not depend on. */
+  constructor({ context, ttls }: ClientParts, name: string, task: Task<T>, options: RunOnceOptions, holder?: Value) {
     checkArguments(name, task, options);
     this.#context = context;
     this.#ttls = ttls;
@@ -58,6 +60,7 @@ export class OnceCall<T> {
     this.#key = oncePrefixes.record + name;
     this.#task = task;
     this.#options = options;
+    this.#holder = holder;
   }
 
   async run(): Promise<RunOnceResult<T>> {
@@ -79,8 +82,10 @@ export class OnceCall<T> {
 
   /** Holds the lock once. If there is no record afterwards, the lock was lost. */
   async #takeTurn(): Promise<void> {
-    const { ttl, signal } = this.#options;
-    const options = { ttl, signal, timeoutMs: this.#leftMs };
+    const { ttl, signal, timeoutMs } = this.#options;
+    // With 0, the requests of a lock would have the client's limit instead of this call's.
+    const waitMs = timeoutMs === 0 ? 0 : Math.max(1, this.#leftMs);
+    const options = { ttl, signal, timeoutMs: waitMs, value: this.#holder };
     const contender = await acquire(this.#context, oncePrefixes.lock + this.#name, this.#task, options).catch(
       async (error: Error) => {
         // The holder may be another waiter, or a runner that has died after it wrote the record.
@@ -92,7 +97,8 @@ export class OnceCall<T> {
     const outcome = await contender.run((held) => this.#whileHolding(held));
     // Once the task is complete, the loss of its lock is no failure.
     if (this.#record || this.#completion) return;
-    if ('lost' in outcome && this.#starts >= maxStarts) throw outcome.lost;
+    const mayStartAgain = this.#starts < maxStarts && this.#leftMs > 0;
+    if ('lost' in outcome && !mayStartAgain) throw outcome.lost;
   }
 
   async #whileHolding(held: Holding): Promise<void> {
@@ -115,7 +121,7 @@ export class OnceCall<T> {
       throw new SynodError('cancelled', message, { definite: false, cause: held.signal.reason });
     }
     this.#startTimeLimit();
-    return { value, record: JSON.stringify({ by: defaultHolder(), token: held.token }) };
+    return { value, record: JSON.stringify({ token: held.token }) };
   }
 
   async #readRecord(): Promise<void> {
@@ -157,25 +163,31 @@ export class OnceCall<T> {
       const { responses } = await this.#context.backend.call('txn', request, { ...limits, isIdempotent: true });
       return keyValuesOf(responses.at(-1)!)[0];
     } catch (cause) {
-      if (!(cause instanceof SynodError) || isTransient(cause)) throw cause;
+      if (isTransient(cause)) throw cause;
+      const { code, message } = cause as SynodError;
       // The store may have refused only a second copy. A definite error would revoke the lease, and the record with it.
-      throw new SynodError(cause.code, cause.message, { definite: false, cause });
+      throw new SynodError(code, message, { definite: false, cause });
     }
   }
 
   /** Repeats an attempt until the store answers or the time is up. */
   async #throughOutages<R>(signal: AbortSignal | undefined, attempt: (limits: CallOptions) => Promise<R>): Promise<R> {
-    const { clock, closing } = this.#context;
-    for (;;) {
-      try {
-        return await attempt({ signal, timeoutMs: this.#attemptMs });
-      } catch (error) {
-        // The lease of a short `keep` can expire before the record arrives.
-        const mayPass = isTransient(error) || hasCode(error, 'unknown_lease');
-        if (!mayPass || closing.aborted) throw error;
-        await sleepUnless(clock, Math.min(retryMs, this.#leftMs), signal, closing);
-        if (this.#leftMs === 0) throw error;
+    const { clock, closing, waits } = this.#context;
+    const endWait = waits.begin('runOnce for', this.#key);
+    try {
+      for (;;) {
+        try {
+          return await attempt({ signal, timeoutMs: this.#attemptMs });
+        } catch (error) {
+          // The lease of a short `keep` can expire before the record arrives.
+          const mayPass = isTransient(error) || hasCode(error, 'unknown_lease');
+          if (!mayPass || closing.aborted) throw error;
+          await sleepUnless(clock, Math.min(retryMs, this.#leftMs), signal, closing);
+          if (this.#leftMs === 0) throw error;
+        }
       }
+    } finally {
+      endWait();
     }
   }
 

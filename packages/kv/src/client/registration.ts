@@ -1,66 +1,195 @@
 import type { CallOptions } from '@synod/replica';
-import type { Key, LeaseOptions, Registration, Value } from '../api.js';
-import { EventType } from '../protocol.js';
+import type { Condition, Key, LeaseOptions, Registration, Value } from '../api.js';
+import { hasCode, isTransient } from '../errors.js';
+import { EventType, type Event, type KeyValue } from '../protocol.js';
 import type { ClientContext } from './cleanups.js';
 import { RenewedLease } from './lease.js';
-import { keysOf, putOf, revisionOf } from './requests.js';
+import { bytesOf, keysOf, keyValuesOf, putOf, rangeOf, revisionOf, txnOf } from './requests.js';
 import { untilEvent } from './scans.js';
 import { follow, sleepUnless } from './signals.js';
 
 const retryMs = 200;
 
-/** Puts a key under a lease, and again under a new one whenever that is lost or the key is deleted. */
+/** Puts a key under a lease, and keeps it there until the registration or the client closes. */
 export async function register(
   context: ClientContext,
   key: Key,
   value: Value,
-  options: LeaseOptions,
+  { ttl, signal, timeoutMs }: LeaseOptions,
 ): Promise<Registration> {
-  const { backend, clock, cleanups, closing } = context;
-  const request = putOf(key, value, undefined);
-  const put = async (limits: CallOptions): Promise<{ lease: RenewedLease; revision: number }> => {
-    const lease = new RenewedLease(context, options.ttl);
-    try {
-      await lease.start(limits);
-      const response = await backend.call('put', { ...request, lease: lease.id }, { ...limits, isIdempotent: true });
-      return { lease, revision: revisionOf(response) };
-    } catch (error) {
-      await cleanups.briefly(lease.revoke());
-      throw error;
-    }
-  };
-  let current = await put({ signal: options.signal, timeoutMs: options.timeoutMs });
+  const registered = new RegisteredKey(context, key, value, ttl);
+  await registered.start({ signal, timeoutMs });
   const ended = new AbortController();
-  const unfollow = follow(ended, closing, options.signal);
-  const untilGone = async (): Promise<void> => {
-    const gone = new AbortController();
-    const undo = follow(gone, ended.signal, current.lease.signal);
-    const watching = untilEvent(
-      backend,
-      keysOf(key),
-      current.revision,
-      gone.signal,
-      ({ type }) => type === EventType.DELETE,
-    );
-    // A client that may not read the key has only its lease to go by.
-    const isLost = new Promise((resolve) => follow({ abort: resolve }, gone.signal));
-    await watching.catch(() => isLost).finally(undo);
-  };
-  const kept = (async () => {
-    for (await untilGone(); !ended.signal.aborted;) {
-      const next = await put({ signal: ended.signal }).catch(() => sleepUnless(clock, retryMs, ended.signal));
-      if (!next) continue;
-      // Only now, because the old lease may still hold the key.
-      void current.lease.revoke();
-      current = next;
-      await untilGone();
-    }
-    unfollow();
-    await cleanups.briefly(current.lease.revoke());
-  })();
+  const unfollow = follow(ended, context.closing, signal);
+  const kept = registered.keepUntil(ended.signal).finally(unfollow);
   const close = (): Promise<void> => {
     ended.abort();
     return kept;
   };
   return { close, [Symbol.asyncDispose]: close };
+}
+
+/** Follows a key, and puts it back under its lease when it is deleted, is written without a lease, or the lease is lost. */
+class RegisteredKey {
+  readonly #context: ClientContext;
+  readonly #key: Buffer;
+  readonly #ttl: number | undefined;
+  #value: Buffer;
+  #lease: RenewedLease;
+  /** They are revoked only once the key has moved, because one of them may still hold it. */
+  readonly #lostLeases: RenewedLease[] = [];
+  /** The key as it was at `#revision`, unless it was missing. */
+  #stored: Pick<KeyValue, 'lease' | 'modRevision'> | undefined;
+  #revision = 0;
+  /** A successor has put the key under its own lease. It is the successor's, with all updates, until it is deleted. */
+  #isTakenOver = false;
+
+  constructor(context: ClientContext, key: Key, value: Value, ttl: number | undefined) {
+    this.#context = context;
+    this.#key = keysOf(key).key;
+    this.#value = bytesOf(value);
+    this.#ttl = ttl;
+    this.#lease = new RenewedLease(context, ttl);
+  }
+
+  async start(limits: CallOptions): Promise<void> {
+    const endWait = this.#beginWait();
+    try {
+      await this.#lease.start(limits);
+      await this.#put(limits);
+    } catch (error) {
+      await this.#context.cleanups.briefly(this.#lease.revoke());
+      throw error;
+    } finally {
+      endWait();
+    }
+  }
+
+  async keepUntil(ended: AbortSignal): Promise<void> {
+    const endWait = this.#beginWait();
+    while (!ended.aborted) {
+      if (!this.#needsPut) await this.#watch(ended);
+      await this.#repair(ended);
+    }
+    endWait();
+    await this.#context.cleanups.briefly(this.#remove());
+  }
+
+  #beginWait(): () => void {
+    return this.#context.waits.begin('the registration of', this.#key);
+  }
+
+  get #needsPut(): boolean {
+    return !this.#isTakenOver && this.#stored?.lease !== this.#lease.id;
+  }
+
+  /** Returns when the key needs a put, the lease is lost, or the watch has missed events. */
+  async #watch(ended: AbortSignal): Promise<void> {
+    const over = new AbortController();
+    const unfollow = follow(over, ended, this.#lease.signal);
+    const onEvent = ({ type, kv }: Event): boolean => {
+      const revision = Number(kv!.modRevision);
+      if (revision > this.#revision) this.#saw(type === EventType.PUT ? kv : undefined, revision);
+      return this.#needsPut;
+    };
+    try {
+      await untilEvent(this.#context.backend, keysOf(this.#key), this.#revision, over.signal, onEvent);
+    } catch {
+      // A client that may not read the key has only its lease to go by.
+      await new Promise((resolve) => follow({ abort: resolve }, over.signal));
+    } finally {
+      unfollow();
+    }
+  }
+
+  /** Tries until it has a lease, and has written or read the key. */
+  async #repair(signal: AbortSignal): Promise<void> {
+    const { clock, waits } = this.#context;
+    while (!signal.aborted) {
+      try {
+        if (this.#lease.signal.aborted) await this.#replaceLease(signal);
+        if (this.#needsPut) await this.#putIfUnchanged(signal);
+        else await this.#read(signal);
+        if (!this.#needsPut) for (const lease of this.#lostLeases.splice(0)) void lease.revoke();
+        return;
+      } catch (error) {
+        if (hasCode(error, 'unknown_lease')) {
+          this.#lease.lose('has expired or was revoked');
+          continue;
+        }
+        if (!isTransient(error) && !signal.aborted)
+          waits.warn(`the registered key ${this.#key.toString()} cannot be put again: ${(error as Error).message}`);
+        await sleepUnless(clock, retryMs, signal);
+      }
+    }
+  }
+
+  async #replaceLease(signal: AbortSignal): Promise<void> {
+    const lease = new RenewedLease(this.#context, this.#ttl);
+    try {
+      await lease.start({ signal });
+    } catch (error) {
+      void lease.revoke();
+      throw error;
+    }
+    this.#lostLeases.push(this.#lease);
+    this.#lease = lease;
+  }
+
+  async #read(signal: AbortSignal): Promise<void> {
+    const response = await this.#context.backend.call('range', rangeOf(keysOf(this.#key)), { signal });
+    this.#saw(response.kvs[0], revisionOf(response));
+  }
+
+  async #put(limits: CallOptions): Promise<void> {
+    const request = putOf(this.#key, this.#value, this.#lease);
+    const response = await this.#context.backend.call('put', request, { ...limits, isIdempotent: true });
+    this.#revision = revisionOf(response);
+    this.#stored = { lease: request.lease, modRevision: BigInt(this.#revision) };
+  }
+
+  /** The comparison protects a later update, and a successor's key. */
+  async #putIfUnchanged(signal: AbortSignal): Promise<void> {
+    const key = this.#key;
+    const request = txnOf({
+      if: [{ key, modRevision: Number(this.#stored?.modRevision ?? 0) }],
+      then: [{ put: key, value: this.#value, lease: this.#lease }, { get: key }],
+      else: [{ get: key }],
+    });
+    try {
+      const response = await this.#context.backend.call('txn', request, { signal, isIdempotent: true });
+      this.#saw(keyValuesOf(response.responses.at(-1)!)[0], revisionOf(response));
+    } catch (error) {
+      if (!hasCode(error, 'permission_denied')) throw error;
+      // A client that may not read the key may not compare it either.
+      await this.#put({ signal });
+    }
+  }
+
+  #saw(kv: KeyValue | undefined, revision: number): void {
+    this.#stored = kv;
+    this.#revision = revision;
+    if (!kv) this.#isTakenOver = false;
+    else if (kv.lease !== 0n) this.#isTakenOver = !this.#leases.some(({ id }) => id === kv.lease);
+    if (kv && !this.#isTakenOver) this.#value = Buffer.from(kv.value);
+  }
+
+  get #leases(): RenewedLease[] {
+    return [this.#lease, ...this.#lostLeases];
+  }
+
+  /** Revokes the leases, and deletes an update that has not gone back under one yet. */
+  #remove(): Promise<unknown> {
+    const { backend, cleanups } = this.#context;
+    const revoked = Promise.allSettled(this.#leases.map((lease) => lease.revoke()));
+    if (this.#isTakenOver) return revoked;
+    const key = this.#key;
+    // A late request must not delete a key that somebody has created since.
+    const isSameKey: Condition = { key, op: '<', createRevision: this.#revision + 1 };
+    const request = txnOf({ if: [isSameKey, { key, lease: 0n }], then: [{ delete: key }] });
+    return cleanups.run(async (options) => {
+      await revoked;
+      await backend.call('txn', request, options);
+    });
+  }
 }

@@ -14,7 +14,16 @@ import { GrpcTransport } from './transport.js';
 const defaultTimeoutMs = 10_000;
 /** Watches that hear nothing make one request in this time, which finds out whether their server hangs. */
 const probeEveryMs = 4_000;
-const checkOptions = optionCheck('openKv', 'endpoints', 'tls', 'timeoutMs', 'learnEndpoints', 'user', 'password');
+const checkOptions = optionCheck(
+  'openKv',
+  'endpoints',
+  'tls',
+  'timeoutMs',
+  'learnEndpoints',
+  'user',
+  'password',
+  'logger',
+);
 
 /** Speaks etcd's protocol to one server at a time, and moves on to the next one when that fails or falls silent. */
 export class RemoteBackend implements Backend {

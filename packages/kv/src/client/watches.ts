@@ -2,19 +2,23 @@ import type { SynodError } from '@synod/kernel';
 import type { WriteOrder } from '../write-order.js';
 import type { Listing } from './scans.js';
 import { follow } from './signals.js';
+import type { Waits } from './waits.js';
 
 /** Turns a client's watches into iterators that end by their signal, by `return`, and when the client closes. */
 export class Watches {
   readonly #closing: AbortSignal;
   readonly #order: WriteOrder;
+  readonly #waits: Waits;
 
-  constructor(closing: AbortSignal, order: WriteOrder) {
+  constructor(closing: AbortSignal, order: WriteOrder, waits: Waits) {
     this.#closing = closing;
     this.#order = order;
+    this.#waits = waits;
   }
 
   /** `begin` is called at once, and `source` with its result when the loop begins. */
   open<T>(
+    key: Buffer,
     given: AbortSignal | undefined,
     begin: (signal: AbortSignal) => Promise<Listing>,
     source: (listing: Listing, signal: AbortSignal) => AsyncIterable<T>,
@@ -26,7 +30,11 @@ export class Watches {
     // Later writes wait until the watch has found its first revision.
     const { leave } = this.#order.take();
     start.then(leave, leave);
+    const waits = this.#waits;
     const items = (async function* () {
+      const endWait = waits.begin('the watch of', key);
+      // A reader that has stopped asking never reaches the end of this function.
+      follow({ abort: endWait }, signal);
       try {
         for await (const item of source(await start, signal)) {
           if (signal.aborted) break;
@@ -35,6 +43,7 @@ export class Watches {
       } catch (error) {
         if (!signal.aborted) throw error;
       } finally {
+        endWait();
         unfollow();
       }
       if (signal.reason === closing.reason && (closing.reason as SynodError).code !== 'cancelled') throw closing.reason;

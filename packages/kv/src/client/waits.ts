@@ -1,0 +1,89 @@
+import type { Key } from '../api.js';
+import { after, type KvClock } from '../clock.js';
+import { isTransient } from '../errors.js';
+import type { Backend } from '../protocol.js';
+import type { Reporter } from './reporter.js';
+import { keysOf, rangeOf } from './requests.js';
+
+const timing = {
+  probeEveryMs: 5_000,
+  /** Two probes in a row must fail, because a stall of this process can fail one. */
+  probeMs: 2_500,
+  warnEveryMs: 60_000,
+};
+
+interface Wait {
+  /** The words before the key in a warning. */
+  readonly kind: string;
+  readonly key: Key;
+}
+
+/**
+ * Warns when a client's waits cannot reach a working store. A wait cannot tell an outage from a busy lock or a quiet key,
+ * so while there is any, one read for all of them asks a majority now and then.
+ */
+export class Waits {
+  readonly #backend: Backend;
+  readonly #clock: KvClock;
+  readonly #reporter: Reporter | undefined;
+  readonly #open = new Set<Wait>();
+  #stopProbes = (): void => {};
+  #warnedAt = -Infinity;
+
+  /** Without a reporter it does nothing. */
+  constructor(backend: Backend, clock: KvClock, reporter: Reporter | undefined) {
+    this.#backend = backend;
+    this.#clock = clock;
+    this.#reporter = reporter;
+  }
+
+  /** Returns the function that ends the wait. A probe reads `key`, so that it needs no further access right. */
+  begin(kind: string, key: Key): () => void {
+    const wait = { kind, key };
+    if (this.#open.size === 0 && this.#reporter) this.#probeLater(this.#reporter);
+    this.#open.add(wait);
+    return () => {
+      this.#open.delete(wait);
+      if (this.#open.size === 0) this.#stopProbes();
+    };
+  }
+
+  /** Drops the message if there has just been one. */
+  warn(message: string): void {
+    if (this.#clock.now() - this.#warnedAt < timing.warnEveryMs) return;
+    this.#warnedAt = this.#clock.now();
+    this.#reporter?.warn(message);
+  }
+
+  #probeLater(reporter: Reporter): void {
+    this.#stopProbes = after(this.#clock, timing.probeEveryMs, () => void this.#check(reporter), { background: true });
+  }
+
+  async #check(reporter: Reporter): Promise<void> {
+    const stopped = new AbortController();
+    this.#stopProbes = () => stopped.abort();
+    const [oldest] = this.#open;
+    const { kind, key } = oldest!;
+    let failure = await this.#probe(key, stopped.signal);
+    if (failure) failure = await this.#probe(key, stopped.signal);
+    if (stopped.signal.aborted) return;
+    this.#probeLater(reporter);
+    if (!failure) return;
+    const others = this.#open.size > 1 ? ` (one of ${this.#open.size} waits)` : '';
+    const subject = `${kind} ${JSON.stringify(Buffer.from(key).toString())}${others}`;
+    this.warn(`${subject} cannot reach a working store, and keeps trying: ${reporter.explain(failure)}`);
+  }
+
+  /** Resolves to the error of an outage. A refusal is none, and the wait itself fails by it. */
+  async #probe(key: Key, signal: AbortSignal): Promise<Error | undefined> {
+    try {
+      await this.#backend.call('range', rangeOf(keysOf(key), { countOnly: true }), {
+        signal,
+        timeoutMs: timing.probeMs,
+      });
+      return undefined;
+    } catch (error) {
+      return isTransient(error) ? error : undefined;
+    }
+  }
+}
