@@ -10,16 +10,19 @@ const stopRequested = new Promise((resolve) => {
 
 const kv = await openKv(JSON.parse(process.env.KV)); // the one line that says where the store is
 
+let isStopping = false;
+
 async function runJobs({ signal, token }) {
-  for (;;) {
+  while (!isStopping) {
     signal.throwIfAborted(); // the leadership may have been lost
     console.log(`job run with the token ${token}`);
-    await sleep(1000, undefined, { signal });
+    await sleep(1000, undefined, { signal }); // stands for the work
   }
 }
 
 try {
   await Promise.race([stopRequested, kv.elect('cron', runJobs, { ttl: 3 })]);
 } finally {
-  await kv.close(); // the next instance takes over at once
+  isStopping = true;
+  await kv.close({ graceMs: 10_000 }); // the current run finishes, and then the next instance takes over
 }

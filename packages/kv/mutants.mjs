@@ -17,6 +17,7 @@ const badDay = (test) => ({ file: 'src/client/bad-day.test.ts', test });
 const coordination = (test) => ({ file: 'src/client/coordination.test.ts', test });
 const upkeep = (test) => ({ file: 'src/node/upkeep.test.ts', test });
 const importing = (test) => ({ file: 'src/import.test.ts', test });
+const once = (test) => ({ file: 'src/run-once.test.ts', test });
 const naive = { file: 'src/store/key-index.test.ts', test: 'are those of a naive store' };
 
 export const mutants = [
@@ -1286,6 +1287,46 @@ export const mutants = [
     find: 'older.push(kv) >= least',
     replace: 'older.push(kv) > least',
     killedBy: coordination('a semaphore admits so many'),
+  },
+  {
+    name: 'a job that is recorded without its guard',
+    rule: 'only the holder of its lock records a job',
+    file: 'src/client/once-call.ts',
+    find: 'if: [guard, { key, createRevision: 0 }],',
+    replace: 'if: [guard, { key, createRevision: 0 }].slice(1),',
+    killedBy: once('a record that arrives after the lock has moved on'),
+  },
+  {
+    name: 'a job that starts without a look at its record',
+    rule: 'no job starts after its record',
+    file: 'src/client/once-call.ts',
+    find: '    await this.#readRecord();\n    if (this.#record) return;\n',
+    replace: '',
+    killedBy: once('one caller runs the task'),
+  },
+  {
+    name: 'a job that is recorded although it was told to stop',
+    rule: 'only a complete run is recorded',
+    file: 'src/client/once-call.ts',
+    find: 'if (held.signal.aborted) {',
+    replace: 'if (held.token < 0) {',
+    killedBy: once('returns after its signal has fired'),
+  },
+  {
+    name: 'a registration that is put back without a comparison',
+    rule: 'a registration undoes no later write',
+    file: 'src/client/registration.ts',
+    find: '[{ key, modRevision: Number(this.#stored?.modRevision ?? 0) }]',
+    replace: '[]',
+    killedBy: coordination('does not undo an update'),
+  },
+  {
+    name: 'a request that overtakes the expiries after a stall',
+    rule: "a former holder's guarded write fails",
+    file: 'src/node/kv-node.ts',
+    find: '    this.#upkeep.expireAfterStall(this.#replica);\n',
+    replace: '',
+    killedBy: lock('right after its embedded server was blocked'),
   },
   {
     name: 'a clean-up that is given up',

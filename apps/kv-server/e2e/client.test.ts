@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
-import { openKv, type Entry, type FullKv, type WatchEvent } from '@synod/kv';
+import { openKv, runOnce, type Entry, type FullKv, type WatchEvent } from '@synod/kv';
 import { freeAddresses } from '@synod/server/testing';
 import { ForeignClient } from '../test/foreign-client.js';
 import { places, type Place } from '../test/places.js';
@@ -149,6 +149,22 @@ for (const { name, start, isAvailable } of places) {
       const values: unknown[] = [];
       for await (const leader of leaders) if (values.push(leader?.value) === 3) break;
       expect(values).toEqual(['reader', 'reading', undefined]);
+    });
+
+    test('runs a job once, and keeps its record for a week', async () => {
+      const results = await Promise.all([1, 2, 3].map(() => runOnce(kv, 'job', () => 'done', long)));
+      expect(results.filter(({ ran }) => ran)).toEqual([{ ran: true, value: 'done' }]);
+      const record = await kv.get('run-once/done/job');
+      expect(await kv.timeToLive(record!.lease!)).toMatchObject({ ttl: 604_800 });
+    });
+
+    test('puts an update of a registered key under its lease, and deletes the last one at the end', async () => {
+      const registration = await kv.register('updated', 'up', long);
+      await kv.put('updated', 'draining');
+      await until(async () => (await kv.get('updated'))?.lease !== undefined, 'the key has a lease');
+      await kv.put('updated', 'stopping');
+      await registration.close();
+      await until(async () => (await kv.get('updated')) === undefined, 'the key is gone');
     });
 
     test('puts a registered key again, and leaves no lease of it', async () => {

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { missing, noCoverage, simulateSeed, simulateSeedAsync, Tape } from '@synod/simulator';
 import { kvSystem } from './simulation/index.js';
 
-async function simulate(from: number, to: number) {
+async function simulate(from: number, to: number, system = kvSystem) {
   const coverage = noCoverage();
-  for (let seed = from; seed <= to; seed++) await simulateSeedAsync(kvSystem, seed, {}, coverage);
+  for (let seed = from; seed <= to; seed++) await simulateSeedAsync(system, seed, {}, coverage);
   return coverage;
 }
 
@@ -12,13 +12,23 @@ test('keys, locks, leases and watches keep their guarantees through the faults o
   expect((await simulate(1, 6)).answers['guarded']).toBeGreaterThan(0);
 }, 300_000);
 
+/** Keeps the schedules with which the seeds below have failed. */
+const withoutServices: typeof kvSystem = {
+  ...kvSystem,
+  plan(seed, options) {
+    const schedule = kvSystem.plan(seed, options);
+    const operations = schedule.operations.filter((each) => !/run-once|register-update/.test(JSON.stringify(each)));
+    return { ...schedule, operations };
+  },
+};
+
 test.each([
   ['a refused contender whose key was written without its lease has left the queue', 570132821],
   ['the client in a server that has lost its disk leaves no registration behind', 570130308],
 ])(
   '%s',
   async (_, seed) => {
-    expect((await simulate(seed, seed)).answers['held']).toBeGreaterThan(0);
+    expect((await simulate(seed, seed, withoutServices)).answers['held']).toBeGreaterThan(0);
   },
   60_000,
 );

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { invariant, type Clock, type NodeId, type Random } from '@synod/kernel';
 import type { Replica } from '@synod/replica';
 import { OperatedCluster, replicaSystem } from '@synod/replica/simulation';
-import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simulator';
+import { seededRandom, type Fault, type Probe, type RunningSystem, type Schedule, type System } from '@synod/simulator';
 import { KvClient } from '../client/kv-client.js';
 import { sleep } from '../clock.js';
 import { KvNode } from '../node/kv-node.js';
@@ -10,11 +10,22 @@ import { commandCodec, importLevel, knownLevel, type Command } from '../store/co
 import type { Lease } from '../store/state.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
-import { drawOperations, lockNames, longTtl, operationTypes, remoteClients, type KvOperation } from './operations.js';
+import {
+  drawOperations,
+  drawServices,
+  lockNames,
+  longTtl,
+  operationTypes,
+  recordTtl,
+  remoteClients,
+  type KvOperation,
+} from './operations.js';
 import { Workload, type Client } from './workload.js';
 
 type Operation = KvOperation | Parameters<OperatedCluster<Command>['operate']>[0];
 type Machine = ConstructorParameters<typeof OperatedCluster<Command>>[1]['machine'];
+
+const lockKey = /^(run-once\/)?lock\//;
 
 /**
  * The store, its lease clock and its clients, under the faults and the operator of the replica. Clients are cut off, slow,
@@ -40,10 +51,13 @@ export const kvSystem: System = {
       'restored',
       'enabled',
     ],
-    ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced'],
+    ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced', 'ran', 'skipped'],
   ],
   plan(seed, options = {}) {
-    const { limits, ...schedule } = OperatedCluster.plan(kvSystem, seed, options, drawOperations);
+    const { limits, ...schedule } = OperatedCluster.plan(kvSystem, seed, options, (draw) => {
+      const operations = drawOperations(draw);
+      return [...operations, ...drawServices(seededRandom(seed, 'services'), draw.scaled, operations)];
+    });
     // Its commands and snapshots are larger than those of the replica's own system.
     const [snapshotEvery, blockBytes] = [limits['snapshotEvery']! * 4, limits['blockBytes']! * 10];
     return { ...schedule, limits: { ...limits, snapshotEvery, blockBytes, chunkBytes: 4_096 } };
@@ -135,7 +149,7 @@ class Run implements RunningSystem<Operation> {
     const clients = [...this.#remote, ...[...this.#servers.values()].flatMap(({ client }) => client ?? [])];
     const keys = (pattern: RegExp) => (): string[] =>
       [...workload.truth.keys.keys()].filter((key) => pattern.test(key));
-    await this.#untilNone('a released lock is free', keys(/^lock/), janitor);
+    await this.#untilNone('a released lock is free', keys(lockKey), janitor);
     const taken = new Set<string>();
     for (const name of lockNames) void janitor.kv.elect(name, () => taken.add(name), { ttl: 2, value: '' });
     await this.#until('a free lock is granted', () => taken.size === lockNames.length, janitor);
@@ -145,7 +159,7 @@ class Run implements RunningSystem<Operation> {
     for (const client of living) this.#closed.add(client);
     await Promise.all(living.map(({ kv, process }) => kv.close().then(() => process.crash())));
     const machines = intact.map((id) => this.#servers.get(id)!.node.machine);
-    await this.#untilNone('no key is left over', keys(/^(lock|ttl|service)/), janitor);
+    await this.#untilNone('no key is left over', keys(/^(lock|run-once\/lock|ttl|service)/), janitor);
     const leases = (): Lease[] => machines.flatMap(({ state }) => [...state.leases.values()]);
     await this.#untilNone('no lease is left over', () => leases().filter((lease) => !this.#mayStay(lease)));
     const sizeOf = ({ state, bytes }: KvNode['machine']): string =>
@@ -153,6 +167,7 @@ class Run implements RunningSystem<Operation> {
     const sizes = (): Set<string> => new Set(machines.map(sizeOf));
     await this.#until('all states are equal', () => sizes().size === 1);
     workload.checkLinearizable();
+    workload.jobs.checkRecords();
   }
 
   describe(node: NodeId): readonly string[] {
@@ -164,6 +179,8 @@ class Run implements RunningSystem<Operation> {
    * client has died. That of a `ttl` needs its client only before level 2.
    */
   #mayStay({ id, ttl, renewal }: Lease): boolean {
+    // The lease of a record stays with it, or without it if the outcome of a write was unknown.
+    if (ttl === recordTtl) return true;
     const { truth } = this.#workload;
     const change = truth.changes.find(({ lease }) => lease === id);
     if (ttl < longTtl || !change) return ttl === longTtl;
@@ -184,7 +201,7 @@ class Run implements RunningSystem<Operation> {
         const isOrphan = owner && (key.startsWith('ttl/') || !owner.client.process.isAlive);
         if (!isOrphan || (owner.ttl < longTtl && lease !== 0n)) continue;
         this.#workload.giveUp(key);
-        const id = key.startsWith('lock/') ? BigInt(`0x${key.split('/')[2]}`) : lease;
+        const id = lockKey.test(key) ? BigInt(`0x${key.split('/').at(-1)}`) : lease;
         await Promise.allSettled([janitor!.kv.delete(key), key.startsWith('ttl/') || janitor!.kv.revoke(id)]);
       }
     }

@@ -1,19 +1,28 @@
+import type { Random } from '@synod/kernel';
 import { drawIndex, type OperationDraw, type Timed } from '@synod/simulator';
+import { oncePrefixes } from '../client/once-call.js';
 
 export const remoteClients = 4;
 export const lockNames = ['lock/a', 'lock/b', 'lock/c'];
 /** A lease with this TTL does not expire within a run, so only its client can end it. */
 export const longTtl = 3_600;
+/** The `keep` of a job, by which the lease of its record is recognised. */
+export const recordTtl = 7_200;
 
 /** What a client does. `client` is a remote one; a fraction selects the embedded client of a running server instead. */
 export type KvOperation = { readonly client: number } & (
   | { readonly type: 'get' | 'put' | 'swap'; readonly key: string; readonly id: string }
   | { readonly type: 'put-ttl' | 'register'; readonly key: string; readonly id: string; readonly ttl: number }
   | { readonly type: 'move-ttl'; readonly key: string; readonly id: string; readonly ttl: number }
+  /** Registers a key, and then writes it without a lease. */
+  | { readonly type: 'register-update'; readonly key: string; readonly id: string; readonly ttl: number }
   | { readonly type: 'watch' }
   /** `permits` 0 is shared, and `waitMs` -1 is no limit. */
   | (Record<'ttl' | 'permits' | 'waitMs' | 'holdMs', number> &
       Record<'name' | 'id', string> & { type: 'lock' | 'elect' })
+  /** `keep` 0 is for ever. If `throws`, its task fails. */
+  | (Record<'ttl' | 'keep' | 'waitMs' | 'holdMs', number> &
+      Record<'name' | 'id', string> & { type: 'run-once'; throws: boolean })
   /** Somebody else writes or deletes a contender's key, or revokes its lease. */
   | { readonly type: 'rewrite' | 'delete' | 'revoke'; readonly name: string; readonly which: number }
   | {
@@ -23,10 +32,12 @@ export type KvOperation = { readonly client: number } & (
     }
 );
 
+const ttls = [2, 3, 5, longTtl, longTtl];
 const troubles = ['cut', 'cut', 'delay', 'delay', 'repeat', 'repeat', 'stall', 'reset', 'crash'] as const;
 const intrusions = ['rewrite', 'rewrite', 'delete', 'revoke'] as const;
 export const operationTypes: readonly KvOperation['type'][] = [
   ...(['get', 'put', 'swap', 'put-ttl', 'move-ttl', 'register', 'watch', 'lock', 'elect'] as const),
+  ...(['run-once', 'register-update'] as const),
   ...new Set([...intrusions, ...troubles]),
 ];
 
@@ -35,10 +46,10 @@ export function drawOperations({ random, scaled, moment }: OperationDraw): Timed
   let count = 0;
   const many = (times: number, draw: (client: number, id: string) => KvOperation): Timed<KvOperation>[] =>
     Array.from({ length: scaled(times) }, () => {
-      const client = random() < 0.25 ? 0.01 + 0.98 * random() : drawIndex(random, remoteClients);
+      const client = drawClient(random);
       return { at: moment(), ...draw(client, `v${++count}`) };
     });
-  const ttl = (): number => oneOf(2, 3, 5, longTtl, longTtl);
+  const ttl = (): number => oneOf(...ttls);
   return [
     ...many(146, (client, id) => ({
       client,
@@ -62,4 +73,45 @@ export function drawOperations({ random, scaled, moment }: OperationDraw): Timed
       return { client: drawIndex(random, remoteClients), type: oneOf(...troubles), ms, forMs };
     }),
   ];
+}
+
+/** Jobs and updated registrations, at the moments of other operations. With its own `random`, it changes none of those. */
+export function drawServices(
+  random: Random,
+  scaled: OperationDraw['scaled'],
+  others: readonly Timed<KvOperation>[],
+): Timed<KvOperation>[] {
+  const oneOf = <T>(...items: readonly T[]): T => items[drawIndex(random, items.length)]!;
+  const moment = (): number => others[drawIndex(random, others.length)]?.at ?? 0;
+  let count = others.length;
+  // Three callers fire at the same time, as a scheduler's do. The name of each job begins with that of the last.
+  const job = (index: number): Timed<KvOperation>[] => {
+    const at = moment();
+    const name = `job${'/1'.repeat(index)}`;
+    const calls = Array.from({ length: 3 }, (): Timed<KvOperation> => {
+      const times = { waitMs: oneOf(-1, -1, -1, 0, 3_000), holdMs: oneOf(0, 300, 3_000) * random() };
+      const options = { ttl: oneOf(...ttls), keep: oneOf(0, recordTtl), throws: random() < 0.2 };
+      return { at, type: 'run-once', client: drawClient(random), id: `v${++count}`, name, ...times, ...options };
+    });
+    if (random() < 0.6) return calls;
+    const intrusion = { type: oneOf(...intrusions), name: oncePrefixes.lock + name, which: random() };
+    return [...calls, { at: at + 500 * random(), client: drawClient(random), ...intrusion }];
+  };
+  const update = (): Timed<KvOperation> => {
+    const id = `v${++count}`;
+    return {
+      at: moment(),
+      type: 'register-update',
+      client: drawClient(random),
+      id,
+      key: `service/${id}`,
+      ttl: oneOf(...ttls),
+    };
+  };
+  const jobs = Array.from({ length: scaled(4) }, (_, index) => job(index));
+  return [...jobs.flat(), ...Array.from({ length: scaled(1) }, update)];
+}
+
+function drawClient(random: Random): number {
+  return random() < 0.25 ? 0.01 + 0.98 * random() : drawIndex(random, remoteClients);
 }

@@ -2,12 +2,15 @@ import { invariant, SynodError } from '@synod/kernel';
 import { checkHistory, type Operation } from '@synod/linearizability';
 import type { SimulationControls } from '@synod/simulator';
 import type { Holding, FullKv } from '../api.js';
+import { partsOf } from '../client/kv-client.js';
+import { OnceCall, oncePrefixes } from '../client/once-call.js';
 import { sleep } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
 import { emptiedLevel } from '../store/commands.js';
 import { emptiedLimits } from '../store/emptied-leases.js';
 import type { Change } from '../store/revisions.js';
 import type { ClientProcess } from '../testing/client-process.js';
+import { OnceJobs } from './once-jobs.js';
 import type { KvOperation } from './operations.js';
 import { Truth } from './truth.js';
 
@@ -44,6 +47,7 @@ interface Hold extends Owner {
 export class Workload {
   readonly answers: Record<string, number> = {};
   readonly truth = new Truth((previous) => queueMicrotask(() => this.#check(() => this.#deleted(previous))));
+  readonly jobs = new OnceJobs(this.truth);
   /** The calls that have not ended, and for each watch and registration whether it is up to date. */
   readonly open = new Set<OpenCall>();
   /** A server's clock was outside the promised 10 % until this time. */
@@ -75,10 +79,12 @@ export class Workload {
       else if (type === 'put-ttl') await client.kv.put(operation.key, operation.id, { ttl: operation.ttl });
       else if (type === 'move-ttl') await this.#move(client, operation);
       else if (type === 'lock' || type === 'elect') await this.#lock(client, operation);
+      else if (type === 'run-once') await this.#runOnce(client, operation);
       else if (type === 'watch') await this.#watch(client, (isDone) => (call.isDone = isDone));
-      else if (type === 'register') {
+      else if (type === 'register' || type === 'register-update') {
         await client.kv.register(operation.key, operation.id, { ttl: operation.ttl });
-        this.open.add({ ...call, isDone: () => this.truth.keys.has(operation.key) });
+        this.open.add({ ...call, isDone: () => Boolean(this.truth.keys.get(operation.key)?.lease) });
+        if (type === 'register-update') await client.kv.put(operation.key, `${operation.id} updated`);
       } else if ('which' in operation) await this.#intrude(client, operation);
     };
     const fail = (error: Error): void => {
@@ -192,6 +198,27 @@ export class Workload {
     );
   }
 
+  async #runOnce({ kv, process }: Client, operation: Of<'run-once'>): Promise<void> {
+    const { name, id, ttl, keep, waitMs } = operation;
+    const task = async (held: Holding): Promise<number> => {
+      const hold = { ...this.#owners.get(id)!, name: oncePrefixes.lock + name, permits: 1, held };
+      this.#check(() => this.#begin(hold));
+      this.#check(() => this.jobs.started(name, held, this.#isSafe(hold)));
+      await sleep(process, operation.holdMs);
+      this.#holds.delete(hold);
+      if (operation.throws) throw new SynodError('cancelled', 'the task has failed');
+      this.jobs.returned(id, held);
+      return held.token;
+    };
+    const options = { ttl, keep: keep || Infinity, timeoutMs: waitMs < 0 ? undefined : waitMs };
+    const result = await new OnceCall(partsOf(kv), name, task, options, id).run().catch((error: unknown) => {
+      invariant(waitMs >= 0 || !isTransient(error), 'a job without a time limit outlasts every outage');
+      throw error;
+    });
+    this.jobs.resolved(name, id, result);
+    this.count(result.ran ? 'ran' : 'skipped');
+  }
+
   /** The holders whose signals have not fired are within the permits of each. */
   #begin(hold: Hold): void {
     const together = [hold, ...this.#holds].filter((each) => each.name === hold.name && this.#isSafe(each));
@@ -245,7 +272,7 @@ export class Workload {
     if (key === undefined) return;
     if (type !== 'rewrite') this.giveUp(key);
     if (type === 'delete') await kv.delete(key);
-    else if (type === 'revoke') await kv.revoke(BigInt(`0x${key.slice(name.length + 1)}`));
+    else if (type === 'revoke') await kv.revoke(BigInt(`0x${key.split('/').at(-1)}`));
     else await kv.transaction({ if: [{ key, createRevision: createRevision! }], then: [{ put: key, value: value! }] });
   }
 
