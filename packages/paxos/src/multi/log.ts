@@ -84,8 +84,8 @@ export class Log {
     this.#write ??= 'later';
     this.#recent[block.height % cached] = block;
     this.head = advance(this.head, block);
-    if (block.members) this.mostVoters.see(block.members);
     this.accepted = undefined;
+    if (block.members) this.mostVoters.see(block.members);
     if ((this.#runs.at(-1)?.bytes ?? runBytes) >= runBytes) this.#runs.push({ last: 0, bytes: 0 });
     const [run, bytes] = [this.#runs.at(-1)!, sizeOf(block)];
     run.last = block.height;
@@ -106,8 +106,8 @@ export class Log {
   /** Moves the head to that of an installed snapshot. */
   skipTo(head: Head): void {
     this.head = head;
-    this.mostVoters.see(head.config.members);
     this.accepted = undefined;
+    this.mostVoters.see(head.config.members);
     this.#write = 'now';
   }
 
