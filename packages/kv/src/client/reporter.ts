@@ -30,6 +30,15 @@ export function embeddedReporter(replica: Pick<Replica<never, unknown>, 'status'
   };
 }
 
+/** `problem` gives that of the server, if this process runs it. */
+export function sharedReporter(dataDirectory: string, problem: () => string | undefined, logger?: Logger): Reporter {
+  const advice = `See server.log in ${dataDirectory}: it names the process that runs the store, and what that waits for`;
+  return {
+    explain: (failure) => `${problem() ?? reasonOf(failure)}. ${advice}`,
+    warn: (message) => warn(logger, message),
+  };
+}
+
 /** Leaves out what concerns only the read, which the program has not asked for. */
 function reasonOf({ message }: Error): string {
   return message.replace(/^range failed: |; nothing was done$/g, '');

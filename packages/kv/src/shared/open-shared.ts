@@ -4,6 +4,7 @@ import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { Channel } from '../client/channel.js';
 import { KvClient } from '../client/kv-client.js';
 import { RemoteBackend } from '../client/remote-backend.js';
+import { sharedReporter } from '../client/reporter.js';
 import { GrpcTransport } from '../client/transport.js';
 import { realClock } from '../clock.js';
 import { checkWithoutStart, startNode, type NodeOptions } from '../server/start-node.js';
@@ -23,11 +24,12 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   // A process with a wrong option must fail now, and not when it is the last one that could take over.
   const { quorumTimeoutMs } = checkWithoutStart(options);
   const directory = await SharedDirectory.open(dataDirectory);
-  const ownership = new Ownership({
+  const reporter = sharedReporter(dataDirectory, () => ownership.problem, options.logger);
+  const ownership: Ownership = new Ownership({
     dataDirectory,
     directory,
     start: () => startNode(options, directory.socket),
-    warn: (message) => process.emitWarning(message, { code: 'SYNOD_SHARED_STORE' }),
+    warn: (message) => reporter.warn(message),
   });
   const leave = (): Promise<void> => ownership.close().finally(() => directory.close());
   try {
@@ -36,7 +38,8 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
     await leave();
     throw error;
   }
-  return new KvClient(new SocketBackend(directory.socket, leave), timeoutMs ?? quorumTimeoutMs);
+  const backend = new SocketBackend(directory.socket, leave);
+  return new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter);
 }
 
 class SocketBackend extends RemoteBackend {

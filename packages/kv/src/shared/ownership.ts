@@ -20,8 +20,8 @@ export interface OwnershipOptions {
 /** One process's part in running a shared store: it runs the server while it has the lock, and otherwise stands by. */
 export class Ownership {
   readonly #options: OwnershipOptions;
-  /** Stops the server and releases the lock. Undefined while this process does not own the store. */
-  #resign: (() => Promise<void>) | undefined;
+  /** Undefined while this process does not own the store. */
+  #owned: { readonly server: StartedNode; readonly unlock: () => void } | undefined;
   /** The last attempt to take over, or the last clean-up after a failure. It never rejects. */
   #change: Promise<void> = Promise.resolve();
   #cancelAttempt = (): void => {};
@@ -30,6 +30,11 @@ export class Ownership {
 
   constructor(options: OwnershipOptions) {
     this.#options = options;
+  }
+
+  /** Why the instance is not ready, if this process runs it. */
+  get problem(): string | undefined {
+    return this.#owned?.server.node.replica.status().problem;
   }
 
   /** Resolves once this process or another one serves the store. Rejects if this one gets the lock and cannot start. */
@@ -52,7 +57,7 @@ export class Ownership {
     this.#isClosed = true;
     this.#cancelAttempt();
     await this.#change;
-    await this.#resign?.();
+    await this.#resign();
   }
 
   /** Resolves to false if another process has the lock. */
@@ -63,11 +68,7 @@ export class Ownership {
       unlock();
       throw error;
     });
-    this.#resign = () => {
-      this.#resign = undefined;
-      // The lock goes last, so that the next owner finds the store, the ports and the socket free.
-      return server.stop().finally(unlock);
-    };
+    this.#owned = { server, unlock };
     const { replica } = server.node;
     const pid = String(process.pid);
     replica.log('info', 'store-shared', `the process ${pid} runs the store for all that share it`, { owner: pid });
@@ -75,6 +76,13 @@ export class Ownership {
       if (!this.#isClosed) this.#change = this.#serverEnded(error);
     });
     return true;
+  }
+
+  async #resign(): Promise<void> {
+    const owned = this.#owned;
+    this.#owned = undefined;
+    // The lock goes last, so that the next owner finds the store, the ports and the socket free.
+    await owned?.server.stop().finally(owned.unlock);
   }
 
   #standBy(ms: number): void {
@@ -99,7 +107,7 @@ export class Ownership {
   async #serverEnded(cause: Error | undefined): Promise<void> {
     const reason = cause?.message ?? 'it was shut down';
     this.#warn(`the server of the store in ${this.#options.dataDirectory} has ended, and starts again: ${reason}`);
-    await this.#resign?.().catch((error: Error) => this.#warn(`its stop has failed: ${error.message}`));
+    await this.#resign().catch((error: Error) => this.#warn(`its stop has failed: ${error.message}`));
     this.#standBy(afterFailureMs);
   }
 
