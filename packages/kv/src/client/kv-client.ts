@@ -44,6 +44,7 @@ const check = {
   lease: optionCheck('lease', ...call, 'ttl'),
   lock: optionCheck('lock', ...call, 'ttl', 'value', 'mode', 'permits'),
   register: optionCheck('register', ...call, 'ttl'),
+  close: optionCheck('close', 'graceMs'),
   observe: optionCheck('observe', 'signal'),
   elect: optionCheck('elect', 'signal', 'ttl', 'value'),
 };
@@ -299,6 +300,7 @@ export class KvClient implements api.FullKv {
 
   close(options?: api.CloseOptions): Promise<void> {
     // As a listener, it is given other things than options, such as the name of a signal.
+    if (typeof options === 'object' && options?.constructor?.name === 'Object') check.close(options);
     const graceMs = options?.graceMs ?? 0;
     if (!(typeof graceMs === 'number' && graceMs >= 0))
       return Promise.reject(invalid('graceMs', 'be 0 or more milliseconds, or Infinity', graceMs));

@@ -1,4 +1,3 @@
-import { resolve } from 'node:path';
 import { SynodError } from '@synod/kernel';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { Channel } from '../client/channel.js';
@@ -18,22 +17,21 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   if (typeof given.dataDirectory !== 'string' || given.dataDirectory === '') {
     throw new SynodError('config', `shared: needs a \`dataDirectory\`, got ${JSON.stringify(given.dataDirectory)}`);
   }
-  // A takeover may come after the program has changed its working directory.
-  const dataDirectory = resolve(given.dataDirectory);
-  const options = { ...given, dataDirectory };
   // A process with a wrong option must fail now, and not when it is the last one that could take over.
-  const { quorumTimeoutMs } = checkWithoutStart(options);
-  const directory = await SharedDirectory.open(dataDirectory);
+  const { quorumTimeoutMs } = checkWithoutStart(given);
+  const directory = await SharedDirectory.open(given.dataDirectory);
+  const { dataDirectory } = directory;
+  const options = { ...given, dataDirectory };
   const reporter = sharedReporter(dataDirectory, () => ownership.problem, options.logger);
   const ownership: Ownership = new Ownership({
-    dataDirectory,
     directory,
+    isOnlyCopy: options.cluster === undefined,
     start: () => startNode(options, directory.socket),
     warn: (message) => reporter.warn(message),
   });
   const leave = (): Promise<void> => ownership.close().finally(() => directory.close());
   try {
-    await ownership.open();
+    await ownership.open(timeoutMs);
   } catch (error) {
     await leave();
     throw error;

@@ -1,3 +1,4 @@
+import { SynodError } from '@synod/kernel';
 import type { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { after, realClock, sleep } from '../clock.js';
 import type { StartedNode } from '../server/start-node.js';
@@ -10,8 +11,9 @@ const afterFailureMs = 2_000;
 const warnAfterMs = 10_000;
 
 export interface OwnershipOptions {
-  readonly dataDirectory: string;
   readonly directory: SharedDirectory;
+  /** The store runs alone, so no peer could fill an empty one. */
+  readonly isOnlyCopy: boolean;
   /** Starts the store, and serves it on the directory's socket. */
   readonly start: () => Promise<StartedNode>;
   readonly warn: (message: string) => void;
@@ -38,16 +40,18 @@ export class Ownership {
   }
 
   /** Resolves once this process or another one serves the store. Rejects if this one gets the lock and cannot start. */
-  async open(): Promise<void> {
-    const { dataDirectory, directory } = this.#options;
-    const warnAt = realClock.now() + warnAfterMs;
+  async open(timeoutMs: number = Infinity): Promise<void> {
+    const { directory } = this.#options;
+    const problem =
+      `another process has locked the store in ${directory.dataDirectory}, but does not serve it. It may be starting or ` +
+      'stopping. If it runs on another host, give each host a directory. If its socket was deleted, restart it';
+    const startedAt = realClock.now();
     while (!(await this.#tryToOwn())) {
       if (await directory.isServed()) return this.#standBy(pollMs);
-      if (realClock.now() >= warnAt) {
-        const causes =
-          'It may be starting, stopping or frozen, or run on another host, which needs a directory of its own';
-        this.#warn(`another process has locked the store in ${dataDirectory}, but does not serve it. ${causes}`);
-      }
+      const waitedMs = realClock.now() - startedAt;
+      // The limit of a request may be shorter than a normal start.
+      if (waitedMs >= Math.max(timeoutMs, warnAfterMs)) throw new SynodError('deadline', problem);
+      if (waitedMs >= warnAfterMs) this.#warn(problem);
       await sleep(realClock, pollMs);
     }
   }
@@ -94,10 +98,15 @@ export class Ownership {
   }
 
   async #takeOver(): Promise<void> {
+    const { directory, isOnlyCopy } = this.#options;
+    const { dataDirectory } = directory;
     try {
+      // On a new store, the open clients would repeat finished jobs and give out old tokens again.
+      if (isOnlyCopy && !directory.hasStore) {
+        throw new SynodError('storage_failed', 'it is gone. Put it back, or restart all processes for an empty one');
+      }
       if (!(await this.#tryToOwn())) this.#standBy(pollMs);
     } catch (error) {
-      const { dataDirectory } = this.#options;
       this.#warn(`cannot take over the store in ${dataDirectory}, and keeps trying: ${(error as Error).message}`);
       this.#standBy(afterFailureMs);
     }
@@ -106,7 +115,9 @@ export class Ownership {
   /** The client of this process goes on, because the cause may pass, as a full disk does. */
   async #serverEnded(cause: Error | undefined): Promise<void> {
     const reason = cause?.message ?? 'it was shut down';
-    this.#warn(`the server of the store in ${this.#options.dataDirectory} has ended, and starts again: ${reason}`);
+    this.#warn(
+      `the server of the store in ${this.#options.directory.dataDirectory} has ended, and starts again: ${reason}`,
+    );
     await this.#resign().catch((error: Error) => this.#warn(`its stop has failed: ${error.message}`));
     this.#standBy(afterFailureMs);
   }

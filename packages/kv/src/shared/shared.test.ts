@@ -1,4 +1,14 @@
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
@@ -138,6 +148,34 @@ test('a process that cannot take over warns, and is served once another one does
   await until(() => /cannot take over .* cannot be opened alone/.test(JSON.stringify(logger.warn.mock.calls)));
   await open(instance);
   expect((await outdated.get('k'))!.value).toBe('v');
+});
+
+test('a takeover finds the store although the link that led to it is gone', async () => {
+  const owner = await open();
+  const link = join(root, 'release');
+  symlinkSync(dataDirectory, link);
+  const other = await open({ dataDirectory: link });
+  await owner.put('k', 'v');
+  unlinkSync(link);
+  await owner.close();
+  expect((await other.get('k'))!.value).toBe('v');
+});
+
+test('a takeover makes no empty store in place of a deleted one', async () => {
+  const logger = { debug() {}, info() {}, warn: jest.fn(), error() {} };
+  const owner = await open({ logger });
+  const other = await open({ logger });
+  rmSync(join(dataDirectory, 'store'), { recursive: true });
+  await owner.close();
+  await until(() => /cannot take over .* it is gone/.test(JSON.stringify(logger.warn.mock.calls)));
+  await expect(other.get('k', { timeoutMs: 200 })).rejects.toMatchObject({ definite: true });
+  expect(readdirSync(dataDirectory)).not.toContain('store');
+});
+
+test('a misspelt option of `close` gets a warning', async () => {
+  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await (await open()).close({ graceMS: 1 } as object);
+  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/"graceMS".*"graceMs"/), expect.anything());
 });
 
 test('with `discover` and TLS each host is one instance, whichever of its processes runs it (large)', async () => {

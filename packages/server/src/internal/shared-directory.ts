@@ -1,6 +1,6 @@
 // The folder `shared` of a data directory, through which the processes of one user share a server.
 import { existsSync } from 'node:fs';
-import { chmod, lstat, mkdir, mkdtemp, open, rm, symlink } from 'node:fs/promises';
+import { chmod, lstat, mkdir, mkdtemp, open, realpath, rm, symlink } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import { lockDirectory } from '@synod/storage/internal/lock';
 import { DataDirectoryError, storeIn } from '../data-directory.js';
 import { ensureWritable } from '../writable.js';
 
+const folderName = 'shared';
 const socketName = 'socket';
 /** The longest path of a socket on macOS; Linux allows 107 bytes. Node 20 cuts a longer one without an error. */
 const maxSocketBytes = 103;
@@ -26,25 +27,29 @@ interface ShortPath {
  * the ports are bound, and an instance that joins afresh gives it up for a moment.
  */
 export class SharedDirectory {
+  /** Absolute and without links, because the working directory and the links of a release may change before a takeover. */
+  readonly dataDirectory: string;
   /** Where this process binds or dials the socket. */
   readonly socket: string;
   readonly #folder: string;
   readonly #short: ShortPath;
 
-  private constructor(folder: string, short: ShortPath) {
-    this.#folder = folder;
+  private constructor(dataDirectory: string, short: ShortPath) {
+    this.dataDirectory = dataDirectory;
+    this.#folder = join(dataDirectory, folderName);
     this.#short = short;
     this.socket = join(short.path, socketName);
   }
 
-  /** `dataDirectory` must be absolute. Rejects with `SynodError`. */
-  static async open(dataDirectory: string): Promise<SharedDirectory> {
+  /** Rejects with `SynodError`. */
+  static async open(path: string): Promise<SharedDirectory> {
     if (process.platform === 'win32') throw refusal('Windows has no socket that only one user can reach');
-    const folder = join(dataDirectory, 'shared');
     try {
-      if (!existsSync(folder)) await ensureWritable('the data directory', dataDirectory);
+      if (!existsSync(join(path, folderName))) await ensureWritable('the data directory', path);
+      const dataDirectory = await realpath(path);
+      const folder = join(dataDirectory, folderName);
       await makePrivate(folder);
-      return new SharedDirectory(folder, await shortPathTo(folder));
+      return new SharedDirectory(dataDirectory, await shortPathTo(folder));
     } catch (error) {
       if (error instanceof SynodError && error.code === 'config') throw error;
       throw new DataDirectoryError('storage_failed', (error as Error).message, { cause: error });
@@ -67,6 +72,10 @@ export class SharedDirectory {
       unlock();
       throw error;
     }
+  }
+
+  get hasStore(): boolean {
+    return existsSync(storeIn(this.dataDirectory));
   }
 
   /** Whether a process listens on the socket. */
