@@ -1,6 +1,9 @@
 // Imports only this class: the whole library is 45 modules, which every server would load at its start.
 import histogram from 'hdr-histogram-js/dist/Int32Histogram.js';
 
+/** Node's default import of a CommonJS module is the object of its exports. Bun's is the `default` of that object. */
+const Histogram = typeof histogram === 'function' ? histogram : histogram.default;
+
 const MICROSECONDS = 1000;
 /**
  * Nearly all durations are below this many microseconds. Counting them in a plain array until they are read is faster.
@@ -13,7 +16,7 @@ const [LEAST, GREATEST_AT_FIRST, DIGITS] = [1, 2, 3];
  * right to three digits whatever the range (http://hdrhistogram.org).
  */
 export class Times {
-  readonly #histogram = new histogram.default(LEAST, GREATEST_AT_FIRST, DIGITS);
+  readonly #histogram = new Histogram(LEAST, GREATEST_AT_FIRST, DIGITS);
   /** What is not in the histogram yet: how often each number of microseconds was recorded. */
   readonly #short = new Uint32Array(SHORT);
   /** Whether `#short` holds any counts. */

@@ -26,6 +26,8 @@ export async function lockDirectory(
 ): Promise<(() => void) | undefined> {
   const descriptor = openSync(join(directory, LOCK_FILE), 'a');
   try {
+    // Deno lacks functions of libuv that the addon calls, and such a call ends the process.
+    if (process.versions.deno) throw new Error('Deno cannot run fs-native-extensions');
     // Loaded here, because LevelDB has binaries for platforms that this addon lacks. Its 1.6.0 crashes Node 20.
     const { default: locks } = await import('fs-native-extensions');
     if (locks.tryLock(descriptor)) {
