@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { repository, shippedWorkspaces } from './shipped.mjs';
 
 const { env } = process;
+const dist = join(repository, 'dist');
 const isWindows = process.platform === 'win32';
 const isOwnProject = realpathSync(env.npm_config_local_prefix ?? repository) === repository;
 const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global';
@@ -16,6 +17,9 @@ if (isOwnProject && isGlobal && env._PACOTE_NO_PREPARE_) removeLinkToClone();
 else if (isNeeded()) {
   if (!env.SYNOD_SKIP_BUILD) build();
   assemble();
+  // Imported only now, because it needs esbuild, which `build` installs.
+  const { addCommonJs } = await import('./commonjs.mjs');
+  await addCommonJs(dist);
 }
 
 function isNeeded() {
@@ -47,7 +51,6 @@ function build() {
 }
 
 function assemble() {
-  const dist = join(repository, 'dist');
   rmSync(dist, { recursive: true, force: true });
   /** @type {{ name: string, files: { path: string }[] }[]} */
   const packed = Object.values(JSON.parse(run('npm', ['pack', '--workspaces', '--dry-run', '--json'])));
