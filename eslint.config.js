@@ -19,7 +19,7 @@ const ambientGlobals = [
 ].map((name) => ({ name, message: 'A core is deterministic: time, chance and turns come in through its ports.' }));
 
 export default tseslint.config(
-  { ignores: ['**/dist/**', '**/src/gen/**', '**/node_modules/**', '.nx/**', 'api-docs/**'] },
+  { ignores: ['**/dist/**', '**/src/gen/**', '**/node_modules/**', '.nx/**', 'api-docs/**', 'tools/toolchains/**'] },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   {
     files: typescript,

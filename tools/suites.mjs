@@ -8,6 +8,7 @@ const toolSuites = [
   'seeds',
   'releases',
   'install',
+  'toolchains',
   'newest-node',
   'long-runs',
   'network',

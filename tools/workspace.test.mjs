@@ -34,7 +34,9 @@ test('every test file is run by exactly one tier, and every suite has files', ()
   const run = [...quick, ...slow.filter((suite) => suite !== 'large').flatMap(filesIn)];
   const all = ['packages', 'apps', 'tools', 'examples']
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((path) => join(folder, path)))
-    .filter((path) => /\.(test|spec)\.[cm]?[jt]sx?$/.test(path) && !/\b(node_modules|dist)\b/.test(path));
+    .filter((path) => /\.(test|spec)\.[cm]?[jt]sx?$/.test(path) && !/\b(node_modules|dist)\b/.test(path))
+    // The suite `toolchains` runs these, with that project's own Jest.
+    .filter((path) => !path.startsWith('tools/toolchains/project/'));
   expect(all.length).toBeGreaterThan(0);
   expect(run.toSorted()).toEqual(all.toSorted());
 });

@@ -1,0 +1,9 @@
+import { NestFactory } from '@nestjs/core';
+import { AppModule, ReportService } from './app.module';
+
+async function bootstrap(): Promise<void> {
+  const app = await NestFactory.createApplicationContext(AppModule, { logger: ['error'] });
+  console.log(await app.get(ReportService).report());
+  await app.close();
+}
+void bootstrap();
