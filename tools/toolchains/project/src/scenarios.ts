@@ -4,7 +4,7 @@ import { mkdtempSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { connect, SynodError as ClientError } from 'synod/client';
-import { openKv, SynodError, type Kv } from 'synod/kv';
+import { openKv, runOnce, SynodError, type Kv } from 'synod/kv';
 import { startTestKv } from 'synod/kv/testing';
 import { startReplica, structuredCodec, SynodError as ReplicaError } from 'synod/replica';
 import { simulateStateMachine, startTestCluster } from 'synod/replica/testing';
@@ -42,6 +42,17 @@ export const scenarios = {
     const reopened = await openKv({ dataDirectory });
     assert.equal((await reopened.get('text'))?.value, 'hello');
     await reopened.close();
+  },
+
+  async 'a shared store runs a job once and outlasts its owner, except on Deno, which refuses it'() {
+    const options = { dataDirectory: mkdtempSync('data-'), shared: true } as const;
+    if ('Deno' in globalThis) return assert.rejects(openKv(options), /cannot be locked reliably/);
+    const owner = await openKv(options);
+    const other = await openKv(options);
+    assert.equal((await runOnce(owner, 'job', () => 1)).ran, true);
+    await owner.close();
+    assert.equal((await runOnce(other, 'job', () => 2)).ran, false);
+    await other.close();
   },
 
   async 'a server answers a remote client, HTTP and reflection'() {
