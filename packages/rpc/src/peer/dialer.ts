@@ -17,6 +17,8 @@ import { pack, packNumber, type Packed } from './framing.js';
 import type { LinkLimits } from './link-limits.js';
 
 const healthCheck = '/grpc.health.v1.Health/Check';
+/** The HTTP/2 stream may hold this share of `queueBytes` beyond what `Attempt.queued` counts. */
+const aheadShare = 1 / 64;
 
 /** The callbacks from a dialer to its owner. */
 export interface DialerEvents {
@@ -246,7 +248,7 @@ export class Dialer {
     clearInterval(attempt.resolving);
     this.#failure = undefined;
     this.#timeouts = 0;
-    writeFast(attempt.stream, peerLink.requestSerialize);
+    writeFast(attempt.stream, peerLink.requestSerialize, this.#limits.queueBytes * aheadShare);
     attempt.welcome = { ...content.value, at: performance.now() };
     if (attempt.isOutdated) this.restate();
     this.#tried();

@@ -116,6 +116,22 @@ describe('the fast path', () => {
     expect(whilePaused).toBe(0);
   });
 
+  test('sends the writes of one turn together, and not one in each turn', async () => {
+    const { client, heard } = await open();
+    const texts = Array.from({ length: 100 }, (_, i) => String(i));
+    for (const text of texts) client.write(text);
+    let turns = 0;
+    for (; heard.length < texts.length; turns++) await endOfTurn();
+    expect(turns).toBeLessThan(10);
+    expect(heard).toEqual(texts);
+  });
+
+  test('holds writes back once a mebibyte waits for the network', async () => {
+    const { client } = await open();
+    for (let i = 0; i < 10; i++) client.write('x'.repeat(400_000));
+    expect(client.writableLength).toBe(8);
+  });
+
   test('delivers all that was written before the end', async () => {
     const { client, heard, ended } = await open();
     const texts = Array.from({ length: 100 }, (_, i) => String(i).repeat(1000));

@@ -8,6 +8,9 @@ import { prefixLength, UnfinishedMessage } from './unfinished-message.js';
  * in TCP. Anything else, including every error, is left to grpc-js (docs/decisions/0038-a-fast-path-for-messages.md).
  */
 
+/** Back pressure begins when this much waits in a client's HTTP/2 stream. */
+const defaultAheadBytes = 1 << 20;
+
 /**
  * Emits `data` directly for a chunk that is exactly one uncompressed message, unless the call is paused or an earlier
  * message is still passing through grpc-js. Does nothing if the stream has already been read.
@@ -41,8 +44,15 @@ export function readFast(call: Readable, deserialize: (bytes: Buffer) => unknown
  * Sends a client's writes straight to the lowest layer, uncompressed. Call it only after the server has responded and
  * has received all earlier writes. Until then grpc-js may retry on another stream, or hold a message that would be
  * overtaken.
+ *
+ * A write takes a turn of the event loop to complete. The next one does not wait for that, so that the HTTP/2 stream can
+ * send them together, and a busy process does not fall ever further behind.
  */
-export function writeFast<Message>(call: Writable, serialize: (message: Message) => Buffer): void {
+export function writeFast<Message>(
+  call: Writable,
+  serialize: (message: Message) => Buffer,
+  aheadBytes = defaultAheadBytes,
+): void {
   const lowest = lowestLayerOf(call);
   const stream = lowest.http2Stream;
   const send = lowest.sendMessageWithContext?.bind(lowest);
@@ -50,8 +60,10 @@ export function writeFast<Message>(call: Writable, serialize: (message: Message)
   const writeSlowly = call._write.bind(call);
   call._write = (message: Message, encoding, done) => {
     const content = stream.writable ? attempt(serialize, message) : undefined;
-    if (content) send({ callback: done }, withPrefix(content));
-    else writeSlowly(message, encoding, done);
+    if (!content) return writeSlowly(message, encoding, done);
+    const hasRoom = stream.writableLength + content.length < aheadBytes;
+    send({ callback: hasRoom ? undefined : done }, withPrefix(content));
+    if (hasRoom) done();
   };
 }
 

@@ -9,7 +9,7 @@ interface Layer {
   /** Set in the lowest layer of a client. */
   readonly http2Stream?: Http2Stream;
   /** In that layer: writes a message with its prefix, and ends the call if that fails. */
-  sendMessageWithContext?(context: { readonly callback: () => void }, message: Buffer): void;
+  sendMessageWithContext?(context: { readonly callback: (() => void) | undefined }, message: Buffer): void;
   /** Set in the lowest layer of a server. */
   readonly stream?: Http2Stream;
 }
