@@ -118,6 +118,8 @@ export class NodeLoop<P extends Protocol> {
   #groupIsQuiet = true;
   #nextOperation: OperationId = 1;
   #turnScheduled = false;
+  /** The inputs will be stepped ahead of the scheduled turn. */
+  #isHurried = false;
   /** `wakeAt` has come. */
   #wakeDue = false;
   /** One group is being written or released; the next one gathers meanwhile. */
@@ -256,6 +258,7 @@ export class NodeLoop<P extends Protocol> {
   #take(input: Input<P>): void {
     this.#inputs.push(input);
     this.#scheduleTurn();
+    this.#isHurried ||= this.#clock.hurry?.(this.#stepEarly) ?? false;
   }
 
   #scheduleTurn(): void {
@@ -266,12 +269,22 @@ export class NodeLoop<P extends Protocol> {
 
   #turn(): void {
     this.#turnScheduled = false;
+    // The wake comes last: after a stall, the machine must see what has arrived before it judges timeouts.
+    if (this.#wakeDue) this.#inputs.push({ kind: 'wake' });
+    this.#wakeDue = false;
+    this.#stepInputs();
+  }
+
+  /** On a busy event loop, an input is answered in the turn in which it arrives. The wake still waits for all of them. */
+  readonly #stepEarly = (): void => {
+    this.#isHurried = false;
+    this.#stepInputs();
+  };
+
+  #stepInputs(): void {
     if (this.#state === 'stopped') return;
     const inputs = this.#inputs;
     this.#inputs = [];
-    // The wake comes last: after a stall, the machine must see what has arrived before it judges timeouts.
-    if (this.#wakeDue) inputs.push({ kind: 'wake' });
-    this.#wakeDue = false;
     const now = this.#clock.now();
     try {
       for (const input of inputs) {

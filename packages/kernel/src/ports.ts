@@ -130,6 +130,15 @@ export interface Clock {
   at(time: Time, task: () => void): () => void;
   /** Runs `task` once at the end of this turn, after the inputs that are already waiting. */
   soon(task: () => void): void;
+  /**
+   * While the event loop is busy, runs `task` right after the current callback, ahead of inputs that are waiting.
+   * Otherwise it does nothing and returns false.
+   *
+   * @internal
+   */
+  hurry?(task: () => void): boolean;
+  /** @internal About how long a turn of the event loop has lately taken, or 0 if it is not busy. */
+  busyMs?(): number;
 }
 
 /** Uniform numbers in [0, 1). Seeded in the simulator. */

@@ -113,24 +113,27 @@ export class Submissions {
     return submissions;
   }
 
-  /** Sends what is waiting, at the end of this turn. */
+  /** Sends what is waiting, at the end of this turn, or earlier on a busy event loop. */
   wake(): void {
     if (this.#isScheduled || (this.#queue.length === 0 && this.#syncs.size === 0)) return;
     this.#isScheduled = true;
-    this.#ports.clock.soon(() => {
-      this.#isScheduled = false;
-      if (!this.#sender.canSend()) {
-        this.#mayBeRemoved = this.#sender.isInstance;
-        return;
-      }
-      if (this.#mayBeRemoved) {
-        if (!this.#isSyncing) this.#sendSync();
-        return;
-      }
-      while (this.#queue.length > 0 && this.#bytesInFlight < limits.window) this.#sendBatch();
-      if (this.#syncs.size > 0 && !this.#isSyncing) this.#sendSync();
-    });
+    const { clock } = this.#ports;
+    if (!clock.hurry?.(this.#sendWaiting)) clock.soon(this.#sendWaiting);
   }
+
+  readonly #sendWaiting = (): void => {
+    this.#isScheduled = false;
+    if (!this.#sender.canSend()) {
+      this.#mayBeRemoved = this.#sender.isInstance;
+      return;
+    }
+    if (this.#mayBeRemoved) {
+      if (!this.#isSyncing) this.#sendSync();
+      return;
+    }
+    while (this.#queue.length > 0 && this.#bytesInFlight < limits.window) this.#sendBatch();
+    if (this.#syncs.size > 0 && !this.#isSyncing) this.#sendSync();
+  };
 
   readonly #dropGivenUp = (): void => {
     if (++this.#givenUp * 2 < this.#queue.length) return;
