@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { systemClock } from '@synod/kernel';
 import { SyncedFile } from './synced-file.js';
 
 let directory: string;
@@ -129,6 +130,11 @@ describe('on a disk whose syncs take the given times', () => {
 
   test('a slow average keeps them off the event loop, although none stalls', async () => {
     expect(await blocking(30, (write) => (write % 2 === 0 ? 8 : 0.1))).toEqual([0, 1, 2, 3, 4, 5, 6]);
+  });
+
+  test('they stay on a busy event loop, except for a while after one that is long even beside its turns', async () => {
+    jest.spyOn(systemClock as Required<typeof systemClock>, 'busyMs').mockReturnValue(200);
+    expect(await blocking(29, (write) => (write === 2 ? 105 : 40))).toEqual([0, 1, 2, 27, 28]);
   });
 
   test('they return to the event loop when the disk has been quick for long', async () => {

@@ -14,6 +14,7 @@ import { stat } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { systemClock } from '@synod/kernel';
 
 /**
  * A disk that takes less than this on average, milliseconds, is waited for at once: to hand its work to another thread and
@@ -29,6 +30,13 @@ const probationWrites = 250;
 
 /** How often it checks that the event loop gets a turn, and how long writes may then still run back to back, in ms. */
 const turnMs = 5;
+
+/**
+ * On a busy event loop, the end of a sync in another thread is heard only a whole turn later. So a sync may block for
+ * `syncShare` of such a turn, and syncs may run back to back for `turnShare` of it. After a longer sync, the next ones stay
+ * off the event loop for `restFactor` times as long as it took.
+ */
+const busyLoop = { syncShare: 1 / 2, turnShare: 1 / 4, restFactor: 10 };
 
 /** The least interval between two checks that the file is still in its place, in milliseconds. */
 const lookMs = 100;
@@ -60,9 +68,13 @@ export class SyncedFile {
   #mean = 0;
   /** How many more writes stay off the event loop because the disk was slow. */
   #probation = 0;
+  /** The longest recent sync. */
+  #longSync = { tookMs: 0, restsUntil: -Infinity };
   /** When it last began to watch for the end of a turn of the event loop, and whether that has come. */
   #watchedAt = -Infinity;
   #turnEnded = true;
+  /** How long writes have blocked the event loop since then. */
+  #blockedMs = 0;
   #lookedAt = -Infinity;
 
   /** Throws what `node:fs` throws. */
@@ -105,16 +117,20 @@ export class SyncedFile {
     this.#size = Math.max(this.#size, at + bytes.length);
     const isAlone = lastWritten === undefined || lastWritten === this.#descriptor;
     lastWritten = this.#descriptor;
-    if (!isAlone || this.#probation > 0) {
+    const busyMs = systemClock.busyMs?.() ?? 0;
+    const expectedMs = Math.max(this.#mean, start < this.#longSync.restsUntil ? this.#longSync.tookMs : 0);
+    const mayBlock = this.#probation === 0 || expectedMs < busyLoop.syncShare * busyMs;
+    if (!isAlone || !mayBlock) {
       // The elapsed time would include whatever else this thread does. The time it spends idle is the disk's alone.
       const idleBefore = performance.nodeTiming.idleTime;
       await syncElsewhere(this.#descriptor);
-      return this.#judge(performance.nodeTiming.idleTime - idleBefore);
+      return this.#judge(start, performance.nodeTiming.idleTime - idleBefore);
     }
     fdatasyncSync(this.#descriptor);
     const end = performance.now();
-    this.#judge(end - start);
-    if (this.#keepsOthersWaiting(end)) await endOfTurn();
+    this.#judge(start, end - start);
+    this.#blockedMs += end - start;
+    if (this.#keepsOthersWaiting(end, busyMs)) await endOfTurn();
   }
 
   async #writeOffLoop(bytes: Uint8Array, at: number, looks: boolean): Promise<void> {
@@ -126,10 +142,13 @@ export class SyncedFile {
     await syncElsewhere(this.#descriptor);
   }
 
-  #judge(tookMs: number): void {
+  #judge(start: number, tookMs: number): void {
     this.#mean += share * (tookMs - this.#mean);
     const isSlow = this.#mean >= this.#quickMs || tookMs >= stallFactor * this.#quickMs;
     this.#probation = isSlow ? probationWrites : Math.max(0, this.#probation - 1);
+    const restsUntil = start + busyLoop.restFactor * tookMs;
+    const isLongest = tookMs > this.#longSync.tookMs || start >= this.#longSync.restsUntil;
+    if (isLongest) this.#longSync = { tookMs, restsUntil };
   }
 
   /** `place`: what the path names now. */
@@ -140,10 +159,11 @@ export class SyncedFile {
   }
 
   /** A caller that writes again as soon as a write has ended would starve the event loop. */
-  #keepsOthersWaiting(now: number): boolean {
+  #keepsOthersWaiting(now: number, busyMs: number): boolean {
     if (now - this.#watchedAt < turnMs) return false;
-    if (!this.#turnEnded) return true;
+    if (!this.#turnEnded) return this.#blockedMs >= busyLoop.turnShare * busyMs;
     this.#watchedAt = now;
+    this.#blockedMs = 0;
     this.#turnEnded = false;
     setImmediate(() => (this.#turnEnded = true));
     return false;
