@@ -2,6 +2,7 @@ import type { NodeId, OperationId, RecordReader, SynodError, Time } from '@synod
 import { Identity } from './identity.js';
 import { Log } from './log.js';
 import { memberOf, type Config } from './model.js';
+import { Pauses } from './pauses.js';
 import { defaultTuning, type Body, type MultiOptions, type Tuning } from './protocol.js';
 import type { MultiRecord } from './records.js';
 import { Roster } from './roster.js';
@@ -21,6 +22,8 @@ export class Context implements Step {
   readonly identity: Identity;
   /** @internal */
   readonly roles: Roster;
+  /** @internal */
+  readonly pauses: Pauses;
   readonly linked = new Set<NodeId>();
   /** A peer is forgotten when its link goes down. */
   readonly peers = new Map<NodeId, Peer>();
@@ -40,6 +43,7 @@ export class Context implements Step {
     this.timeoutMs = this.tuning.electionMs;
     this.reader = reader;
     this.now = now;
+    this.pauses = new Pauses(this);
     this.identity = new Identity(this);
     this.log = new Log(this, this.identity.founders === '' ? [] : options.founders);
     this.snapshots = new Snapshots(this);

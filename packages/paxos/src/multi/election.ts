@@ -36,6 +36,8 @@ export class Election {
   #probing: { readonly since: Time; readonly willing: Map<NodeId, Time> } | undefined;
   /** When it gives up waiting for the leader or for a candidate. */
   #suspectAt: Time;
+  /** The timeout that this wait allows for. */
+  #waitMs = Infinity;
   #highest: Ballot = noBallot;
   /** Peers that reach the leader through this server, and when they last probed. */
   readonly #dependents = new Map<NodeId, Time>();
@@ -112,6 +114,18 @@ export class Election {
     this.leader?.linkDown(peer);
     const awaited = this.route?.via ?? this.#context.log.promised.server;
     if (peer === awaited || this.leader?.hasMajority === false) this.#suspect();
+  }
+
+  /** This process was paused, so the last `ms` milliseconds do not count as silence of its peers. */
+  excuse(ms: number): void {
+    if (ms === 0) return;
+    const { timeoutMs } = this.#context;
+    // A pause counts as a share of the present timeout, which may have grown since the wait began.
+    const growthMs = Math.max(0, timeoutMs - this.#waitMs);
+    this.#waitMs += growthMs;
+    if (this.route) this.#suspectAt += ms + growthMs;
+    for (const peer of this.#context.peers.values()) peer.heardAt += ms;
+    this.leader?.excuse(ms);
   }
 
   tick(): void {
@@ -207,6 +221,7 @@ export class Election {
   #wait(route: Route | undefined): void {
     const { now, timeoutMs, options } = this.#context;
     this.leader = this.#candidacy = this.#probing = undefined;
+    this.#waitMs = timeoutMs;
     // Ticks come at random, which is enough to set followers apart. Rivals in an election need more.
     this.#suspectAt = now + timeoutMs * (route ? 1 : 1 + options.random() / 2);
     if (route && this.isDirect && sameBallot(route.ballot, this.route!.ballot)) return;

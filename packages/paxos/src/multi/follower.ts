@@ -7,6 +7,8 @@ import type { Body } from './protocol.js';
 
 /** The weight of one measurement in `Context.delayMs`, and the most that it counts for, so that one pause fades quickly. */
 const delaySample = { weight: 0.3, mostMs: 200 };
+/** A longer wait without a missed tick cannot be due to the event loop. */
+const slowWriteMs = 125;
 
 /** Answers a leader's proposals and heartbeats, and measures how quickly this server can. */
 export class Follower {
@@ -15,6 +17,7 @@ export class Follower {
   readonly #presence: Presence;
   /** A proposal that arrived before the blocks below it. */
   #early: Body<'accept'> | undefined;
+  #hasSlowDisk = false;
 
   constructor(context: Context, election: Election, presence: Presence) {
     this.#context = context;
@@ -37,9 +40,9 @@ export class Follower {
   }
 
   acknowledge(to: NodeId, { ballot, round }: Body<'heartbeat'>): void {
-    const { self, linked, log, snapshots, options, timeoutMs, tuning } = this.#context;
+    const { self, linked, log, snapshots, options } = this.#context;
     // Between two writes even a very slow disk seems quick, and the leadership would go round in circles.
-    const delayMs = timeoutMs > tuning.electionMs ? delaySample.mostMs : this.#context.delayMs;
+    const delayMs = this.#hasSlowDisk ? delaySample.mostMs : this.#context.delayMs;
     const { config } = log.head;
     const isConnected = isMajority(config.members, (id) => id === self || linked.has(id));
     const lacksState = (options.applied?.() ?? Infinity) < Math.max(config.height, snapshots.first - 1);
@@ -50,8 +53,17 @@ export class Follower {
 
   measure(since: Time): void {
     this.#election.backoff.measure(since);
+    this.#judgeDisk(since);
     const sample = Math.max(0, Math.min(this.#context.now - since, delaySample.mostMs));
     this.#context.delayMs += delaySample.weight * (sample - this.#context.delayMs);
+  }
+
+  /** A disk counts as slow until the timeout has shrunk again. A blocked event loop lengthens that too, but ends at once. */
+  #judgeDisk(since: Time): void {
+    const { now, pauses, timeoutMs, tuning } = this.#context;
+    const waitedMs = now - Math.max(since, pauses.resumedAt);
+    if (timeoutMs <= tuning.electionMs) this.#hasSlowDisk = false;
+    else if (waitedMs > slowWriteMs) this.#hasSlowDisk = true;
   }
 
   /** The head has moved. */

@@ -13,7 +13,7 @@ const slow = { factor: 3, marginMs: 10, ticks: 8 };
 
 interface Follower {
   /** When it last confirmed this ballot. */
-  readonly at: Time;
+  at: Time;
   readonly round: number;
   readonly delayMs: number | undefined;
 }
@@ -106,6 +106,11 @@ export class Leader {
     this.#answerReads();
   }
 
+  /** See `Election.excuse`. */
+  excuse(ms: number): void {
+    for (const follower of this.#followers.values()) follower.at += ms;
+  }
+
   linkDown(peer: NodeId): void {
     this.#followers.delete(peer);
     this.#progress.linkDown(peer);
@@ -160,8 +165,9 @@ export class Leader {
     return this.config.members
       .filter(({ id, role }) => role === 'voter' && this.#followers.has(id) && context.isLive(id))
       .filter(({ id }) => only === undefined || id === only)
-      .map(({ id }) => {
-        const isBehind = !this.#progress.isCloseBehind(id);
+      .map((member) => {
+        const { id } = member;
+        const isBehind = !this.#progress.isCloseBehind(member);
         return { id, delayMs: (isBehind ? undefined : this.#followers.get(id)!.delayMs) ?? Number.MAX_VALUE };
       })
       .sort((a, b) => a.delayMs - b.delayMs)[0];

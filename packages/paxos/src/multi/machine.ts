@@ -86,6 +86,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     const { end } = context.identity;
     if (!end) {
       if (!this.#hasBegun) this.#begin();
+      this.#election.excuse(context.pauses.notice(this.#tickAt));
       this.#handle(input);
       this.#review();
       context.log.save();

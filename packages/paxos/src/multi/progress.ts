@@ -57,9 +57,11 @@ export class Progress {
   };
 
   /** Whether a live member has reported the height of one to two ticks ago. Only such a one takes over without a pause. */
-  isCloseBehind(id: NodeId): boolean {
+  isCloseBehind(member: Member): boolean {
+    // A busy leader needs several of its own ticks for a round trip, so under writes every report seems old.
+    if (this.#context.pauses.isBusy && this.hasCaughtUp(member)) return true;
     const { height } = this.#marks.at(-2) ?? this.#marks[0]!;
-    return this.#context.peers.get(id)!.height >= height;
+    return this.#context.peers.get(member.id)!.height >= height;
   }
 
   /** A member may lack the blocks of the election timeout before a heartbeat, because it may be fetching them. */

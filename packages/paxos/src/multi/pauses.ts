@@ -1,0 +1,38 @@
+import type { Time } from '@synod/kernel';
+import type { Step } from './step.js';
+
+/** A tick that is later than this shows that the event loop was blocked. */
+const lateMs = 20;
+/** A pause counts for at most this share of the election timeout, so a timeout lasts several turns of a busy process. */
+const countedShare = 1 / 4;
+/** A longer pause is an outage, and counts in full: the peers may have closed their links and gone on. */
+const outageMs = 5_000;
+
+/** Notices when this server's own process did not run, so that neither its peers nor its disk are blamed for that time. */
+export class Pauses {
+  /** When the process last ran again after it had missed a tick. */
+  resumedAt: Time = -Infinity;
+  readonly #step: Step;
+  #steppedAt: Time;
+
+  constructor(step: Step) {
+    this.#step = step;
+    this.#steppedAt = step.now;
+  }
+
+  /** Whether the process has missed a tick within the last election timeout. */
+  get isBusy(): boolean {
+    return this.#step.now - this.resumedAt < this.#step.tuning.electionMs;
+  }
+
+  /** Begins a step. Returns how much of the time since the last one must not count as silence of the peers. */
+  notice(tickAt: Time): number {
+    const { now, timeoutMs } = this.#step;
+    const gapMs = now - this.#steppedAt;
+    this.#steppedAt = now;
+    if (now - tickAt <= lateMs) return 0;
+    this.resumedAt = now;
+    if (gapMs > outageMs) return 0;
+    return Math.max(0, gapMs - countedShare * timeoutMs);
+  }
+}
