@@ -1,6 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { startCluster } from '../../test/cluster.js';
+import { sleep } from '../clock.js';
 import type { Backend } from '../protocol.js';
+import { ClientProcess } from '../testing/client-process.js';
 import { KvClient } from './kv-client.js';
 
 test('a key stays for its whole TTL, and is gone one upkeep later', async () => {
@@ -23,6 +25,25 @@ test('a lease is renewed after each third of its TTL, and a renewal that fails i
   const lease = await kv.lease({ ttl: 3 });
   await clock.advance(3_100);
   expect(sentAt).toEqual([1_000, 2_000, 2_050, 3_000]);
+  expect([lease.signal.aborted, await a.leases()]).toEqual([false, [lease.id]]);
+});
+
+test('a process that yields every tenth of the TTL keeps its lease, although a renewal takes six turns', async () => {
+  const { clock, a } = await startCluster();
+  const holder = new ClientProcess(clock, () => 0);
+  const stepMs = 200;
+  const call: Backend['call'] = async (method, request, options) => {
+    if (method === 'leaseKeepAlive') await sleep(holder, 5.5 * stepMs);
+    return a.backend.call(method, request, options);
+  };
+  await using kv = new KvClient({ ...a.backend, call }, undefined, holder);
+  const lease = await kv.lease({ ttl: 2 });
+  for (let step = 0; step < 30; step++) {
+    holder.stall();
+    await clock.advance(stepMs);
+    holder.resume();
+    await clock.advance(0);
+  }
   expect([lease.signal.aborted, await a.leases()]).toEqual([false, [lease.id]]);
 });
 

@@ -9,6 +9,11 @@ import { checkedController, follow } from './signals.js';
 
 /** The holder gives up after this share of the TTL. The rest covers clocks that differ in speed, and late timers. */
 const trustedShare = 0.9;
+/**
+ * A renewal takes some turns of the event loop, so a busy process must begin earlier. From `from` after a renewal, a timer
+ * runs at intervals of `every`. If it is more than `late` behind, the next renewal is sent at once. All are shares of the TTL.
+ */
+const busyCheck = { from: 1 / 7, every: 1 / 20, late: 1 / 40 };
 const retryMs = 50;
 const defaultTtl = 10;
 /** A timer of Node that is set for longer runs at once. */
@@ -130,9 +135,22 @@ export class RenewedLease implements Lease {
     return ms - ((this.#clock.now() + ms) % (this.#ttlMs / 30));
   }
 
+  /** Renews after `ms`, or earlier if the process is busy. */
   #renewIn(ms: number): void {
     this.#cancelRenewal();
-    this.#cancelRenewal = after(this.#clock, Math.min(ms, maxTimerMs), () => this.#renew());
+    const dueAt = this.#clock.now() + Math.min(ms, maxTimerMs);
+    let cancelTimer: () => void;
+    const checkAt = (time: number): void => {
+      const startAt = this.#clock.now();
+      const wakeAt = Math.max(startAt, Math.min(time, dueAt));
+      cancelTimer = after(this.#clock, wakeAt - startAt, () => {
+        const isBusy = this.#clock.now() - wakeAt > this.#ttlMs * busyCheck.late;
+        if (isBusy || wakeAt >= dueAt) this.#renew();
+        else checkAt(wakeAt + this.#ttlMs * busyCheck.every);
+      });
+    };
+    checkAt(dueAt - this.#ttlMs * (1 / 3 - busyCheck.from));
+    this.#cancelRenewal = () => cancelTimer();
   }
 
   /** The next renewal does not wait for this one, and only the deadline ends the attempts. */
