@@ -163,6 +163,39 @@ test.each([
   },
 );
 
+test('a job behind a wrapper gets one SIGTERM, and cleans up under the lock (large)', async () => {
+  const job = `trap 'echo stopping' TERM; sleep 30 & echo started; wait; sleep 1; echo cleaning; read _; echo cleaned`;
+  await bench.write('job.sh', job);
+  const holder = lock(`sh ${pathOf('job.sh')}; exit $?`);
+  await holder.shows('started');
+  void holder.kill('SIGTERM');
+  await holder.shows('cleaning');
+  expect(await kv.holder('job')).toBeDefined();
+  holder.type('');
+  expect([(await holder.exit).code, holder.stdout]).toEqual([143, 'started\nstopping\ncleaning\ncleaned\n']);
+});
+
+test('a job that is cleaning up ends when the lock is lost (large)', async () => {
+  const holder = lock(`(trap 'echo stopping' TERM; echo started; while :; do sleep 1; done) & wait`, '--ttl', '20');
+  await holder.shows('started');
+  void holder.kill('SIGTERM');
+  await holder.shows('stopping');
+  await kv.breakLock('job');
+  expect((await holder.exit).code).toBe(4);
+  expect(holder.stderr).not.toContain('have not stopped');
+});
+
+test('the command ends if synod is killed at the moment of its start (large)', async () => {
+  const release = await new Promise<() => void>((held) => void kv.lock('job', () => new Promise<void>(held)));
+  const holder = lock('read synod; kill -9 $synod; sleep 30; echo survived');
+  await until(async () => (await kv.list('job/')).length === 2);
+  const [, waiter] = (await kv.list('job/')).sort((a, b) => a.createRevision - b.createRevision);
+  // A contender's default value ends with the id of its process.
+  holder.type(waiter!.value.split(':').at(-1)!);
+  release();
+  expect([(await holder.exit).code, holder.stdout]).toEqual([null, '']);
+});
+
 test('with TLS, a put is seen whole in the attached terminal UI, which leaves the store running (large)', async () => {
   const ca = new TestCa();
   await using store = await startStore('tls', { tls: ca.server('S1') });

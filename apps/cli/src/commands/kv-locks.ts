@@ -4,7 +4,7 @@ import type { Held, Kv } from '@synod/kv';
 import { shownName, table } from '@synod/lab/internal/text';
 import { holdersAmong, lockNameOf } from '../cluster/lock-holders.js';
 import type { ExitCode } from '../exit-codes.js';
-import { ProcessGroup, signalExitCode } from '../process-group.js';
+import { forwardedSignals, ProcessGroup, signalExitCode } from '../process-group.js';
 import { milliseconds } from './arguments.js';
 import { keyText, onStore, ttlSeconds, withStore, type StoreChoices } from './kv-store.js';
 import { writeFound } from './write-out.js';
@@ -16,10 +16,11 @@ interface LockChoices extends StoreChoices {
   readonly value?: string;
 }
 
-const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 /** A holder gives up a tenth of the TTL before its lease can expire. The command gets half of that to exit. */
 const graceShare = 0.05;
 const maxGraceMs = 10_000;
+/** Processes that were asked to stop get one TTL for it while the lock is held, and at least this long. */
+const leastCleanUpMs = 10_000;
 const requestsAtOnce = 128;
 
 /** `synod kv leases`, `locks` and `lock`. */
@@ -94,13 +95,16 @@ async function runLocked(kv: Kv, name: string, command: string[], { ttl, wait, v
   const waiting = new AbortController();
   let group: ProcessGroup | undefined;
   const forward = (signal: NodeJS.Signals): void => {
-    if (group) group.signal(signal);
+    if (group) group.forward(signal);
     else waiting.abort(signal);
   };
   const run = ({ token, signal }: Held): Promise<number> => {
     signal.throwIfAborted();
     group = new ProcessGroup(command, { ...process.env, SYNOD_LOCK_NAME: name, SYNOD_LOCK_TOKEN: String(token) });
-    return group.wait(signal, Math.min(ttl * 1000 * graceShare, maxGraceMs));
+    return group.run(signal, {
+      graceMs: Math.min(ttl * 1000 * graceShare, maxGraceMs),
+      cleanUpMs: Math.max(ttl * 1000, leastCleanUpMs),
+    });
   };
   for (const signal of forwardedSignals) process.on(signal, forward);
   try {
