@@ -6,6 +6,7 @@ import { RemoteBackend } from '../client/remote-backend.js';
 import { sharedReporter } from '../client/reporter.js';
 import { GrpcTransport } from '../client/transport.js';
 import { realClock } from '../clock.js';
+import type { BackendOptions, Method, Request, Response } from '../protocol.js';
 import { checkWithoutStart, startNode, type NodeOptions } from '../server/start-node.js';
 import { Ownership } from './ownership.js';
 
@@ -22,7 +23,7 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   const directory = await SharedDirectory.open(given.dataDirectory);
   const { dataDirectory } = directory;
   const options = { ...given, dataDirectory };
-  const reporter = sharedReporter(dataDirectory, () => ownership.problem, options.logger);
+  const reporter = sharedReporter(dataDirectory, () => ownership.node?.replica.status().problem, options.logger);
   const ownership: Ownership = new Ownership({
     directory,
     isOnlyCopy: options.cluster === undefined,
@@ -36,19 +37,28 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
     await leave();
     throw error;
   }
-  const backend = new SocketBackend(directory.socket, leave);
+  const backend = new SocketBackend(directory.socket, ownership, leave);
   return new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter);
 }
 
 class SocketBackend extends RemoteBackend {
+  readonly #ownership: Ownership;
   readonly #leave: () => Promise<void>;
 
   /** `leave` runs after the client has closed, because the client needs a server to release its locks. */
-  constructor(socket: string, leave: () => Promise<void>) {
+  constructor(socket: string, ownership: Ownership, leave: () => Promise<void>) {
     const dial = (): Channel => new Channel(new GrpcTransport(`unix:${socket}`, undefined), realClock);
     // The endpoint only names the one connection, and is never dialled.
     super({ endpoints: 'shared.invalid:1' }, realClock, dial);
+    this.#ownership = ownership;
     this.#leave = leave;
+  }
+
+  /** The owner renews its leases without the socket, which would cost a busy process two more turns of its event loop. */
+  override call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
+    const { node } = this.#ownership;
+    if (node && method === 'leaseKeepAlive') return node.call(method, request, options);
+    return super.call(method, request, options);
   }
 
   override async close(): Promise<void> {

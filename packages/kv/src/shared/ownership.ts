@@ -34,9 +34,9 @@ export class Ownership {
     this.#options = options;
   }
 
-  /** Why the instance is not ready, if this process runs it. */
-  get problem(): string | undefined {
-    return this.#owned?.server.node.replica.status().problem;
+  /** The server, while this process runs it. */
+  get node(): StartedNode['node'] | undefined {
+    return this.#owned?.server.node;
   }
 
   /** Resolves once this process or another one serves the store. Rejects if this one gets the lock and cannot start. */

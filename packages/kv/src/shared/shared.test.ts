@@ -17,6 +17,8 @@ import { until } from '@synod/kernel/testing';
 import { TestCa } from '@synod/rpc/testing';
 import { DataDirectoryError } from '@synod/server/embed';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
+import { Channel } from '../client/channel.js';
+import { KvNode } from '../node/kv-node.js';
 import { openKv, type FullKv, type KvInstance } from '../index.js';
 
 let root: string;
@@ -170,6 +172,14 @@ test('a takeover makes no empty store in place of a deleted one', async () => {
   await until(() => /cannot take over .* it is gone/.test(JSON.stringify(logger.warn.mock.calls)));
   await expect(other.get('k', { timeoutMs: 200 })).rejects.toMatchObject({ definite: true });
   expect(readdirSync(dataDirectory)).not.toContain('store');
+});
+
+test('the owner renews its leases without the socket (large)', async () => {
+  const sent = jest.spyOn(Channel.prototype, 'call');
+  const served = jest.spyOn(KvNode.prototype, 'call');
+  await (await open()).lease({ ttl: 6 });
+  await until(() => served.mock.calls.some(([method]) => method === 'leaseKeepAlive'));
+  expect(new Set(sent.mock.calls.map(([method]) => method))).toEqual(new Set(['leaseGrant']));
 });
 
 test('a misspelt option of `close` gets a warning', async () => {
