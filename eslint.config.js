@@ -55,6 +55,7 @@ export default tseslint.config(
       'packages/ledger/src/file/**',
       'packages/kernel/src/memory/**',
       'packages/kernel/src/system-clock.ts',
+      'packages/kernel/src/busy-loop.ts', // a part of the system's clock
     ],
     rules: {
       'no-restricted-globals': ['error', ...ambientGlobals],

@@ -1,4 +1,5 @@
 // Identical instances on simulated time, for directed tests.
+import type { MultiRecord } from '@synod/paxos/multi';
 import { nodesUpTo } from '@synod/simulator';
 import { Fleet, type FleetOptions } from '../src/simulation/fleet.js';
 import { History } from '../src/simulation/history.js';
@@ -34,7 +35,7 @@ export function setUp(count: number, options: Partial<FleetOptions<string>> = {}
   };
   const run = (ms: number) => simulation.run({ for: ms });
   const ids = () => fleet.members.map(({ id }) => id);
-  const pledgeOf = (node: string) => fleet.cluster.stored(node, 'pledge');
+  const pledgeOf = (node: string): MultiRecord<'pledge'> | undefined => fleet.cluster.stored(node, 'pledge');
   const logged = (kind: string) => events.filter((event) => event.kind === kind);
   const stop = (node: string) => {
     fleet.stop(node);

@@ -57,7 +57,7 @@ test.each([
   const other = await open();
   const events = other.watch('k', { fromRevision: 1 });
   await owner.put('k', 'before');
-  expect((await events.next()).value.entry.value).toBe('before');
+  expect((await events.next()).value).toMatchObject({ entry: { value: 'before' } });
   const write = await other.lock(
     'job',
     async ({ guard }) => {
@@ -66,7 +66,8 @@ test.each([
     },
     { ttl: 600 },
   );
-  expect([write.succeeded, (await events.next()).value.entry.value]).toEqual([true, 'after']);
+  expect(write.succeeded).toBe(true);
+  expect((await events.next()).value).toMatchObject({ entry: { value: 'after' } });
   await other.close();
   expect(readdirSync(join(dataDirectory, 'shared'))).toEqual(['LOCK.synod']);
 });

@@ -7,7 +7,7 @@ import { blackHole } from '../simulation/datacenter.js';
 type Records = Record<string, string[] | string>;
 
 describe('beside another deployment of the same name', () => {
-  function deployments(records: Records, distanceMs = (_node: string) => 0) {
+  function deployments(records: Records, distanceMs?: (node: string) => number) {
     const s = setUp(0, {
       spares: new Map([['N1', 'N1']]),
       outsiders: ['N1'],

@@ -159,7 +159,7 @@ export class Fleet<Command, Result> {
     if (previous.inFlight === 0) return;
     previous.end(new SynodError('removed', `${node} was removed`));
     if (previous.inFlight > 0) this.#options.count('carried over');
-    this.cluster.replica(node)?.takeOver(previous as ReplicaNode<Command, Result>);
+    this.cluster.replica(node)?.takeOver(previous);
   }
 
   #check(head: Head): void {
