@@ -36,11 +36,17 @@ export function mayTryAgain(
 export async function retry<T>(deadline: Deadline, closed: AbortSignal, attempt: () => Promise<T>): Promise<T> {
   const backoff = new Backoff();
   backoff.next();
+  let absence: SynodError | undefined;
   for (;;) {
+    const isHopeless = !deadline.allowsRetry(performance.now());
     try {
       return await attempt();
     } catch (error) {
-      if (!(error instanceof SynodError && error.definite && isPassing(error))) throw error;
+      if (!(error instanceof SynodError && error.definite)) throw error;
+      // A try that had next to no time must not hide why the earlier ones failed.
+      if (absence && isHopeless && error.code === 'deadline') throw absence;
+      if (!isPassing(error)) throw error;
+      absence = error;
       await pause(deadline.rest(backoff.next()).timeoutMs, deadline.signal, closed);
       if (deadline.passed) throw error;
     }
