@@ -80,7 +80,7 @@ export const mutants = [
     rule: 'a distant member counts as caught up',
     file: multi('progress'),
     find: 'return peers.get(id)!.height >= Math.max(since, due);',
-    replace: 'return peers.get(id)!.height >= since && this.isCloseBehind(id);',
+    replace: 'return peers.get(id)!.height >= since && peers.get(id)!.height >= (this.#marks.at(-2)?.height ?? 0);',
     killedBy: instances('random runs with distantMember'),
   },
   {

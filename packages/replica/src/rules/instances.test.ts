@@ -10,6 +10,12 @@ describe('a founding', () => {
     ['too few instances', 2, {}, 'needs 3 empty instances'],
     ['an address that does not answer', 3, { discover: () => nodesUpTo(4) }, 'an answer from every address'],
     ['a discover that fails', 3, { discover: () => 'no such name' }, 'no such name'],
+    [
+      'a discover that fails on one instance',
+      3,
+      { discover: (node: string) => (node === 'S1' ? 'no such name' : nodesUpTo(3)) },
+      'no such name',
+    ],
     ['found: false', 3, { instance: () => ({ ...instance, found: false }) }, '`found` is false'],
   ])('does not happen with %s', (_, count, options, problem) => {
     const { run, ids, status } = setUp(count, options);

@@ -45,7 +45,8 @@ function drawChanges({ random, nodes, scaled, moment }: OperationDraw, voters: n
     start(node, i < voters || random() < 0.5 ? begin * (1 - random() / 4) : moment()),
   );
   const others = Array.from({ length: scaled(drawIndex(random, 12)) }, (_, i): Timed<Operation>[] => {
-    const [at, server] = [i < 2 ? begin + random() * 1_500 : moment(), nodes[drawIndex(random, nodes.length)]!];
+    const at = i < 2 ? begin + random() * 1_500 : moment();
+    const server = nodes[drawIndex(random, nodes.length)]!;
     const type = (['stop', 'stop', 'kill', 'kill', 'leave', 'move'] as const)[drawIndex(random, 6)]!;
     return [{ at, type, server, wipes: random() < 0.5 }, start(server, at + random() ** 2 * 8_000)];
   });
