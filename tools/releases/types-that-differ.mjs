@@ -80,6 +80,8 @@ export const reviewedTypeChanges = {
         '@synod/paxos/multi Context.identity.acquainted: has a new required parameter',
         '@synod/paxos/multi Context.membersChanged: is new and required',
         '@synod/paxos/multi Context.roles: is new and required',
+        '@synod/paxos/multi Context.pauses: is new and required',
+        '@synod/rpc PeerLinks.health.beat(0).accept(1).namedTo: is new and required',
       ],
     },
     {
@@ -92,6 +94,13 @@ export const reviewedTypeChanges = {
     },
   ],
   a0db18cf: [
+    {
+      reason: 'A part of the protocol that only Synod constructs and calls.',
+      changes: [
+        '@synod/paxos/multi Context.pauses: is new and required',
+        '@synod/rpc PeerLinks.health.beat(0).accept(1).namedTo: is new and required',
+      ],
+    },
     {
       reason:
         'In 0.2.0 it may be undefined, and no type allows that and reads as a list. The changelog has the remedy.',

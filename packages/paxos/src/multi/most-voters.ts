@@ -1,5 +1,5 @@
 import { isVoter, type Member } from './model.js';
-import { multiKeys, type MultiRecord } from './records.js';
+import { mostVotersKey, type MultiRecord } from './records.js';
 import type { Step } from './step.js';
 
 /**
@@ -12,7 +12,7 @@ export class MostVoters {
   #count: number | undefined;
 
   constructor(context: Step) {
-    const stored = context.options.instance && (context.reader.get(multiKeys.mostVoters) as MultiRecord<'note'>);
+    const stored = context.options.instance && (context.reader.get(mostVotersKey) as MultiRecord<'note'>);
     this.#context = context;
     this.#count = stored && Number(stored.text);
   }
@@ -38,6 +38,6 @@ export class MostVoters {
     const { options, effects } = this.#context;
     if (!options.instance || count <= this.count) return;
     this.#count = count;
-    effects.put(multiKeys.mostVoters, { type: 'note', text: String(count) });
+    effects.put(mostVotersKey, { type: 'note', text: String(count) });
   }
 }

@@ -52,13 +52,14 @@ export const multiKeys = {
   identity: 'multi/identity',
   /** Outside `live`, so that a release without instances still opens the store. */
   pledge: 'founding/pledge',
-  /** A `note` with a number. It is outside `live` for the same reason. */
-  mostVoters: 'founding/most-voters',
   peer: (id: NodeId): string => `multi/peer/${keyPart(id)}`,
   block: (height: number): string => `log/${hex(height)}`,
   note: (height: number): string => `note/${hex(height)}`,
   chunk: (snapshot: number, index: number): string => `snapshot/${hex(snapshot)}/${hex(index)}`,
 };
+
+/** Holds a `note` with a number. Like the pledge, it is outside `live`. */
+export const mostVotersKey = 'founding/most-voters';
 
 /** Fixed width, so that keys sort like numbers. */
 function hex(number: number): string {
