@@ -103,9 +103,14 @@ class Instance {
   }
 }
 
-/** Starts an instance on each of these disks, at a new address. @param {string[]} disks */
-async function launch(disks) {
-  const made = await Promise.all(disks.map(async (disk) => ({ disk, place: await places.make() })));
+/**
+ * Starts an instance on each of these disks, at a new address unless a place is given.
+ *
+ * @param {string[]} disks
+ * @param {import('./places.mjs').Place} [given]
+ */
+async function launch(disks, given) {
+  const made = await Promise.all(disks.map(async (disk) => ({ disk, place: given ?? (await places.make()) })));
   const discover = places.publish([...running, ...made].map(({ place }) => place));
   const started = made.map(({ disk, place }) => new Instance(disk, place, discover));
   running = [...running, ...started];
@@ -191,11 +196,13 @@ for (const instance of running) {
     patience,
   );
 }
-await stop(running.slice(0, 1), 'SIGTERM');
+const survivor = running[0] ?? assert.fail('one instance has survived');
+await survivor.stop('SIGTERM');
 await configure(['R']);
 synod('recover', 'h', '--config', 'cluster.yaml', '--out', 'recovered', '--yes');
-await start(['recovered/R']);
-await Promise.all(waiting.map((instance) => instance.serve()));
+// The empty instances join only a cluster that their own `discover` leads to, and a fixed list has no new address.
+const recovered = await launch(['recovered/R'], places === loopback ? survivor.place : undefined);
+await Promise.all([...recovered, ...waiting].map((instance) => instance.serve()));
 await settled('the empty instances have joined a recovered one');
 
 await stop(running, 'SIGTERM');

@@ -255,6 +255,13 @@ describe('instances (large)', () => {
     await expect(next.sync({ timeoutMs: 1 })).rejects.toThrow(reason);
   });
 
+  test('join a server that describes no instance, as those of release 0.3.0 do', async () => {
+    const s = await service();
+    const fixed = await s.cluster.start('S1', { servers: s.cluster.servers.slice(0, 1) });
+    await fixed.submit('one');
+    await settled([fixed, await s.start(2)], ['one']);
+  });
+
   test('take over a fixed cluster one server at a time, and then heal it', async () => {
     const s = await service();
     const servers = s.cluster.servers.slice(0, 3);
