@@ -163,6 +163,20 @@ test('an endless grace period does not wait for ever for a store that is gone', 
   expect(await store.advanceUntil(call.result)).toMatchObject({ code: 'cancelled', definite: false });
 });
 
+test('a request that times out after the close ends the call with `cancelled`', async () => {
+  const timedOut = gate<SynodError>();
+  const backend: Backend = {
+    call: async () => Promise.reject(await timedOut),
+    watch: jest.fn<Backend['watch']>(),
+    close: async () => {},
+  };
+  const kv = new KvClient(backend, undefined);
+  const call = begin(kv);
+  await kv.close();
+  timedOut.open(new SynodError('deadline', 'no answer in time'));
+  expect(await call.result).toMatchObject({ code: 'cancelled' });
+});
+
 test('a signal fires at the end of the grace period, and at once if close is given something else', async () => {
   const { a, b, clock } = await startCluster();
   const first = await contend(a, 'x').begun;

@@ -181,7 +181,9 @@ export class OnceCall<T> {
         } catch (error) {
           // The lease of a short `keep` can expire before the record arrives.
           const mayPass = isTransient(error) || hasCode(error, 'unknown_lease');
-          if (!mayPass || closing.aborted) throw error;
+          if (!mayPass) throw error;
+          // The call would have outlasted the outage, so it is the close that ends it.
+          closing.throwIfAborted();
           await sleepUnless(clock, Math.min(retryMs, this.#leftMs), signal, closing);
           if (this.#leftMs === 0) throw error;
         }
