@@ -1,5 +1,6 @@
 // The encodings of calls, and what both ends of the batched stream agree on (proto/synod/kv/v1/batch_service.proto).
 import type { MethodDefinition } from '@grpc/grpc-js';
+import * as generated from '@synod/rpc/internal/gen/etcdserverpb/rpc';
 import { pb, type Method, type Request, type Response } from './protocol.js';
 
 /** A method's place here is its number in a batch. Only methods that every client may call belong here. */
@@ -19,8 +20,12 @@ export const batchLimits = { calls: 256, bytes: 128 << 10, openCalls: 4_096 };
 
 type Writer = ReturnType<typeof pb.PutRequest.encode>;
 
+interface Encodable<T> {
+  encode(message: T, writer?: Writer): Writer;
+}
+
 /** An encoder that keeps its buffer. The generated one allocates a new one outside the heap for each message. */
-export function encoderOf<T>(type: { encode(message: T, writer?: Writer): Writer }): (message: T) => Buffer {
+export function encoderOf<T>(type: Encodable<T>): (message: T) => Buffer {
   let spare: Writer | undefined;
   return (message) => {
     const taken = spare;
@@ -33,14 +38,29 @@ export function encoderOf<T>(type: { encode(message: T, writer?: Writer): Writer
   };
 }
 
-const { range, put } = pb.KVService;
+/** The same method with encoders that keep their buffers. */
+function frequent<Asked, Answer>(
+  method: MethodDefinition<Asked, Answer>,
+  request: Encodable<Asked>,
+  response: Encodable<Answer>,
+): MethodDefinition<Asked, Answer> {
+  return { ...method, requestSerialize: encoderOf(request), responseSerialize: encoderOf(response) };
+}
+
+const { range, put, deleteRange, txn } = pb.KVService;
+const { leaseGrant, leaseRevoke, leaseKeepAlive } = pb.LeaseService;
 const methods = {
   ...pb.KVService,
   ...pb.ImportService,
   ...pb.LeaseService,
   ...pb.MaintenanceService,
-  range: { ...range, requestSerialize: encoderOf(pb.RangeRequest), responseSerialize: encoderOf(pb.RangeResponse) },
-  put: { ...put, requestSerialize: encoderOf(pb.PutRequest), responseSerialize: encoderOf(pb.PutResponse) },
+  range: frequent(range, pb.RangeRequest, pb.RangeResponse),
+  put: frequent(put, pb.PutRequest, pb.PutResponse),
+  deleteRange: frequent(deleteRange, pb.DeleteRangeRequest, generated.DeleteRangeResponse),
+  txn: frequent(txn, pb.TxnRequest, generated.TxnResponse),
+  leaseGrant: frequent(leaseGrant, pb.LeaseGrantRequest, generated.LeaseGrantResponse),
+  leaseRevoke: frequent(leaseRevoke, pb.LeaseRevokeRequest, generated.LeaseRevokeResponse),
+  leaseKeepAlive: frequent(leaseKeepAlive, pb.LeaseKeepAliveRequest, generated.LeaseKeepAliveResponse),
 };
 
 /** The path of a method, and the encodings of its messages. */

@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
 import type { Codec } from '@synod/replica';
 import { pb, type Request } from '../protocol.js';
+import { wireOf } from '../wire.js';
 
 /** Names the format of commands and snapshots, and the behaviour of `apply`. */
 export const format = 'kv-1';
@@ -89,7 +90,7 @@ export const commandCodec: Codec<Command> = {
       return writer.number(importType).number(command.quotaBytes).raw(request).finish();
     }
     const type = requests.findIndex(([name]) => name === command.type);
-    const request = requests[type]![1].encode(command.request as never).finish();
+    const request = wireOf(command.type).requestSerialize(command.request);
     return writer.number(type).number(command.quotaBytes).raw(request).finish();
   },
   decode(bytes) {

@@ -218,9 +218,11 @@ export class KeyIndex {
     let count = 0;
     this.#walk(span, {
       skips(node, isWhole) {
-        const known = isWhole ? ofNode(node) : undefined;
-        count += known ?? 0;
-        return known !== undefined;
+        const known = ofNode(node);
+        // A part of an empty node is empty too. The leaves at the ends of a lock's span often hold only past holders.
+        if (known === undefined || (known > 0 && !isWhole)) return false;
+        count += known;
+        return true;
       },
       leaf({ histories }, start, end) {
         for (let place = start; place < end; place++) if (counts(histories[place]!)) count++;

@@ -51,6 +51,8 @@ export class Revisions {
 
   /** Deletes the keys of a span, and passes each to `visit`, which must not use the store. Returns their number. */
   static delete(store: Revisions, span: Span, revision: number, visit: (previous: Change) => void): number {
+    // The release of a lock deletes a key that is nearly always gone, and a walk would summarize each node on its way.
+    if (isOneKey(span) && !store.get(span.from)) return 0;
     const { length } = store.log;
     store.#index.appendToEach(span, (previous) => {
       const change = deletionOf(previous, revision);
