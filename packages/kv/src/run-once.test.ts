@@ -59,7 +59,10 @@ test('a record lasts for keep seconds, or for ever', async () => {
   await runOnce(kv, 'migration', work, { keep: Infinity });
   await store.advance(1_900);
   expect(await runOnce(kv, 'short', work)).toEqual(skipped);
+  const { lease } = (await kv.get('run-once/done/short'))!;
   await store.advance(300);
+  expect(await kv.timeToLive(lease!)).toBeUndefined();
+  await store.advance(3_000); // for the lease that was granted ahead for the next lock
   expect(await kv.leases()).toEqual([]);
   expect([await runOnce(kv, 'short', work), await runOnce(kv, 'migration', work)]).toEqual([ran, skipped]);
 });

@@ -2,6 +2,8 @@ import { after, sleep, type KvClock } from '../clock.js';
 import { EtcdError, ignoring, isTransient } from '../errors.js';
 import type { Backend, BackendOptions } from '../protocol.js';
 import type { RunningTasks } from './running-tasks.js';
+import type { SpareLeases } from './spare-leases.js';
+import type { LockQueues } from './waiters.js';
 import type { Waits } from './waits.js';
 
 const timing = {
@@ -47,10 +49,9 @@ export class Cleanups {
     return this.#attempt({ work, end: this.hold() }, timeoutMs);
   }
 
-  /** `then` runs once the lease has ended, after whichever attempt. */
-  revoke(ID: bigint, timeoutMs?: number, then?: () => void): Promise<void> {
+  revoke(ID: bigint, timeoutMs?: number): Promise<void> {
     const work: Job['work'] = (options) =>
-      this.#backend.call('leaseRevoke', { ID }, options).catch(ignoring('unknown_lease')).then(then);
+      this.#backend.call('leaseRevoke', { ID }, options).catch(ignoring('unknown_lease'));
     return this.run(work, timeoutMs);
   }
 
@@ -109,6 +110,8 @@ export interface ClientContext {
   readonly clock: KvClock;
   readonly cleanups: Cleanups;
   readonly waits: Waits;
+  readonly queues: LockQueues;
+  readonly spareLeases: SpareLeases;
   readonly tasks: RunningTasks;
   /** Fires when `close` is called. No task begins afterwards. */
   readonly draining: AbortSignal;

@@ -17,7 +17,9 @@ import { StoredEntry, txnOf, wholeNumber } from './requests.js';
 import { RunningTasks } from './running-tasks.js';
 import { changesAfter, scan, stateAndChanges } from './scans.js';
 import { follow, waitWithin } from './signals.js';
+import { SpareLeases } from './spare-leases.js';
 import { TtlLeases } from './ttl-leases.js';
+import { LockQueues } from './waiters.js';
 import { Waits } from './waits.js';
 import { Watches } from './watches.js';
 
@@ -95,13 +97,16 @@ export class KvClient implements api.FullKv {
     const cleanups = new Cleanups(this.#backend, clock);
     const waits = new Waits(backend, clock, reporter);
     this.#watches = new Watches(this.#closing.signal, this.#order, waits);
+    const draining = this.#draining.signal;
     this.#context = {
       backend: this.#backend,
       clock,
       cleanups,
       waits,
+      queues: new LockQueues(this.#backend, clock, draining),
+      spareLeases: new SpareLeases({ backend: this.#backend, clock, cleanups, draining }),
       tasks: new RunningTasks(clock),
-      draining: this.#draining.signal,
+      draining,
       closing: this.#closing.signal,
     };
     this.#ttls = new TtlLeases(this.#context, random);

@@ -5,7 +5,7 @@ import { after, type KvClock } from '../clock.js';
 import type { BackendOptions, pb } from '../protocol.js';
 import type { ClientContext } from './cleanups.js';
 import { invalid } from './requests.js';
-import { checkedController, follow } from './signals.js';
+import { follow, LazyController } from './signals.js';
 
 /** The holder gives up after this share of the TTL. The rest covers clocks that differ in speed, and late timers. */
 const trustedShare = 0.9;
@@ -14,6 +14,8 @@ const trustedShare = 0.9;
  * runs at intervals of `every`. If it is more than `late` behind, the next renewal is sent at once. All are shares of the TTL.
  */
 const busyCheck = { from: 1 / 7, every: 1 / 20, late: 1 / 40 };
+/** A lease that was granted ahead is renewed at its first use, unless less than this share of its TTL has passed. */
+const freshShare = 1 / 100;
 const retryMs = 50;
 const defaultTtl = 10;
 /** A timer of Node that is set for longer runs at once. */
@@ -40,31 +42,59 @@ export function checkTtl(ttl: number): number {
   throw invalid('ttl', 'be a positive number of seconds', ttl);
 }
 
+export interface Grant {
+  readonly id: bigint;
+  readonly ttl: number;
+  /** No server began to count the TTL before this. */
+  readonly sentAt: Moment;
+}
+
+/** The server picks the id, so that a late copy of the request cannot bring a revoked lease back. */
+export async function requestGrant(
+  { backend, cleanups, clock }: Pick<ClientContext, 'backend' | 'cleanups' | 'clock'>,
+  ttl: number,
+  { signal, timeoutMs }: CallOptions,
+): Promise<Grant> {
+  const onLate = ({ ID }: pb.LeaseGrantResponse): void => void cleanups.revoke(ID);
+  const request = { ID: 0n, TTL: BigInt(ttl) };
+  const sentAt = now(clock);
+  const granted = await backend.call('leaseGrant', request, { signal, timeoutMs, isIdempotent: true, onLate });
+  return { id: granted.ID, ttl: Number(granted.TTL), sentAt };
+}
+
+/** A part of the client that has a lease of its own. */
+interface LeaseOwner {
+  /** Called when the signal fires, which then need not exist. */
+  readonly lost: () => void;
+  /** One attempt to end the lease in the store, together with whatever else the owner has left there. */
+  readonly revoke: (options: BackendOptions) => Promise<void>;
+}
+
 /**
  * A lease that renews itself. Its deadline counts from the moment at which the last successful renewal was sent, which
  * is before any server began to count.
  */
 export class RenewedLease implements Lease {
-  /** 0 until it is granted. The server picks it, so that a late copy of the grant cannot bring a revoked lease back. */
+  /** 0 until it is granted. */
   id = 0n;
   ttl: number;
   readonly #context: ClientContext;
   readonly #clock: KvClock;
-  readonly #controller = checkedController(() => this.#check());
+  readonly #controller = new LazyController(() => this.#check());
   readonly #undo: readonly (() => void)[];
   #renewedAt: Moment;
-  #isActive = false;
+  #state: 'starting' | 'active' | 'lost' = 'starting';
   #cancelDeadline = (): void => {};
   #cancelRenewal = (): void => {};
   #revoked: Promise<void> | undefined;
-  readonly #onRevoked: (() => void) | undefined;
+  readonly #owner: LeaseOwner | undefined;
 
   /** Closing the client waits until it is revoked. */
-  constructor(context: ClientContext, ttl = defaultTtl, onRevoked?: () => void) {
+  constructor(context: ClientContext, ttl = defaultTtl, owner?: LeaseOwner) {
     const { clock, cleanups, closing } = context;
     closing.throwIfAborted();
     this.#context = context;
-    this.#onRevoked = onRevoked;
+    this.#owner = owner;
     this.#clock = clock;
     this.#renewedAt = now(clock);
     this.ttl = checkTtl(ttl);
@@ -76,40 +106,58 @@ export class RenewedLease implements Lease {
     return this.#controller.signal;
   }
 
+  /** Whether the signal has fired. It reads the clock too. */
+  get isLost(): boolean {
+    return this.#controller.aborted;
+  }
+
   async start({ signal, timeoutMs }: CallOptions): Promise<void> {
-    const { backend, cleanups } = this.#context;
-    const onLate = ({ ID }: pb.LeaseGrantResponse): void => void cleanups.revoke(ID);
-    const request = { ID: 0n, TTL: BigInt(this.ttl) };
-    const granted = await backend.call('leaseGrant', request, { signal, timeoutMs, isIdempotent: true, onLate });
-    if (this.#revoked) onLate(granted);
-    [this.id, this.ttl] = [granted.ID, Number(granted.TTL)];
+    const grant = await requestGrant(this.#context, this.ttl, { signal, timeoutMs });
+    if (this.#revoked) void this.#context.cleanups.revoke(grant.id);
     // The grant may have waited for a majority for longer than the TTL.
-    if (msSince(this.#clock, this.#renewedAt) > this.#ttlMs / 3) await this.#keepAlive({ signal, timeoutMs });
-    this.#isActive = !this.signal.aborted;
-    if (!this.#isActive) return;
-    this.#renewIn(this.#aligned(this.#ttlMs / 3 - msSince(this.#clock, this.#renewedAt)));
-    this.#watchDeadline();
+    await this.#begin(grant, 1 / 3, { signal, timeoutMs });
+  }
+
+  /** Takes a lease that was granted earlier. It has its id at once, and nearly its whole TTL when this resolves. */
+  adopt(grant: Grant, options: CallOptions): Promise<void> {
+    return this.#begin(grant, freshShare, options);
   }
 
   /** Stops the renewals, and fires the signal. */
   lose(why: string): void {
-    this.#isActive = false;
+    if (this.#state === 'lost') return;
+    this.#state = 'lost';
     this.#cancelDeadline();
     this.#cancelRenewal();
     this.#controller.abort(
-      new SynodError('lock_lost', `the lease ${this.id.toString(16)} ${why}`, { definite: false }),
+      () => new SynodError('lock_lost', `the lease ${this.id.toString(16)} ${why}`, { definite: false }),
     );
+    this.#owner?.lost();
   }
 
   /** If it rejects, the revocation goes on in the background. */
   revoke(): Promise<void> {
     this.lose('was revoked');
     if (this.#revoked) return this.#revoked;
+    const { cleanups } = this.#context;
     const timeoutMs = Math.min(this.#ttlMs, 10_000);
-    this.#revoked =
-      this.id === 0n ? Promise.resolve() : this.#context.cleanups.revoke(this.id, timeoutMs, this.#onRevoked);
+    if (this.id === 0n) this.#revoked = Promise.resolve();
+    else if (this.#owner) this.#revoked = cleanups.run(this.#owner.revoke, timeoutMs);
+    else this.#revoked = cleanups.revoke(this.id, timeoutMs);
     for (const undo of this.#undo) undo();
     return this.#revoked;
+  }
+
+  /** Renews the lease first if more than `spentShare` of its TTL has passed. */
+  async #begin(grant: Grant, spentShare: number, options: CallOptions): Promise<void> {
+    this.id = grant.id;
+    this.ttl = grant.ttl;
+    this.#renewedAt = grant.sentAt;
+    if (msSince(this.#clock, this.#renewedAt) > this.#ttlMs * spentShare) await this.#keepAlive(options);
+    if (this.#state === 'lost') return;
+    this.#state = 'active';
+    this.#renewIn(this.#aligned(this.#ttlMs / 3 - msSince(this.#clock, this.#renewedAt)));
+    this.#watchDeadline();
   }
 
   get #ttlMs(): number {
@@ -119,7 +167,7 @@ export class RenewedLease implements Lease {
   /** Returns the time that is left. */
   #check(): number {
     const leftMs = this.#ttlMs * trustedShare - msSince(this.#clock, this.#renewedAt);
-    if (this.#isActive && leftMs <= 0)
+    if (this.#state === 'active' && leftMs <= 0)
       this.lose(`was not renewed within its TTL of ${this.ttl} s, and may have expired`);
     return leftMs;
   }
@@ -127,7 +175,8 @@ export class RenewedLease implements Lease {
   readonly #watchDeadline = (): void => {
     this.#cancelDeadline();
     const leftMs = this.#check();
-    if (this.#isActive) this.#cancelDeadline = after(this.#clock, Math.min(leftMs, maxTimerMs), this.#watchDeadline);
+    if (this.#state === 'active')
+      this.#cancelDeadline = after(this.#clock, Math.min(leftMs, maxTimerMs), this.#watchDeadline);
   };
 
   /** Shortens a wait a little, so that renewals which are due at about the same time travel together. */
@@ -155,12 +204,12 @@ export class RenewedLease implements Lease {
 
   /** The next renewal does not wait for this one, and only the deadline ends the attempts. */
   #renew(): void {
-    if (this.signal.aborted) return;
+    if (this.isLost) return;
     this.#renewIn(this.#aligned(this.#ttlMs / 3));
     const next = this.#cancelRenewal;
     const limits = { maxSilenceMs: this.#ttlMs / 6, timeoutMs: this.#ttlMs, signal: this.signal };
     this.#keepAlive(limits).catch(() => {
-      if (this.#isActive && this.#cancelRenewal === next) this.#renewIn(retryMs);
+      if (this.#state === 'active' && this.#cancelRenewal === next) this.#renewIn(retryMs);
     });
   }
 
@@ -169,6 +218,6 @@ export class RenewedLease implements Lease {
     const request = { ID: this.id };
     const { TTL } = await this.#context.backend.call('leaseKeepAlive', request, { ...options, isIdempotent: true });
     if (TTL <= 0) this.lose('has expired or was revoked');
-    else if (!this.signal.aborted && sentAt.monotonic > this.#renewedAt.monotonic) this.#renewedAt = sentAt;
+    else if (!this.isLost && sentAt.monotonic > this.#renewedAt.monotonic) this.#renewedAt = sentAt;
   }
 }

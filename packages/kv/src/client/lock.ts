@@ -1,25 +1,21 @@
-// Locks and elections. A contender's create revision is its fencing token, and a waiter watches only what blocks it.
+// Locks and elections: how long a caller waits, when it queues again, and what it is told if it does not get the lock.
 import { hostname } from 'node:os';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Holding, LockOptions, Value } from '../api.js';
-import { after, sleep } from '../clock.js';
+import type { LockOptions } from '../api.js';
+import { after } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
-import { EventType, type Event, type pb } from '../protocol.js';
 import type { ClientContext } from './cleanups.js';
-import { RenewedLease } from './lease.js';
-import { blockersOf, isQueued, keysBelow, marked, newestOf, prefixOf } from './queue.js';
-import { bytesOf, compareOf, guardOf, invalid, keysOf, keyValuesOf, putOf, rangeOf } from './requests.js';
-import { revisionOf, txnOf, wholeNumber } from './requests.js';
-import { untilEvent } from './scans.js';
-import { checkedController, checkSignal, follow, sleepUnless } from './signals.js';
+import { Contender, type Task } from './contender.js';
+import type { Standing } from './queue-view.js';
+import { prefixOf } from './queue.js';
+import { bytesOf, invalid } from './requests.js';
+import { checkSignal, follow, LazyController, sleepUnless } from './signals.js';
 
-/** A holder begins to watch its own key after this time, so that a short task costs no watch. */
-const watchAfterMs = 100;
-const [retryMs, maxRetryMs] = [200, 5_000];
-const keyIsGone = 'has expired or was revoked, or its key was deleted or written without it';
+const retryMs = 200;
+const maxRetryMs = 5_000;
 
-export type Task<T> = (held: Holding) => T | PromiseLike<T>;
+let defaultValue: Buffer | undefined;
 
 export async function lock<T>(context: ClientContext, name: string, task: Task<T>, options: LockOptions): Promise<T> {
   const outcome = await (await acquire(context, name, task, options)).run(task);
@@ -47,45 +43,110 @@ export async function acquire(
   task: unknown,
   options: LockOptions,
 ): Promise<Contender> {
-  const { clock, draining } = context;
-  const { timeoutMs = Infinity, signal } = options;
   checkWait(task, options);
-  const value = bytesOf(options.value === undefined ? `${hostname()}:${process.pid}` : options.value);
-  const endWait = context.waits.begin('the wait for the lock', prefixOf(name));
-  const limit = new AbortController();
-  const cancelLimit = timeoutMs > 0 && timeoutMs < 2 ** 31 ? after(clock, timeoutMs, () => limit.abort()) : undefined;
-  // The limit ends only the wait, so a holder does not hear of a `close` that lets it finish.
-  const unfollow = follow(limit, draining);
-  let outage: SynodError | undefined;
-  try {
-    for (let losses = 0; ;) {
-      draining.throwIfAborted();
-      const contender = new Contender(context, name, options, limit.signal);
-      let failure: unknown;
-      const isFirst = await contender.queue(value, timeoutMs > 0).catch((error: unknown) => void (failure = error));
-      if (isFirst && !contender.signal.aborted) return contender;
-      const isLost = contender.isLost || hasCode(failure, 'unknown_lease');
-      const isOver = signal?.aborted || limit.signal.aborted;
-      outage = isTransient(failure) ? failure : contender.isBlocked ? undefined : outage;
-      const released = contender.release({ awaitsDelete: true });
-      if (!isOver && (isLost || isCutOffByRemoval(failure) || (isTransient(failure) && options.timeoutMs))) {
-        // A store that is too slow for the renewals would only get slower by new leases.
-        const ms = isLost ? Math.min(retryMs * (2 ** losses++ - 1), maxRetryMs) : retryMs;
-        if (ms > 0) await sleepUnless(clock, ms, signal, limit.signal);
-        continue;
-      }
-      const isReachable = await released;
-      draining.throwIfAborted();
-      if (signal?.aborted)
-        throw new SynodError('cancelled', `the wait for ${name} was cancelled`, { cause: signal.reason });
-      if (isFirst === false || (isOver && contender.isBlocked && isReachable)) throw busy(name, timeoutMs);
-      throw isOver ? (outage ?? unanswered(name, timeoutMs)) : failure;
-    }
-  } finally {
-    cancelLimit?.();
-    unfollow();
-    endWait();
+  return new Acquisition(context, name, options).run();
+}
+
+/** How the wait of one contender has ended. */
+type Outcome =
+  | { readonly standing: Standing; readonly failure?: undefined }
+  | { readonly standing?: undefined; readonly failure: unknown };
+
+/** One caller's wait, which may take several contenders. */
+class Acquisition {
+  readonly #context: ClientContext;
+  readonly #name: string;
+  readonly #options: LockOptions;
+  readonly #timeoutMs: number;
+  readonly #value: Buffer;
+  /** Fires at the time limit, by the caller's signal, and when the client begins to close. */
+  readonly #over = new LazyController();
+  #contender: Contender | undefined;
+  #losses = 0;
+  /** The last failure to reach the store, unless the lock was seen to be busy afterwards. */
+  #outage: SynodError | undefined;
+
+  constructor(context: ClientContext, name: string, options: LockOptions) {
+    this.#context = context;
+    this.#name = name;
+    this.#options = options;
+    this.#timeoutMs = options.timeoutMs ?? Infinity;
+    this.#value = valueOf(options);
   }
+
+  async run(): Promise<Contender> {
+    const { clock, draining, waits } = this.#context;
+    const endWait = waits.begin('the wait for the lock', prefixOf(this.#name));
+    const abort = (): void => {
+      this.#over.abort(() => 'the wait is over');
+      this.#contender?.stopWaiting();
+    };
+    const hasTimer = this.#timeoutMs > 0 && this.#timeoutMs < 2 ** 31;
+    const cancelTimer = hasTimer ? after(clock, this.#timeoutMs, abort) : undefined;
+    const unfollow = follow({ abort }, draining, this.#options.signal);
+    try {
+      for (;;) {
+        draining.throwIfAborted();
+        const contender = new Contender(this.#context, this.#name, this.#options);
+        const outcome = await this.#queue(contender);
+        if (outcome.standing === 'holds' && !contender.isLost && !this.#over.aborted) return contender;
+        await this.#withdraw(contender, outcome);
+      }
+    } finally {
+      cancelTimer?.();
+      unfollow();
+      endWait();
+    }
+  }
+
+  async #queue(contender: Contender): Promise<Outcome> {
+    if (this.#over.aborted) return { standing: 'unknown' };
+    this.#contender = contender;
+    try {
+      return { standing: await contender.queue(this.#value, this.#timeoutMs > 0) };
+    } catch (failure) {
+      return { failure };
+    }
+  }
+
+  /** Takes a contender out of the queue. Resolves when it is time for the next one, and rejects if there is to be none. */
+  async #withdraw(contender: Contender, { standing, failure }: Outcome): Promise<void> {
+    const { clock, draining, spareLeases } = this.#context;
+    const { signal, timeoutMs } = this.#options;
+    const isLost = contender.isLost || hasCode(failure, 'unknown_lease');
+    const isOver = this.#over.aborted;
+    if (isTransient(failure)) this.#outage = failure;
+    else if (contender.wasBlocked) this.#outage = undefined;
+    // Whatever has ended this lease may have ended the spare ones too.
+    if (isLost) spareLeases.discard();
+    const released = contender.release();
+    const outlastsOutage = isCutOffByRemoval(failure) || (isTransient(failure) && Boolean(timeoutMs));
+    if (!isOver && (isLost || outlastsOutage)) {
+      const ms = isLost ? this.#pauseAfterLoss() : retryMs;
+      if (ms > 0) await sleepUnless(clock, ms, this.#over.signal);
+      return;
+    }
+    const isReachable = await released;
+    draining.throwIfAborted();
+    if (signal?.aborted)
+      throw new SynodError('cancelled', `the wait for ${this.#name} was cancelled`, { cause: signal.reason });
+    if (standing === 'waits' || (isOver && contender.wasBlocked && isReachable))
+      throw busy(this.#name, this.#timeoutMs);
+    throw isOver ? (this.#outage ?? unanswered(this.#name, this.#timeoutMs)) : failure;
+  }
+
+  /** It grows, because a store that is too slow for the renewals would only get slower by new leases. */
+  #pauseAfterLoss(): number {
+    const ms = Math.min(retryMs * (2 ** this.#losses - 1), maxRetryMs);
+    this.#losses++;
+    return ms;
+  }
+}
+
+function valueOf({ value }: LockOptions): Buffer {
+  if (value !== undefined) return bytesOf(value);
+  defaultValue ??= bytesOf(`${hostname()}:${process.pid}`);
+  return defaultValue;
 }
 
 /**
@@ -106,158 +167,4 @@ function unanswered(name: string, timeoutMs: number): SynodError {
   return new SynodError('deadline', `the lock ${name} may be free, but ${cause.message} within ${timeoutMs} ms`, {
     cause,
   });
-}
-
-function permitsOf({ mode, permits }: LockOptions): number {
-  if (![undefined, 'exclusive', 'shared'].includes(mode)) throw invalid('mode', 'be exclusive or shared', mode);
-  if (mode === 'exclusive' && (permits ?? 1) !== 1) throw invalid('permits', 'be 1 for an exclusive lock', permits);
-  if (permits === undefined) return mode === 'shared' ? Infinity : 1;
-  return Number(wholeNumber('permits', permits, 1));
-}
-
-/** One place in the queue of a lock, with its own lease. */
-class Contender {
-  /** Whether it last saw others before it. */
-  isBlocked = false;
-  readonly #context: ClientContext;
-  readonly #name: string;
-  readonly #prefix: string;
-  readonly #permits: number;
-  readonly #lease: RenewedLease;
-  readonly #controller = checkedController(() => this.isLost);
-  readonly #unfollow: () => void;
-  #token = 0;
-  #deleted: Promise<void> | undefined;
-
-  constructor(context: ClientContext, name: string, options: LockOptions, limit: AbortSignal) {
-    this.#context = context;
-    this.#name = name;
-    this.#prefix = prefixOf(name);
-    this.#permits = permitsOf(options);
-    this.#lease = new RenewedLease(context, options.ttl, this.#deleteKey);
-    this.#unfollow = follow(this.#controller, this.#lease.signal, context.closing, options.signal, limit);
-  }
-
-  get signal(): AbortSignal {
-    return this.#controller.signal;
-  }
-
-  get isLost(): boolean {
-    return this.#lease.signal.aborted;
-  }
-
-  /** Resolves to whether it holds the lock. */
-  async queue(value: Buffer, mayWait: boolean): Promise<boolean> {
-    const [{ backend, clock }, { signal }, name] = [this.#context, this, this.#name];
-    await this.#lease.start({ signal });
-    const request: pb.TxnRequest = {
-      compare: [compareOf({ key: this.#key, createRevision: 0 })],
-      success: [
-        { request: { $case: 'requestRange', value: newestOf(name, { keysOnly: true }) } },
-        { request: { $case: 'requestPut', value: putOf(this.#key, marked(this.#permits, value), this.#lease) } },
-      ],
-      failure: [{ request: { $case: 'requestRange', value: rangeOf(keysOf(this.#key)) } }],
-    };
-    const response = await backend.call('txn', request, { signal, isIdempotent: true });
-    const [found] = keyValuesOf(response.responses[0]!);
-    this.#token = response.succeeded ? revisionOf(response) : Number(found!.createRevision);
-    if (!found) return true;
-    for (const place = { name, token: this.#token, permits: this.#permits }; ;) {
-      const { blockers, revision } = await blockersOf(backend, place, { signal });
-      this.isBlocked = blockers.length > 0;
-      // No older key can appear, so it is enough that this one still exists afterwards.
-      if (!this.isBlocked) return (await this.#revisionIfQueued(signal)) !== undefined;
-      if (!mayWait) return false;
-      // The end of a lease that has lost its key causes no event.
-      if (blockers.every((kv) => isQueued(name, kv)))
-        await this.#change(
-          blockers.map(({ key }) => key),
-          revision,
-          signal,
-        );
-      else await sleep(clock, retryMs);
-    }
-  }
-
-  /** Runs the task, and releases the lock. */
-  async run<T>(task: Task<T>): Promise<{ value: T } | { lost: SynodError }> {
-    const endTask = this.#context.tasks.begin();
-    const cancelWatch = after(this.#context.clock, watchAfterMs, () => void this.#watchOwnKey());
-    try {
-      const [token, guard] = [this.#token, guardOf(this.#key, this.#token, this.#lease.id)];
-      const setValue: Holding['setValue'] = (value, options = {}) => this.#setValue(guard, value, options);
-      const value = await task({ signal: this.signal, token, guard, setValue });
-      return this.isLost ? { lost: this.#lost() } : { value };
-    } catch (error) {
-      if (this.isLost) return { lost: this.#lost(error) };
-      throw error;
-    } finally {
-      cancelWatch();
-      endTask();
-      await this.release({ awaitsDelete: this.isLost });
-    }
-  }
-
-  /** Resolves to whether the store has confirmed it within a second. The delete costs another round trip. */
-  release({ awaitsDelete }: { awaitsDelete: boolean }): Promise<boolean> {
-    if (!this.signal.aborted) this.#controller.abort(new SynodError('cancelled', `the lock ${this.#name} is released`));
-    this.#unfollow();
-    return this.#context.cleanups.briefly(this.#lease.revoke().then(() => (awaitsDelete ? this.#deleted : undefined)));
-  }
-
-  /** For a key that somebody has written without its lease. Once that has ended, no late request can put the key again. */
-  readonly #deleteKey = (): void => {
-    const request = { ...keysOf(this.#key), prevKv: false };
-    this.#deleted = this.#context.cleanups.run((options) =>
-      this.#context.backend.call('deleteRange', request, options),
-    );
-  };
-
-  get #key(): string {
-    return this.#prefix + this.#lease.id.toString(16);
-  }
-
-  #lost(cause?: unknown): SynodError {
-    const message = `the lock ${this.#name} was lost: ${(this.#lease.signal.reason as Error).message}`;
-    return new SynodError('lock_lost', message, { definite: false, cause });
-  }
-
-  async #setValue(guard: Condition, value: Value, options: CallOptions): Promise<void> {
-    const put = { put: this.#key, value: marked(this.#permits, bytesOf(value)), lease: this.#lease };
-    if ((await this.#context.backend.call('txn', txnOf({ if: [guard], then: [put] }), options)).succeeded) return;
-    this.#lease.lose(keyIsGone);
-    throw new SynodError('lock_lost', `the lock ${this.#name} is no longer held; its value was not changed`);
-  }
-
-  /** Notices that somebody has deleted or rewritten the key, or revoked the lease. The deadline does not depend on it. */
-  async #watchOwnKey(): Promise<void> {
-    const { signal } = this.#lease;
-    while (!signal.aborted) {
-      try {
-        const revision = await this.#revisionIfQueued(signal);
-        if (revision !== undefined) await this.#change([Buffer.from(this.#key)], revision, signal);
-      } catch {
-        if (!signal.aborted) await sleep(this.#context.clock, retryMs, { background: true });
-      }
-    }
-  }
-
-  /** The current revision. If the key is gone or has left the lease, it gives up the lease instead. */
-  async #revisionIfQueued(signal: AbortSignal): Promise<number | undefined> {
-    const request = rangeOf(keysOf(this.#key), { keysOnly: true });
-    const response = await this.#context.backend.call('range', request, { signal });
-    const [kv] = response.kvs;
-    if (kv?.createRevision === BigInt(this.#token) && kv.lease === this.#lease.id) return revisionOf(response);
-    this.#lease.lose(keyIsGone);
-    return undefined;
-  }
-
-  /** Waits until one of the keys may have changed after a revision. */
-  #change(keys: readonly Buffer[], revision: number, signal: AbortSignal): Promise<void> {
-    const ids = new Set(keys.map((key) => key.toString('latin1')));
-    const isChange = ({ type, kv }: Event): boolean =>
-      (type === EventType.DELETE || kv!.modRevision > revision) && ids.has(kv!.key.toString('latin1'));
-    const watched = keys.length === 1 ? keysOf(keys[0]!) : keysBelow(this.#name);
-    return untilEvent(this.#context.backend, watched, revision, signal, isChange);
-  }
 }

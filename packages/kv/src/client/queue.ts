@@ -1,16 +1,22 @@
 // The queue of a lock, in the form that etcdctl uses: each contender puts the key `NAME/LEASE` under its lease, and the
 // create revisions give the order. A contender that admits others says how many at the start of its value.
+import { isText } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Entry, WatchEvent } from '../api.js';
 import { pb, type Backend, type KeyValue } from '../protocol.js';
-import { invalid, keysOf, rangeOf, revisionOf, StoredEntry, type Keys } from './requests.js';
+import { invalid, keysOf, putOf, rangeOf, StoredEntry, type Keys } from './requests.js';
 
 const { ASCEND, DESCEND } = pb.RangeRequest_SortOrder;
 const mark = { pattern: /^\0permits=(\d{1,16}|Infinity)\0/, maxBytes: 32 };
 
 export function prefixOf(name: string): string {
   if (typeof name !== 'string' || name === '') throw invalid('name', 'be a text that is not empty', name);
+  if (!isText(name)) throw invalid('name', 'be well-formed text', name);
   return `${name}/`;
+}
+
+export function contenderKeyOf(name: string, lease: bigint): string {
+  return `${name}/${lease.toString(16)}`;
 }
 
 export function keysBelow(name: string): Keys {
@@ -23,6 +29,27 @@ export function newestOf(name: string, fields: Partial<pb.RangeRequest>): pb.Ran
   return rangeOf(keysBelow(name), { sortTarget, sortOrder: DESCEND, limit: 1n, ...fields });
 }
 
+/** Puts a contender's key, and counts the keys below the name. A repeat only reads the key, which so keeps its place. */
+export function joiningOf(name: string, lease: bigint, value: Buffer): pb.TxnRequest {
+  const own = keysOf(contenderKeyOf(name, lease));
+  const { key, rangeEnd } = own;
+  const isMissing: pb.Compare = {
+    key,
+    rangeEnd,
+    result: pb.Compare_CompareResult.EQUAL,
+    target: pb.Compare_CompareTarget.CREATE,
+    targetUnion: { $case: 'createRevision', value: 0n },
+  };
+  return {
+    compare: [isMissing],
+    success: [
+      { request: { $case: 'requestPut', value: putOf(key, value, lease) } },
+      { request: { $case: 'requestRange', value: rangeOf(keysBelow(name), { countOnly: true }) } },
+    ],
+    failure: [{ request: { $case: 'requestRange', value: rangeOf(own) } }],
+  };
+}
+
 /** The value that a contender stores. */
 export function marked(permits: number, value: Buffer): Buffer {
   const isPlain = permits === 1 && !markOf(value);
@@ -31,7 +58,7 @@ export function marked(permits: number, value: Buffer): Buffer {
 
 /** Whether a key is a contender's, and not data or a contender for the lock `NAME/other`. */
 export function isQueued(name: string, { key, lease }: { key: Buffer | string; lease: bigint | undefined }): boolean {
-  return Boolean(lease) && key.toString() === `${name}/${lease!.toString(16)}`;
+  return Boolean(lease) && key.toString() === contenderKeyOf(name, lease!);
 }
 
 /** The contenders that hold a lock, oldest first, and at most so many. */
@@ -46,30 +73,6 @@ export async function holdersOf(backend: Backend, name: string, most: number, op
       if (holders.length >= permits) return holders;
     }
     if (!more) return holders;
-  }
-}
-
-/**
- * Older contenders, of which one must leave before this one holds the lock; none if it does. It holds the lock once the
- * older ones are fewer than its own permits and than those of each of them.
- */
-export async function blockersOf(
-  backend: Backend,
-  { name, token, permits }: { readonly name: string; readonly token: number; readonly permits: number },
-  options: CallOptions,
-): Promise<{ blockers: KeyValue[]; revision: number }> {
-  const fields = { maxCreateRevision: BigInt(token - 1), keysOnly: permits === 1 };
-  for (let limit = BigInt(Math.min(permits, 64)); ; limit *= 64n) {
-    const response = await backend.call('range', newestOf(name, { ...fields, limit }), options);
-    const [older, revision] = [[] as KeyValue[], revisionOf(response)];
-    let least = permits;
-    for (const kv of response.kvs) {
-      if (!isQueued(name, kv) && !(await isTakenOffLease(backend, name, kv, options))) continue;
-      if (permitsOf(kv) === 1) return { blockers: [kv], revision };
-      least = Math.min(least, permitsOf(kv));
-      if (older.push(kv) >= least) return { blockers: older, revision };
-    }
-    if (!response.more) return { blockers: [], revision };
   }
 }
 
@@ -94,18 +97,17 @@ export async function* leaders(
   }
 }
 
-/** Whether somebody has written a contender's key without its lease. Its owner may still run until that lease ends. */
-async function isTakenOffLease(backend: Backend, name: string, kv: KeyValue, options: CallOptions): Promise<boolean> {
+/** The lease that a key is named after, if it may be a contender's that somebody has written without that lease. */
+export function formerLeaseOf(name: string, kv: KeyValue): bigint | undefined {
   const hex = kv.key.toString().slice(name.length + 1);
-  if (kv.version < 2n || !/^[1-7]?[\da-f]{12,15}$/.test(hex)) return false;
-  return (await backend.call('leaseTimeToLive', { ID: BigInt(`0x${hex}`), keys: false }, options)).grantedTTL > 0n;
+  return kv.version > 1n && /^[1-7]?[\da-f]{12,15}$/.test(hex) ? BigInt(`0x${hex}`) : undefined;
 }
 
 function markOf(value: Buffer): RegExpExecArray | null {
   return mark.pattern.exec(value.toString('latin1', 0, mark.maxBytes));
 }
 
-function permitsOf({ value }: KeyValue): number {
+export function permitsOf({ value }: KeyValue): number {
   return Math.max(1, Number(markOf(value)?.[1] ?? 1));
 }
 

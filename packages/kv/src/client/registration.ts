@@ -5,7 +5,7 @@ import { EventType, type Event, type KeyValue } from '../protocol.js';
 import type { ClientContext } from './cleanups.js';
 import { RenewedLease } from './lease.js';
 import { bytesOf, keysOf, keyValuesOf, putOf, rangeOf, revisionOf, txnOf } from './requests.js';
-import { untilEvent } from './scans.js';
+import { untilEvents } from './scans.js';
 import { follow, sleepUnless } from './signals.js';
 
 const retryMs = 200;
@@ -93,7 +93,9 @@ class RegisteredKey {
       return this.#needsPut;
     };
     try {
-      await untilEvent(this.#context.backend, keysOf(this.#key), this.#revision, over.signal, onEvent);
+      await untilEvents(this.#context.backend, keysOf(this.#key), this.#revision, over.signal, (events) =>
+        events.some(onEvent),
+      );
     } catch {
       // A client that may not read the key has only its lease to go by.
       await new Promise((resolve) => follow({ abort: resolve }, over.signal));

@@ -56,18 +56,24 @@ async function readPages<T>(
   }
 }
 
-/** Waits until such an event may have happened after a revision, or the signal fires. */
-export async function untilEvent(
+/** Waits until a key that exists at a revision may have been written or deleted after it, or the signal fires. */
+export function untilChanged(backend: Backend, key: Keys, revision: number, signal: AbortSignal): Promise<void> {
+  const isChange = ({ type, kv }: Event): boolean => type === EventType.DELETE || kv!.modRevision > revision;
+  return untilEvents(backend, key, revision, signal, (events) => events.some(isChange));
+}
+
+/** Shows `isAwaited` the events from a revision on, until it returns true, some may have been missed, or the signal fires. */
+export async function untilEvents(
   backend: Backend,
   keys: Keys,
   revision: number,
   signal: AbortSignal,
-  isAwaited: (event: Event) => boolean,
+  isAwaited: (events: readonly Event[]) => boolean,
 ): Promise<void> {
   try {
     // It starts one revision early, because older versions of etcd skip a delete at the compacted revision.
     for await (const events of backend.watch(watchOf(keys, revision - 1), signal, revision)) {
-      if (events.some(isAwaited)) return;
+      if (isAwaited(events)) return;
     }
   } catch (error) {
     if (!hasCode(error, 'compacted') && !(error instanceof WentBack)) throw error;

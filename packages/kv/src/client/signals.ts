@@ -82,11 +82,42 @@ export async function waitWithin(
   return { signal, timeoutMs: isLimited ? Math.max(1, Math.ceil(timeoutMs - (clock.now() - began))) : timeoutMs };
 }
 
+/** A controller that makes its signal and its reason only if somebody asks for the signal, because both are costly. */
+export class LazyController {
+  readonly #check: () => unknown;
+  #controller: AbortController | undefined;
+  #makeReason: (() => unknown) | undefined;
+
+  /** `check` is called before it or its signal says whether it has fired. */
+  constructor(check: () => unknown = () => {}) {
+    this.#check = check;
+  }
+
+  get aborted(): boolean {
+    this.#check();
+    return this.#makeReason !== undefined;
+  }
+
+  get signal(): AbortSignal {
+    if (!this.#controller) {
+      this.#controller = checkedController(this.#check);
+      if (this.#makeReason) this.#controller.abort(this.#makeReason());
+    }
+    return this.#controller.signal;
+  }
+
+  abort(makeReason: () => unknown): void {
+    if (this.#makeReason) return;
+    this.#makeReason = makeReason;
+    this.#controller?.abort(makeReason());
+  }
+}
+
 /**
  * A controller whose signal calls `check` before it says whether it has fired. A timer is not enough for a deadline:
  * after the event loop was blocked, other code runs before the timer does.
  */
-export function checkedController(check: () => unknown): AbortController {
+function checkedController(check: () => unknown): AbortController {
   const controller = new AbortController();
   const { signal } = controller;
   for (const name of ['aborted', 'reason']) {

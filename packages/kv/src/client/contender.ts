@@ -1,0 +1,213 @@
+import { SynodError } from '@synod/kernel';
+import type { CallOptions } from '@synod/replica';
+import type { Condition, Holding, LockOptions, Value } from '../api.js';
+import { after, sleep } from '../clock.js';
+import { ignoring } from '../errors.js';
+import type { BackendOptions, pb } from '../protocol.js';
+import type { ClientContext } from './cleanups.js';
+import { RenewedLease } from './lease.js';
+import type { Place, Standing } from './queue-view.js';
+import { contenderKeyOf, joiningOf, marked } from './queue.js';
+import { bytesOf, guardOf, invalid, keysOf, rangeOf, revisionOf, txnOf, wholeNumber } from './requests.js';
+import { untilChanged } from './scans.js';
+import { follow, LazyController } from './signals.js';
+import type { Waiter } from './waiters.js';
+
+/** A holder begins to watch its own key after this time, so that a short task costs no watch. */
+const watchAfterMs = 100;
+const retryMs = 200;
+const keyIsGone = 'has expired or was revoked, or its key was deleted or written without it';
+
+export type Task<T> = (held: Holding) => T | PromiseLike<T>;
+
+/** One place in the queue of a lock, with a lease that serves nothing else. Its create revision is its fencing token. */
+export class Contender {
+  /** Whether it has seen others before it. */
+  wasBlocked = false;
+  readonly #context: ClientContext;
+  readonly #name: string;
+  readonly #permits: number;
+  readonly #callerSignal: AbortSignal | undefined;
+  readonly #lease: RenewedLease;
+  /** As it was asked for. A server may grant a longer one. */
+  readonly #ttl: number;
+  readonly #followsRelease: boolean;
+  /** Ends the wait and its requests. */
+  readonly #wait = new AbortController();
+  /** Tells the task to stop. */
+  readonly #controller = new LazyController(() => this.isLost);
+  #hasHeld = false;
+  #token = 0;
+
+  constructor(context: ClientContext, name: string, options: LockOptions) {
+    this.#context = context;
+    this.#name = name;
+    this.#permits = permitsOf(options);
+    this.#callerSignal = options.signal;
+    this.#lease = new RenewedLease(context, options.ttl, {
+      lost: () => this.#leaseLost(),
+      revoke: (limits) => this.#removeFromStore(limits),
+    });
+    this.#ttl = this.#lease.ttl;
+    this.#followsRelease = context.spareLeases.isInDemand(this.#ttl);
+  }
+
+  get isLost(): boolean {
+    return this.#lease.isLost;
+  }
+
+  /** Joins the queue. Resolves to `waits` only if it may not wait. */
+  async queue(value: Buffer, mayWait: boolean): Promise<Standing> {
+    const { signal } = this.#wait;
+    const isAlone = await this.#join(value, signal);
+    if (isAlone) return 'holds';
+    const place = { key: this.#key, token: this.#token, permits: this.#permits };
+    const standing = mayWait
+      ? await this.#waitForTurn(place, signal)
+      : await this.#context.queues.readerOf(this.#name).readStanding(place, signal);
+    if (standing === 'gone') this.#lease.lose(keyIsGone);
+    return standing;
+  }
+
+  /** Makes `queue` reject. */
+  stopWaiting(): void {
+    this.#wait.abort();
+  }
+
+  /** Runs the task, and releases the lock. */
+  async run<T>(task: Task<T>): Promise<{ value: T } | { lost: SynodError }> {
+    const { clock, closing, tasks, spareLeases } = this.#context;
+    this.#hasHeld = true;
+    const abort = (reason: unknown): void => this.#controller.abort(() => reason);
+    const unfollow = follow({ abort }, closing, this.#callerSignal);
+    const endTask = tasks.begin();
+    const cancelWatch = after(clock, watchAfterMs, () => void this.#watchOwnKey());
+    try {
+      const value = await task(this.#holding());
+      return this.isLost ? { lost: this.#lost() } : { value };
+    } catch (error) {
+      if (this.isLost) return { lost: this.#lost(error) };
+      throw error;
+    } finally {
+      cancelWatch();
+      unfollow();
+      endTask();
+      spareLeases.released(this.#ttl, this.#followsRelease);
+      await this.release();
+    }
+  }
+
+  /** Resolves to whether the store has confirmed it within a second. */
+  release(): Promise<boolean> {
+    this.#controller.abort(() => new SynodError('cancelled', `the lock ${this.#name} is released`));
+    return this.#context.cleanups.briefly(this.#lease.revoke());
+  }
+
+  get #key(): string {
+    return contenderKeyOf(this.#name, this.#lease.id);
+  }
+
+  /** Puts the key under a lease. Resolves to whether no other key is below the name. */
+  async #join(value: Buffer, signal: AbortSignal): Promise<boolean> {
+    const { backend, spareLeases } = this.#context;
+    const spare = spareLeases.take(this.#ttl);
+    if (!spare) await this.#lease.start({ signal });
+    const renewed = spare && this.#lease.adopt(spare, { signal });
+    const request = joiningOf(this.#name, this.#lease.id, marked(this.#permits, value));
+    const [response] = await Promise.all([backend.call('txn', request, { signal, isIdempotent: true }), renewed]);
+    const { kvs, count } = response.responses.at(-1)!.response!.value as pb.RangeResponse;
+    this.#token = response.succeeded ? revisionOf(response) : Number(kvs[0]!.createRevision);
+    return response.succeeded && count === 1n;
+  }
+
+  async #waitForTurn(place: Place, signal: AbortSignal): Promise<Standing> {
+    signal.throwIfAborted();
+    let waiter!: Waiter;
+    const decided = new Promise<Standing>((resolve, reject) => {
+      waiter = { ...place, resolve, reject };
+    });
+    const waiters = this.#context.queues.join(this.#name, waiter);
+    const leave = (reason: unknown): void => {
+      waiters.leave(waiter);
+      waiter.reject(reason);
+    };
+    const unfollow = follow({ abort: leave }, signal);
+    try {
+      return await decided;
+    } finally {
+      unfollow();
+      this.wasBlocked = waiters.wasBlocked(place);
+    }
+  }
+
+  #leaseLost(): void {
+    this.#controller.abort(() => this.#lease.signal.reason);
+    if (!this.#hasHeld) this.stopWaiting();
+  }
+
+  /**
+   * Revokes the lease, after which no late request can put the key again. The delete is for a key that somebody has
+   * written without its lease. Both are sent at once, so that they share a commit.
+   */
+  async #removeFromStore(limits: BackendOptions): Promise<void> {
+    const { backend } = this.#context;
+    const deletion = { ...keysOf(this.#key), prevKv: false };
+    const [revoked, deleted] = await Promise.all([
+      backend.call('leaseRevoke', { ID: this.#lease.id }, limits).catch(ignoring('unknown_lease')),
+      backend.call('deleteRange', deletion, limits).catch(() => undefined),
+    ]);
+    // etcd may run them in either order, and a late request may have put the key between them.
+    const isDeleteFinal = revoked && deleted && revisionOf(deleted) >= revisionOf(revoked);
+    if (!isDeleteFinal) await backend.call('deleteRange', deletion, limits);
+  }
+
+  #holding(): Holding {
+    const controller = this.#controller;
+    const guard = guardOf(this.#key, this.#token, this.#lease.id);
+    return {
+      get signal(): AbortSignal {
+        return controller.signal;
+      },
+      token: this.#token,
+      guard,
+      setValue: (value, options = {}) => this.#setValue(guard, value, options),
+    };
+  }
+
+  #lost(cause?: unknown): SynodError {
+    const message = `the lock ${this.#name} was lost: ${(this.#lease.signal.reason as Error).message}`;
+    return new SynodError('lock_lost', message, { definite: false, cause });
+  }
+
+  async #setValue(guard: Condition, value: Value, options: CallOptions): Promise<void> {
+    const put = { put: this.#key, value: marked(this.#permits, bytesOf(value)), lease: this.#lease };
+    if ((await this.#context.backend.call('txn', txnOf({ if: [guard], then: [put] }), options)).succeeded) return;
+    this.#lease.lose(keyIsGone);
+    throw new SynodError('lock_lost', `the lock ${this.#name} is no longer held; its value was not changed`);
+  }
+
+  /** Notices that somebody has deleted or rewritten the key, or revoked the lease. The deadline does not depend on it. */
+  async #watchOwnKey(): Promise<void> {
+    const { backend, clock } = this.#context;
+    const { signal } = this.#lease;
+    const keys = keysOf(this.#key);
+    while (!signal.aborted) {
+      try {
+        const response = await backend.call('range', rangeOf(keys, { keysOnly: true }), { signal });
+        const [kv] = response.kvs;
+        const isIntact = kv?.createRevision === BigInt(this.#token) && kv.lease === this.#lease.id;
+        if (isIntact) await untilChanged(backend, keys, revisionOf(response), signal);
+        else this.#lease.lose(keyIsGone);
+      } catch {
+        if (!signal.aborted) await sleep(clock, retryMs, { background: true });
+      }
+    }
+  }
+}
+
+function permitsOf({ mode, permits }: LockOptions): number {
+  if (![undefined, 'exclusive', 'shared'].includes(mode)) throw invalid('mode', 'be exclusive or shared', mode);
+  if (mode === 'exclusive' && (permits ?? 1) !== 1) throw invalid('permits', 'be 1 for an exclusive lock', permits);
+  if (permits === undefined) return mode === 'shared' ? Infinity : 1;
+  return Number(wholeNumber('permits', permits, 1));
+}

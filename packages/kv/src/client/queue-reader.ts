@@ -1,0 +1,107 @@
+import { pb, type Backend, type Event } from '../protocol.js';
+import { QueueView, type Place, type QueueListing, type Standing } from './queue-view.js';
+import { isQueued, keysBelow, newestOf } from './queue.js';
+import { keysOf, rangeOf, revisionOf } from './requests.js';
+import { scan, untilChanged, untilEvents } from './scans.js';
+
+/** How much of a queue a client looks at. Safety depends on none of these, and a simulation lowers them. */
+export interface QueueLimits {
+  /** The numbers of oldest keys to read, each if the one before was too small. After the last, all keys are read. */
+  readonly windows: readonly number[];
+  /** With more contenders than this ahead, it takes fewer messages to sleep than to follow each hand-over. */
+  readonly near: number;
+  /** A sleeper wakes when the contender so many places ahead leaves, so that it is ready before its turn. */
+  readonly wakeAhead: number;
+}
+
+export const queueLimits: QueueLimits = { windows: [32, 1_024], near: 8, wakeAhead: 3 };
+
+interface ViewRequest {
+  /** The most keys to read. */
+  readonly window: number;
+  readonly hasValues: boolean;
+  /** The newest of the places that the view is for. */
+  readonly last: Place;
+}
+
+/** The reads and watches by which a client learns where it stands in the queue of one lock. */
+export class QueueReader {
+  readonly #backend: Backend;
+  readonly #name: string;
+  readonly #limits: QueueLimits;
+
+  constructor(backend: Backend, name: string, limits: QueueLimits) {
+    this.#backend = backend;
+    this.#name = name;
+    this.#limits = limits;
+  }
+
+  /** The next larger window. */
+  windowAfter(window: number): number {
+    return this.#limits.windows.find((each) => each > window) ?? Infinity;
+  }
+
+  async read(request: ViewRequest, signal: AbortSignal): Promise<QueueView> {
+    const view = new QueueView(this.#name, await this.#list(request, signal), request.last.token);
+    await this.removeEnded(view, signal);
+    return view;
+  }
+
+  /** For a contender that does not wait. */
+  async readStanding(place: Place, signal: AbortSignal): Promise<Exclude<Standing, 'unknown'>> {
+    for (let window = this.windowAfter(0); ; window = this.windowAfter(window)) {
+      const view = await this.read({ window, hasValues: place.permits > 1, last: place }, signal);
+      const standing = view.standingOf(place);
+      if (standing !== 'unknown') return standing;
+    }
+  }
+
+  /** Asks for the leases that have lost their keys, because the end of such a lease causes no event. */
+  async removeEnded(view: QueueView, signal: AbortSignal): Promise<void> {
+    for (const [key, ID] of view.offLease) {
+      const { grantedTTL } = await this.#backend.call('leaseTimeToLive', { ID, keys: false }, { signal });
+      if (grantedTTL <= 0n) view.remove(key);
+    }
+  }
+
+  /** Passes on the events below the name, from the view's revision on, until `take` returns true or there is a gap. */
+  follow(view: QueueView, signal: AbortSignal, take: (events: readonly Event[]) => boolean): Promise<void> {
+    return untilEvents(this.#backend, keysBelow(this.#name), view.revision, signal, take);
+  }
+
+  /** Watches one key shortly before an exclusive contender, which cannot hold the lock while that key is unchanged. */
+  async sleepUntilNear(view: QueueView, place: Place, signal: AbortSignal): Promise<void> {
+    const { key, revision } = await this.#keyAhead(view, place, signal);
+    await untilChanged(this.#backend, keysOf(key), revision, signal);
+  }
+
+  /** The key of an older contender, and a revision at which it was under its lease. */
+  async #keyAhead(view: QueueView, place: Place, signal: AbortSignal): Promise<{ key: string; revision: number }> {
+    const { wakeAhead } = this.#limits;
+    if (!view.covers(place)) {
+      const fields = { maxCreateRevision: BigInt(place.token - 1), limit: BigInt(wakeAhead), keysOnly: true };
+      const response = await this.#backend.call('range', newestOf(this.#name, fields), { signal });
+      const found = response.kvs.findLast((kv) => isQueued(this.#name, kv));
+      if (found) return { key: found.key.toString(), revision: revisionOf(response) };
+    }
+    const [known] = view.ahead(place).slice(-wakeAhead);
+    return { key: known!.key, revision: view.revision };
+  }
+
+  async #list({ window, hasValues }: ViewRequest, signal: AbortSignal): Promise<QueueListing> {
+    const keysOnly = !hasValues;
+    if (window === Infinity) {
+      // Only a range in the order of its keys can be read in pages.
+      const { kvs, revision } = await scan(this.#backend, rangeOf(keysBelow(this.#name), { keysOnly }), { signal });
+      kvs.sort((a, b) => Number(a.createRevision - b.createRevision));
+      return { kvs, revision, isWhole: true, hasValues };
+    }
+    const oldest = newestOf(this.#name, {
+      sortOrder: pb.RangeRequest_SortOrder.ASCEND,
+      limit: BigInt(window),
+      keysOnly,
+    });
+    const response = await this.#backend.call('range', oldest, { signal });
+    return { kvs: response.kvs, revision: revisionOf(response), isWhole: !response.more, hasValues };
+  }
+}

@@ -1,0 +1,161 @@
+import { EventType, type Event, type KeyValue } from '../protocol.js';
+import { formerLeaseOf, isQueued, permitsOf } from './queue.js';
+
+/** A contender's place in the queue of a lock. */
+export interface Place {
+  readonly key: string;
+  /** The create revision of the key. */
+  readonly token: number;
+  readonly permits: number;
+}
+
+/** `gone`: the key was deleted, or written without its lease. `unknown`: the view does not reach so far. */
+export type Standing = 'holds' | 'waits' | 'gone' | 'unknown';
+
+/** The oldest keys below the name of a lock, at one revision and in the order of their creation. */
+export interface QueueListing {
+  readonly kvs: readonly KeyValue[];
+  readonly revision: number;
+  /** Whether there are no further keys. */
+  readonly isWhole: boolean;
+  /** Without the values every contender counts as exclusive, which is right only for an exclusive waiter. */
+  readonly hasValues: boolean;
+}
+
+/**
+ * The front of a lock's queue, as one read and the gapless events after it show it. A contender holds the lock once the
+ * older ones are fewer than its own permits and than those of each of them. No older key can appear, so it goes on
+ * holding, and each event costs the same however long the queue is.
+ */
+export class QueueView {
+  readonly isWhole: boolean;
+  readonly hasValues: boolean;
+  /** The keys that somebody has written without their lease, and those leases. Their owners may run until they end. */
+  readonly offLease = new Map<string, bigint>();
+  readonly #name: string;
+  /** By key, oldest first. */
+  readonly #holders = new Map<string, Place>();
+  readonly #waiters = new Map<string, Place>();
+  /** For each number of permits, how many holders allow it. */
+  readonly #holdersByPermits = new Map<number, number>();
+  #revision: number;
+  /** It knows all keys up to this create revision. */
+  #horizon: number;
+
+  /** `lastToken`: that of a key which was put before the read. If a whole listing lacks it, it is gone. */
+  constructor(name: string, listing: QueueListing, lastToken: number) {
+    const { kvs, revision, isWhole } = listing;
+    this.isWhole = isWhole;
+    this.hasValues = listing.hasValues;
+    this.#name = name;
+    this.#revision = revision;
+    this.#horizon = isWhole ? Math.max(revision, lastToken) : Number(kvs.at(-1)!.createRevision);
+    for (const kv of kvs) this.#append(kv);
+    this.#promote();
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** The number of contenders that it knows. */
+  get size(): number {
+    return this.#holders.size + this.#waiters.size;
+  }
+
+  covers({ token }: Place): boolean {
+    return token <= this.#horizon;
+  }
+
+  standingOf(place: Place): Standing {
+    if (!this.covers(place)) {
+      // A whole view is only behind the store, and those that it knows may have left.
+      if (this.isWhole) return 'unknown';
+      return this.#waiters.size === 0 && this.#hasRoomFor(place) ? 'unknown' : 'waits';
+    }
+    if (this.#find(place.key)?.token !== place.token || this.offLease.has(place.key)) return 'gone';
+    return this.#holders.has(place.key) ? 'holds' : 'waits';
+  }
+
+  /** The known contenders before a place whose keys are under their leases, oldest first. */
+  ahead({ token }: Place): Place[] {
+    const older: Place[] = [];
+    for (const group of [this.#holders, this.#waiters]) {
+      for (const place of group.values()) {
+        if (place.token >= token) return older;
+        if (!this.offLease.has(place.key)) older.push(place);
+      }
+    }
+    return older;
+  }
+
+  /** Takes whole revisions. After `outdated` it is of no further use: a write has changed what an old key stands for. */
+  apply(events: readonly Event[]): 'current' | 'outdated' {
+    const known = this.#revision;
+    for (const event of events) {
+      const kv = event.kv!;
+      if (kv.modRevision <= known) continue;
+      this.#revision = Number(kv.modRevision);
+      if (this.isWhole) this.#horizon = Math.max(this.#horizon, this.#revision);
+      if (event.type === EventType.DELETE) this.remove(kv.key.toString());
+      else if (kv.createRevision > this.#horizon) continue;
+      else if (kv.createRevision === kv.modRevision) this.#append(kv);
+      else if (!this.#keepsItsRole(kv)) return 'outdated';
+    }
+    this.#promote();
+    return 'current';
+  }
+
+  remove(key: string): void {
+    const holder = this.#holders.get(key);
+    if (holder) this.#countHolder(holder, -1);
+    this.#holders.delete(key);
+    this.#waiters.delete(key);
+    this.offLease.delete(key);
+    this.#promote();
+  }
+
+  #append(kv: KeyValue): void {
+    const key = kv.key.toString();
+    if (!isQueued(this.#name, kv)) {
+      const lease = formerLeaseOf(this.#name, kv);
+      if (lease === undefined) return;
+      this.offLease.set(key, lease);
+    }
+    this.#waiters.set(key, { key, token: Number(kv.createRevision), permits: this.#permitsOf(kv) });
+  }
+
+  /** Whether a key that was written again is still the same contender, or still none. */
+  #keepsItsRole(kv: KeyValue): boolean {
+    const place = this.#find(kv.key.toString());
+    if (!isQueued(this.#name, kv)) return !place && formerLeaseOf(this.#name, kv) === undefined;
+    return place?.permits === this.#permitsOf(kv) && !this.offLease.has(place.key);
+  }
+
+  #promote(): void {
+    for (const place of this.#waiters.values()) {
+      if (!this.#hasRoomFor(place)) return;
+      this.#waiters.delete(place.key);
+      this.#holders.set(place.key, place);
+      this.#countHolder(place, 1);
+    }
+  }
+
+  #hasRoomFor({ permits }: Place): boolean {
+    return this.#holders.size < Math.min(permits, ...this.#holdersByPermits.keys());
+  }
+
+  #countHolder({ permits }: Place, change: number): void {
+    const count = (this.#holdersByPermits.get(permits) ?? 0) + change;
+    if (count > 0) this.#holdersByPermits.set(permits, count);
+    else this.#holdersByPermits.delete(permits);
+  }
+
+  #find(key: string): Place | undefined {
+    return this.#holders.get(key) ?? this.#waiters.get(key);
+  }
+
+  #permitsOf(kv: KeyValue): number {
+    return this.hasValues ? permitsOf(kv) : 1;
+  }
+}

@@ -1,0 +1,100 @@
+import { after, type KvClock } from '../clock.js';
+import type { Cleanups, ClientContext } from './cleanups.js';
+import { requestGrant, type Grant } from './lease.js';
+import { follow } from './signals.js';
+
+const limits = {
+  /** A spare lease is not renewed. It is revoked after this share of its TTL, or after `ms` if that is shorter. */
+  shareOfTtl: 1 / 2,
+  ms: 5_000,
+  /** For each TTL. More locks than this, released at once, are a burst and no steady demand. */
+  leases: 1_024,
+};
+
+type SpareContext = Pick<ClientContext, 'backend' | 'clock' | 'cleanups' | 'draining'>;
+
+/** The spare leases of one TTL. It exists for as long as locks with that TTL are released now and then. */
+interface Stock {
+  /** Oldest first. The newest is used first, so that a surplus ends. */
+  readonly grants: Grant[];
+  requested: number;
+  releasedAt: number;
+  cancelSweep: () => void;
+}
+
+/**
+ * Leases that are granted ahead, together with the release of a lock, so that the next lock does not wait for a grant.
+ * Each is handed out once. A client that locks rarely has none.
+ */
+export class SpareLeases {
+  readonly #context: SpareContext;
+  readonly #clock: KvClock;
+  readonly #cleanups: Cleanups;
+  /** By the TTL that was asked for. */
+  readonly #stocks = new Map<number, Stock>();
+
+  constructor(context: SpareContext) {
+    this.#context = context;
+    this.#clock = context.clock;
+    this.#cleanups = context.cleanups;
+    follow({ abort: () => this.discard() }, context.draining);
+  }
+
+  /** Whether a lock that begins now follows a release so closely that a spare lease would serve it. */
+  isInDemand(ttl: number): boolean {
+    return this.#stocks.has(ttl);
+  }
+
+  take(ttl: number): Grant | undefined {
+    return this.#stocks.get(ttl)?.grants.pop();
+  }
+
+  /** A holder releases its lock. `wasInDemand`: what `isInDemand` said when that lock began. */
+  released(ttl: number, wasInDemand: boolean): void {
+    if (this.#context.draining.aborted) return;
+    const stock = this.#stocks.get(ttl) ?? this.#open(ttl);
+    stock.releasedAt = this.#clock.now();
+    if (wasInDemand && stock.grants.length + stock.requested < limits.leases) void this.#request(ttl, stock);
+  }
+
+  /** Revokes all of them. */
+  discard(): void {
+    for (const { grants, cancelSweep } of this.#stocks.values()) {
+      cancelSweep();
+      for (const { id } of grants) void this.#cleanups.revoke(id);
+    }
+    this.#stocks.clear();
+  }
+
+  #open(ttl: number): Stock {
+    const stock: Stock = { grants: [], requested: 0, releasedAt: this.#clock.now(), cancelSweep: () => {} };
+    this.#stocks.set(ttl, stock);
+    this.#sweep(ttl, stock);
+    return stock;
+  }
+
+  async #request(ttl: number, stock: Stock): Promise<void> {
+    const endHold = this.#cleanups.hold();
+    stock.requested++;
+    try {
+      const grant = await requestGrant(this.#context, ttl, {});
+      if (this.#stocks.get(ttl) === stock) stock.grants.push(grant);
+      else void this.#cleanups.revoke(grant.id);
+    } catch {
+      // The next lock asks for its own lease, and reports what is wrong.
+    } finally {
+      stock.requested--;
+      endHold();
+    }
+  }
+
+  /** Revokes the leases that are too old, and runs again when the next one is. */
+  #sweep(ttl: number, stock: Stock): void {
+    const { grants, releasedAt } = stock;
+    const tooOld = this.#clock.now() - Math.min(ttl * 1000 * limits.shareOfTtl, limits.ms);
+    while (grants[0] && grants[0].sentAt.monotonic <= tooOld) void this.#cleanups.revoke(grants.shift()!.id);
+    const leftMs = (grants[0]?.sentAt.monotonic ?? releasedAt) - tooOld;
+    if (leftMs <= 0) this.#stocks.delete(ttl);
+    else stock.cancelSweep = after(this.#clock, leftMs, () => this.#sweep(ttl, stock), { background: true });
+  }
+}

@@ -1,0 +1,251 @@
+// All of a client's waiters for one lock share one view of its queue, and one watch. They get the lock in the order of
+// their tokens, so only the first of them decides what the client has to look at.
+import { after, type KvClock } from '../clock.js';
+import { isTransient } from '../errors.js';
+import type { Backend, Event } from '../protocol.js';
+import { queueLimits, QueueReader, type QueueLimits } from './queue-reader.js';
+import type { Place, QueueView } from './queue-view.js';
+import { follow, sleepUnless } from './signals.js';
+
+const timing = {
+  retryMs: 200,
+  /** A view outlives its last waiter for so long, because the next one often comes soon. */
+  idleMs: 1_000,
+  /** A view is read anew after this time. A watch that resumes on etcd can miss a delete at the compacted revision. */
+  viewMs: 60_000,
+};
+
+export interface Waiter extends Place {
+  /** Called at most once, unless the waiter has left. */
+  readonly resolve: (standing: 'holds' | 'gone') => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** The waiters of one client, by the name of their lock. */
+export class LockQueues {
+  limits: QueueLimits = queueLimits;
+  readonly clock: KvClock;
+  readonly draining: AbortSignal;
+  readonly #backend: Backend;
+  readonly #byName = new Map<string, Waiters>();
+
+  constructor(backend: Backend, clock: KvClock, draining: AbortSignal) {
+    this.#backend = backend;
+    this.clock = clock;
+    this.draining = draining;
+  }
+
+  readerOf(name: string): QueueReader {
+    return new QueueReader(this.#backend, name, this.limits);
+  }
+
+  /** The waiter's key must have been put. Returns those that it has joined. */
+  join(name: string, waiter: Waiter): Waiters {
+    const known = this.#byName.get(name);
+    const waiters = known ?? new Waiters(this, this.readerOf(name));
+    waiters.add(waiter);
+    if (known) return known;
+    this.#byName.set(name, waiters);
+    void waiters.run(() => this.#byName.delete(name));
+    return waiters;
+  }
+}
+
+type Activity =
+  | { readonly is: 'reading' }
+  /** It gets every event below the name, so a hand-over needs no request. */
+  | { readonly is: 'following'; readonly view: QueueView }
+  /** It is far from the front, and watches one key that blocks every exclusive waiter from `token` on. */
+  | { readonly is: 'sleeping'; readonly token: number };
+
+/** Works in rounds. Each reads the queue, and then follows it or sleeps, for as long as that suits the first waiter. */
+export class Waiters {
+  readonly #queues: LockQueues;
+  readonly #reader: QueueReader;
+  /** In the order of their tokens. */
+  readonly #waiters: Waiter[] = [];
+  /** How many of them admit other holders. Any holder may make room for those, so they cannot sleep. */
+  #sharing = 0;
+  /** The waiters up to this token have been seen behind another contender. */
+  #blockedUpTo = 0;
+  #window: number;
+  #round = new AbortController();
+  #activity: Activity = { is: 'reading' };
+  /** While a view is followed without a waiter: how many more events it is worth, and its timer. */
+  #idle: { events: number; readonly cancelTimer: () => void } | undefined;
+
+  constructor(queues: LockQueues, reader: QueueReader) {
+    this.#queues = queues;
+    this.#reader = reader;
+    this.#window = reader.windowAfter(0);
+  }
+
+  add(waiter: Waiter): void {
+    // The answers to their requests may arrive in another order than that of their tokens.
+    const before = this.#waiters.findLastIndex(({ token }) => token < waiter.token);
+    this.#waiters.splice(before + 1, 0, waiter);
+    if (waiter.permits > 1) this.#sharing++;
+    this.#endIdleness();
+    this.#review();
+  }
+
+  leave(waiter: Waiter): void {
+    this.#remove(waiter);
+    this.#review();
+  }
+
+  /** Whether the lock was seen to be busy while this waiter was there. */
+  wasBlocked({ token }: Place): boolean {
+    return token <= this.#blockedUpTo;
+  }
+
+  /** Calls `onEnd` as soon as it serves no further waiter. */
+  async run(onEnd: () => void): Promise<void> {
+    const unfollow = follow({ abort: this.#endRound }, this.#queues.draining);
+    while (this.#waiters.length > 0) {
+      this.#round = new AbortController();
+      const { signal } = this.#round;
+      try {
+        await this.#runRound(signal);
+      } catch (error) {
+        if (!signal.aborted) await this.#failed(error, signal);
+      }
+      this.#endRound();
+    }
+    unfollow();
+    onEnd();
+  }
+
+  async #runRound(signal: AbortSignal): Promise<void> {
+    const hasValues = this.#sharing > 0;
+    const window = hasValues ? Infinity : this.#window;
+    const view = await this.#reader.read({ window, hasValues, last: this.#waiters.at(-1)! }, signal);
+    if (signal.aborted) return;
+    const next = this.#serve(view);
+    // A watch that nobody needs yet is opened only for a queue that is costly to read again.
+    const isWorthKeeping = next === 'idle' && view.isWhole && view.size > this.#queues.limits.near;
+    if (next === 'follow' || isWorthKeeping) await this.#follow(view, signal);
+    else if (next === 'sleep') await this.#sleep(view, signal);
+  }
+
+  /** Ends the waits that the view decides, and says what the others need. */
+  #serve(view: QueueView): 'idle' | 'read' | 'follow' | 'sleep' {
+    if (this.#sharing > 0 && !view.hasValues) return 'read';
+    for (let [first] = this.#waiters; first; [first] = this.#waiters) {
+      const standing = view.standingOf(first);
+      if (standing === 'waits') this.#noteBlocked();
+      if (standing === 'waits' || standing === 'unknown') return this.#needOf(first, view);
+      this.#remove(first);
+      first.resolve(standing);
+    }
+    return 'idle';
+  }
+
+  /** The first waiter is behind another contender, and so all are. */
+  #noteBlocked(): void {
+    this.#blockedUpTo = Math.max(this.#blockedUpTo, this.#waiters.at(-1)!.token);
+  }
+
+  #needOf(first: Waiter, view: QueueView): 'read' | 'follow' | 'sleep' {
+    // The event of its own key is still on its way.
+    if (view.isWhole && !view.covers(first)) return 'follow';
+    if (this.#sharing === 0 && view.ahead(first).length > this.#queues.limits.near) return 'sleep';
+    if (view.covers(first)) return 'follow';
+    this.#window = this.#reader.windowAfter(this.#window);
+    return 'read';
+  }
+
+  async #follow(view: QueueView, signal: AbortSignal): Promise<void> {
+    const take = (events: readonly Event[]): boolean => {
+      if (signal.aborted) return true;
+      if (this.#idle) this.#idle.events -= events.length;
+      if (view.apply(events) === 'outdated') this.#endRound();
+      else this.#review();
+      return signal.aborted;
+    };
+    this.#activity = { is: 'following', view };
+    this.#review();
+    const cancelTimer = after(this.#queues.clock, timing.viewMs, this.#endRound, { background: true });
+    try {
+      const followed = this.#reader.follow(view, signal, take).then(() => {
+        if (!signal.aborted) this.#endRound();
+      });
+      await Promise.all([followed, this.#pollLeases(view, signal)]);
+    } finally {
+      cancelTimer();
+    }
+  }
+
+  async #pollLeases(view: QueueView, signal: AbortSignal): Promise<void> {
+    while (view.offLease.size > 0) {
+      await sleepUnless(this.#queues.clock, timing.retryMs, signal);
+      if (signal.aborted) return;
+      await this.#reader.removeEnded(view, signal);
+      this.#review();
+    }
+  }
+
+  #sleep(view: QueueView, signal: AbortSignal): Promise<void> {
+    const first = this.#waiters[0]!;
+    this.#activity = { is: 'sleeping', token: first.token };
+    this.#window = this.#reader.windowAfter(0);
+    return this.#reader.sleepUntilNear(view, first, signal);
+  }
+
+  /** Called when the waiters or the view have changed. Ends the round if it no longer suits them. */
+  #review(): void {
+    const activity = this.#activity;
+    const [first] = this.#waiters;
+    if (activity.is === 'following') {
+      const next = this.#serve(activity.view);
+      if (next === 'idle') this.#stayIdle(activity.view);
+      else if (next !== 'follow') this.#endRound();
+      // The next round only has to find a key to sleep on.
+      if (next === 'sleep') this.#window = this.#reader.windowAfter(0);
+    } else if (!first) {
+      this.#endRound();
+    } else if (activity.is === 'sleeping') {
+      if (this.#sharing > 0 || first.token < activity.token) this.#endRound();
+      else this.#noteBlocked();
+    }
+  }
+
+  /** Keeps a view that would cover the next waiter, until its events have cost about as much as another read. */
+  #stayIdle(view: QueueView): void {
+    const { clock, limits } = this.#queues;
+    this.#idle ??= {
+      events: view.size + limits.near,
+      cancelTimer: after(clock, timing.idleMs, this.#endRound, { background: true }),
+    };
+    if (!view.isWhole || this.#idle.events <= 0) this.#endRound();
+  }
+
+  #endIdleness(): void {
+    this.#idle?.cancelTimer();
+    this.#idle = undefined;
+  }
+
+  readonly #endRound = (): void => {
+    this.#activity = { is: 'reading' };
+    this.#endIdleness();
+    this.#round.abort('the round has ended');
+  };
+
+  /** A waiter that has found the lock busy keeps its place through an outage, for as long as its lease lasts. */
+  async #failed(error: unknown, signal: AbortSignal): Promise<void> {
+    this.#activity = { is: 'reading' };
+    const failing = this.#waiters.filter((waiter) => !isTransient(error) || !this.wasBlocked(waiter));
+    for (const waiter of failing) {
+      this.#remove(waiter);
+      waiter.reject(error);
+    }
+    if (this.#waiters.length > 0) await sleepUnless(this.#queues.clock, timing.retryMs, signal);
+  }
+
+  #remove(waiter: Waiter): void {
+    const index = this.#waiters.indexOf(waiter);
+    if (index < 0) return;
+    this.#waiters.splice(index, 1);
+    if (waiter.permits > 1) this.#sharing--;
+  }
+}
