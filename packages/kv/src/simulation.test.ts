@@ -17,7 +17,9 @@ const withoutServices: typeof kvSystem = {
   ...kvSystem,
   plan(seed, options) {
     const schedule = kvSystem.plan(seed, options);
-    const operations = schedule.operations.filter((each) => !/run-once|register-update/.test(JSON.stringify(each)));
+    const operations = schedule.operations.filter(
+      (each) => !/run-once|register-update|lock-often/.test(JSON.stringify(each)),
+    );
     return { ...schedule, operations };
   },
 };

@@ -3,7 +3,8 @@ import { invariant, type Clock, type NodeId, type Random } from '@synod/kernel';
 import type { Replica } from '@synod/replica';
 import { OperatedCluster, replicaSystem } from '@synod/replica/simulation';
 import { seededRandom, type Fault, type Probe, type RunningSystem, type Schedule, type System } from '@synod/simulator';
-import { KvClient } from '../client/kv-client.js';
+import { KvClient, partsOf } from '../client/kv-client.js';
+import type { QueueLimits } from '../client/queue-reader.js';
 import { sleep } from '../clock.js';
 import { KvNode } from '../node/kv-node.js';
 import { commandCodec, importLevel, knownLevel, type Command } from '../store/commands.js';
@@ -11,6 +12,7 @@ import type { Lease } from '../store/state.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
 import {
+  drawCrowds,
   drawOperations,
   drawServices,
   lockNames,
@@ -26,6 +28,8 @@ type Operation = KvOperation | Parameters<OperatedCluster<Command>['operate']>[0
 type Machine = ConstructorParameters<typeof OperatedCluster<Command>>[1]['machine'];
 
 const lockKey = /^(run-once\/)?lock\//;
+/** With these, a queue of a few contenders makes a client sleep, and read further windows. */
+const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 
 /**
  * The store, its lease clock and its clients, under the faults and the operator of the replica. Clients are cut off, slow,
@@ -56,7 +60,9 @@ export const kvSystem: System = {
   plan(seed, options = {}) {
     const { limits, ...schedule } = OperatedCluster.plan(kvSystem, seed, options, (draw) => {
       const operations = drawOperations(draw);
-      return [...operations, ...drawServices(seededRandom(seed, 'services'), draw.scaled, operations)];
+      operations.push(...drawServices(seededRandom(seed, 'services'), draw.scaled, operations));
+      operations.push(...drawCrowds(seededRandom(seed, 'crowds'), draw.scaled, operations));
+      return operations;
     });
     // Its commands and snapshots are larger than those of the replica's own system.
     const [snapshotEvery, blockBytes] = [limits['snapshotEvery']! * 4, limits['blockBytes']! * 10];
@@ -216,7 +222,9 @@ class Run implements RunningSystem<Operation> {
       index === remoteClients - 1
         ? [() => portOf(this.#cluster.pick(this.#random()))]
         : nodes.map((_, i) => () => portOf(nodes[(i + index) % nodes.length]!));
-    return { process, kv: memoryClient(process, ports, { random: this.#random }) };
+    const kv = memoryClient(process, ports, { random: this.#random });
+    if (index > 0) partsOf(kv).context.queues.limits = shortQueues;
+    return { process, kv };
   }
 
   /** In one run of four some founders first run an earlier release, until they restart. */

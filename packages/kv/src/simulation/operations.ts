@@ -20,6 +20,12 @@ export type KvOperation = { readonly client: number } & (
   /** `permits` 0 is shared, and `waitMs` -1 is no limit. */
   | (Record<'ttl' | 'permits' | 'waitMs' | 'holdMs', number> &
       Record<'name' | 'id', string> & { type: 'lock' | 'elect' })
+  /** Takes a lock once for each of `ids`, with a pause after each release. */
+  | (Record<'ttl' | 'permits' | 'waitMs' | 'holdMs' | 'pauseMs', number> & {
+      type: 'lock-often';
+      name: string;
+      ids: readonly string[];
+    })
   /** `keep` 0 is for ever. If `throws`, its task fails. */
   | (Record<'ttl' | 'keep' | 'waitMs' | 'holdMs', number> &
       Record<'name' | 'id', string> & { type: 'run-once'; throws: boolean })
@@ -37,7 +43,7 @@ const troubles = ['cut', 'cut', 'delay', 'delay', 'repeat', 'repeat', 'stall', '
 const intrusions = ['rewrite', 'rewrite', 'delete', 'revoke'] as const;
 export const operationTypes: readonly KvOperation['type'][] = [
   ...(['get', 'put', 'swap', 'put-ttl', 'move-ttl', 'register', 'watch', 'lock', 'elect'] as const),
-  ...(['run-once', 'register-update'] as const),
+  ...(['run-once', 'register-update', 'lock-often'] as const),
   ...new Set([...intrusions, ...troubles]),
 ];
 
@@ -110,6 +116,35 @@ export function drawServices(
   };
   const jobs = Array.from({ length: scaled(4) }, (_, index) => job(index));
   return [...jobs.flat(), ...Array.from({ length: scaled(1) }, update)];
+}
+
+/** Contenders that come at once and come back, so that queues grow long and clients have leases granted ahead. */
+export function drawCrowds(
+  random: Random,
+  scaled: OperationDraw['scaled'],
+  others: readonly Timed<KvOperation>[],
+): Timed<KvOperation>[] {
+  const oneOf = <T>(...items: readonly T[]): T => items[drawIndex(random, items.length)]!;
+  let count = others.length;
+  const crowd = (): Timed<KvOperation>[] => {
+    const at = others[drawIndex(random, others.length)]?.at ?? 0;
+    const name = oneOf(...lockNames);
+    const ttl = oneOf(...ttls);
+    const clients = [drawClient(random), drawClient(random), drawClient(random)];
+    const kinds = name === lockNames[0] ? oneOf([2], [3], [0, 0, 1], [0, 1, 2, 3]) : [1];
+    const contenders = Array.from({ length: 7 }, (): Timed<KvOperation> => {
+      const ids = Array.from({ length: oneOf(1, 2, 4) }, () => `v${++count}`);
+      const times = {
+        waitMs: oneOf(-1, -1, -1, 0, 200),
+        holdMs: oneOf(0, 20, 400) * random(),
+        pauseMs: oneOf(0, 0, 2_000) * random(),
+      };
+      return { at, type: 'lock-often', client: oneOf(...clients), name, ids, ttl, permits: oneOf(...kinds), ...times };
+    });
+    const intrusion = { type: oneOf(...intrusions), client: drawClient(random), name, which: random() };
+    return [...contenders, { at: at + 500 * random(), ...intrusion }];
+  };
+  return Array.from({ length: scaled(1) }, crowd).flat();
 }
 
 function drawClient(random: Random): number {

@@ -12,6 +12,7 @@ import type { Change } from '../store/revisions.js';
 import type { ClientProcess } from '../testing/client-process.js';
 import { OnceJobs } from './once-jobs.js';
 import type { KvOperation } from './operations.js';
+import { QueueChecks } from './queue-checks.js';
 import { Truth } from './truth.js';
 
 export interface Client {
@@ -53,6 +54,7 @@ export class Workload {
   /** A server's clock was outside the promised 10 % until this time. */
   skewedUntil = -Infinity;
   readonly #simulation: SimulationControls;
+  readonly #queues = new QueueChecks(this.truth);
   readonly #history: Operation[] = [];
   readonly #lastRead = new Map<string, string | null>();
   readonly #owners = new Map<string, Owner>();
@@ -73,12 +75,13 @@ export class Workload {
     const call: OpenCall = { client, operation };
     const run = async (): Promise<void> => {
       const { type } = operation;
-      if ('ttl' in operation)
+      if ('ttl' in operation && 'id' in operation)
         this.#owners.set(operation.id, { client, ttl: operation.ttl, askedAt: this.#simulation.now });
       if (type === 'get' || type === 'put' || type === 'swap') await this.#access(client, operation);
       else if (type === 'put-ttl') await client.kv.put(operation.key, operation.id, { ttl: operation.ttl });
       else if (type === 'move-ttl') await this.#move(client, operation);
       else if (type === 'lock' || type === 'elect') await this.#lock(client, operation);
+      else if (type === 'lock-often') await this.#lockOften(client, operation);
       else if (type === 'run-once') await this.#runOnce(client, operation);
       else if (type === 'watch') await this.#watch(client, (isDone) => (call.isDone = isDone));
       else if (type === 'register' || type === 'register-update') {
@@ -175,7 +178,7 @@ export class Workload {
           .transaction({ if: [held.guard], then: [{ put: `fence/${name}`, value: '' }] })
           .catch(() => {});
         if (fenced) this.count(fenced.succeeded ? 'guarded' : 'fenced');
-        if (fenced && fenced.succeeded) this.#check(() => this.#guarded(hold, fenced.revision));
+        if (fenced && fenced.succeeded) this.#check(() => this.#queues.guarded(name, held, fenced.revision));
       } finally {
         this.#holds.delete(hold);
         endedAt = this.#simulation.now;
@@ -196,6 +199,14 @@ export class Workload {
         throw error;
       },
     );
+  }
+
+  async #lockOften(client: Client, operation: Of<'lock-often'>): Promise<void> {
+    for (const id of operation.ids) {
+      this.#owners.set(id, { client, ttl: operation.ttl, askedAt: this.#simulation.now });
+      await this.#lock(client, { ...operation, type: 'lock', id });
+      if (operation.pauseMs > 0) await sleep(client.process, operation.pauseMs);
+    }
   }
 
   async #runOnce({ kv, process }: Client, operation: Of<'run-once'>): Promise<void> {
@@ -221,6 +232,7 @@ export class Workload {
 
   /** The holders whose signals have not fired are within the permits of each. */
   #begin(hold: Hold): void {
+    this.#queues.began(hold.name, hold.held);
     const together = [hold, ...this.#holds].filter((each) => each.name === hold.name && this.#isSafe(each));
     this.#holds.add(hold);
     if (!together.includes(hold)) return;
@@ -229,17 +241,6 @@ export class Workload {
     invariant(hold.held.token > (this.#lastToken.get(hold.name) ?? 0), () => `the tokens of ${hold.name} rise`);
     if (hold.permits === 1) this.#lastToken.set(hold.name, hold.held.token);
     this.count(together.length > 1 ? 'shared' : 'held');
-  }
-
-  /** A guard holds only for a holder, whatever the clocks do. */
-  #guarded({ name, permits, held }: Hold, revision: number): void {
-    const queue = this.truth
-      .keysAt(`${name}/`, revision)
-      .filter(({ key, lease }) => key.endsWith(`/${lease.toString(16)}`));
-    const isHolder =
-      queue.some(({ create }) => create === held.token) &&
-      queue.filter(({ create }) => create < held.token).length < permits;
-    invariant(isHolder, () => `the guard of ${name} holds only for a holder`);
   }
 
   #deleted(previous: Change): void {

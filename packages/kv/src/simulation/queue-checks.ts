@@ -1,0 +1,44 @@
+import { invariant } from '@synod/kernel';
+import type { Held } from '../api.js';
+import type { Change } from '../store/revisions.js';
+import type { Truth } from './truth.js';
+
+/** Checks holders against the committed queue. Unlike the check of their signals, it depends on no clock and no intruder. */
+export class QueueChecks {
+  readonly #truth: Truth;
+  readonly #usedLeases = new Set<bigint>();
+
+  constructor(truth: Truth) {
+    this.#truth = truth;
+  }
+
+  /** A task has begun. Older contenders only leave, so if it ever was a holder, it was one while its key was last intact. */
+  began(name: string, held: Held): void {
+    const writes = this.#truth.changes.filter(({ key, mod }) => key === held.guard.key && mod >= held.token);
+    const lease = writes[0]?.lease ?? 0n;
+    const damage = writes.find((change) => change.lease !== lease);
+    const lastIntact = damage ? damage.mod - 1 : this.#truth.revision;
+    invariant(
+      this.#isHolder(name, held, lastIntact),
+      () => `a task of ${name} begins only when its key holds the lock`,
+    );
+    invariant(!this.#usedLeases.has(lease), 'a lease serves one acquisition');
+    this.#usedLeases.add(lease);
+  }
+
+  /** A transaction with the guard has succeeded at a revision. */
+  guarded(name: string, held: Held, revision: number): void {
+    invariant(this.#isHolder(name, held, revision), () => `the guard of ${name} holds only for a holder`);
+  }
+
+  #isHolder(name: string, { token }: Held, revision: number): boolean {
+    const upToOwn = this.#truth
+      .keysAt(`${name}/`, revision)
+      .filter(({ key, lease, create }) => key === `${name}/${lease.toString(16)}` && create <= token);
+    return upToOwn.some(({ create }) => create === token) && upToOwn.every((each) => upToOwn.length <= permitsIn(each));
+  }
+}
+
+function permitsIn({ value }: Change): number {
+  return Number(/permits=(\w+)/.exec(value)?.[1] ?? 1);
+}
