@@ -69,7 +69,7 @@ export class SnapshotWriter {
       this.#chunk.set(taken, this.#filled);
       this.#filled += taken.length;
       this.#rest = this.#rest.subarray(taken.length);
-      if (this.#filled === this.#chunk.length) return this.#store(() => this.#guard(() => this.#fill()));
+      if (this.#filled === this.#chunk.length) return this.#store(() => this.#fillNext());
       const step = this.#source!.next();
       if (isPromise(step)) {
         this.#read();
@@ -82,6 +82,17 @@ export class SnapshotWriter {
       }
       if (!this.#take(step)) return;
     }
+  }
+
+  /**
+   * Begins the next chunk in a later turn. On a busy event loop, a chunk is stored within the turn that filled it, so going
+   * on at once would keep every request and message waiting for many chunks, and keep the event loop busy.
+   */
+  #fillNext(): void {
+    const fill = (): void => this.#guard(() => this.#fill());
+    // Nothing is applied until a synchronous source has been read, so its callers are served best by an early end.
+    if (this.#isRead) this.#ports.clock.soon(fill);
+    else fill();
   }
 
   /** Returns false at the end of the source. */
