@@ -29,7 +29,7 @@ interface CreateQuery {
 export class KeyIndex {
   /** The most entries of a node, and the leaves that one turn sweeps. A test lowers it to get a deep tree. */
   width = 64;
-  /** Runs a task in a later turn. Without it, a sweep frees everything at once. */
+  /** Runs a task in a later turn. Without it, a sweep frees everything at once, and a snapshot does not pause. */
   defer: ((task: () => void) => void) | undefined;
   /** How many keys the walks have reached. Unlike `Revisions.scanned`, it is the real work of this server. */
   visited = 0;

@@ -53,6 +53,10 @@ export interface Import {
 }
 
 const frameBytes = 256 << 10;
+/** A request needs several turns of the event loop, so a snapshot takes only a few milliseconds of each. */
+const changesPerTurn = 2_000;
+const shortBytes = 64;
+const beyondAscii = /[\x80-\xff]/;
 const records = { start: 0, lease: 1, clientUrl: 2, change: 3, end: 4, level: 5, agedLease: 6, import: 7, emptied: 8 };
 
 export function emptyState(): State {
@@ -95,11 +99,19 @@ export function writeSnapshot(state: State): AsyncIterable<Uint8Array> {
     writer = new ByteWriter();
     yield* [length, content];
   }
+  const { defer } = Revisions.indexOf(state.store);
   return (async function* () {
+    let written = 0;
     for (const { key, value, create, mod, version, lease } of changes) {
       if (writer.length >= frameBytes) yield* frame();
-      writer.number(records.change).bytes(Buffer.from(key, 'latin1')).bytes(Buffer.from(value, 'latin1'));
-      writer.number(create).number(mod).number(version).uint64(BigInt.asUintN(64, lease));
+      writer.number(records.change);
+      writeLatin1(writer, key);
+      writeLatin1(writer, value);
+      writer.number(create).number(mod).number(version);
+      if (lease === 0n) writer.number(0);
+      else writer.uint64(BigInt.asUintN(64, lease));
+      written++;
+      if (defer && written % changesPerTurn === 0) await new Promise<void>((resolve) => defer(resolve));
     }
     writer
       .number(records.end)
@@ -107,6 +119,12 @@ export function writeSnapshot(state: State): AsyncIterable<Uint8Array> {
       .number(compacted + 1);
     yield* frame();
   })();
+}
+
+/** Writes the bytes that a string holds. `text` gives the same for ASCII, and needs no buffer for a short string. */
+function writeLatin1(writer: ByteWriter, bytes: string): void {
+  if (bytes.length < shortBytes && !beyondAscii.test(bytes)) writer.text(bytes);
+  else writer.bytes(Buffer.from(bytes, 'latin1'));
 }
 
 /** Throws `SynodError` `config` if the data is not a whole snapshot in this format. */
