@@ -12,10 +12,20 @@ import type { ClientParts } from './once-call.js';
 import { holdersOf, keysBelow, leaders } from './queue.js';
 import { register } from './registration.js';
 import type { Reporter } from './reporter.js';
-import { invalid, keysOf, keyValuesOf, leaseIdOf, optionCheck, putOf, rangeOf, revisionOf } from './requests.js';
+import {
+  invalid,
+  keysOf,
+  keyValuesOf,
+  leaseIdOf,
+  optionCheck,
+  putOf,
+  rangeOf,
+  revisionOf,
+  type Keys,
+} from './requests.js';
 import { StoredEntry, txnOf, wholeNumber } from './requests.js';
 import { RunningTasks } from './running-tasks.js';
-import { changesAfter, scan, stateAndChanges } from './scans.js';
+import { eventsOf, scan, stateAndChanges, watchOf } from './scans.js';
 import { follow, waitWithin } from './signals.js';
 import { SpareLeases } from './spare-leases.js';
 import { TtlLeases } from './ttl-leases.js';
@@ -201,16 +211,30 @@ export class KvClient implements api.FullKv {
     if (fromRevision !== undefined) wholeNumber('fromRevision', fromRevision, 1);
     if (fromRevision !== undefined && initial)
       throw invalid('fromRevision', 'not be combined with initial', fromRevision);
+    if (initial) return this.#watchState(keys, options.signal, (events) => events);
     const backend = this.#backend;
-    const first = rangeOf(initial ? keys : keysOf(keys.key), { countOnly: !initial });
+    const first = rangeOf(keysOf(keys.key), { countOnly: true });
     return this.#watches.open(
       keys.key,
       options.signal,
       async (signal) => (fromRevision ? { kvs: [], revision: fromRevision - 1 } : scan(backend, first, { signal })),
-      (listing, signal) =>
-        initial
-          ? stateAndChanges(backend, keys, listing, signal)
-          : changesAfter(backend, keys, listing.revision, signal, !fromRevision),
+      ({ revision }, signal) => backend.watch(watchOf(keys, revision), signal, fromRevision ? 0 : revision),
+      eventsOf,
+    );
+  }
+
+  /** A watch that begins with the current keys. */
+  #watchState<T>(
+    keys: Keys,
+    given: AbortSignal | undefined,
+    itemsOf: (events: api.WatchEvent[]) => T[],
+  ): AsyncIterableIterator<T> {
+    return this.#watches.open(
+      keys.key,
+      given,
+      (signal) => scan(this.#backend, rangeOf(keys), { signal }),
+      (listing, signal) => stateAndChanges(this.#backend, keys, listing, signal),
+      itemsOf,
     );
   }
 
@@ -288,13 +312,7 @@ export class KvClient implements api.FullKv {
 
   observe(name: string, options: Pick<CallOptions, 'signal'> = {}): AsyncIterableIterator<api.Entry | undefined> {
     check.observe(options);
-    const [backend, keys] = [this.#backend, keysBelow(name)];
-    return this.#watches.open(
-      keys.key,
-      options.signal,
-      (signal) => scan(backend, rangeOf(keys), { signal }),
-      (listing, signal) => leaders(name, stateAndChanges(backend, keys, listing, signal), listing.kvs.length === 0),
-    );
+    return this.#watchState(keysBelow(name), options.signal, leaders(name));
   }
 
   async breakLock(name: string, options: CallOptions = {}): Promise<api.Entry[]> {

@@ -76,25 +76,30 @@ export async function holdersOf(backend: Backend, name: string, most: number, op
   }
 }
 
-/** The oldest contender whenever it or its value has changed. `changes` begin with the current keys, if there are any. */
-export async function* leaders(
-  name: string,
-  changes: AsyncIterable<WatchEvent>,
-  isEmpty: boolean,
-): AsyncGenerator<Entry | undefined> {
+/**
+ * Returns a function that turns changes into the oldest contender, whenever that or its value has changed. Its first
+ * call gets the current keys.
+ */
+export function leaders(name: string): (changes: readonly WatchEvent[]) => (Entry | undefined)[] {
   const queue = new Map<string, Entry>();
-  let reported: Entry | undefined | null = isEmpty ? undefined : null;
-  if (isEmpty) yield undefined;
-  for await (const { key, entry, last } of changes) {
-    if (entry && isQueued(name, entry)) queue.set(key, entry);
-    else queue.delete(key);
-    if (!last) continue;
-    let first: Entry | undefined;
-    for (const each of queue.values()) if (!first || each.createRevision < first.createRevision) first = each;
-    if (first === reported) continue;
-    reported = first;
-    yield first && unmarked(first);
-  }
+  let reported: Entry | undefined | 'nothing yet' = 'nothing yet';
+  return (changes) => {
+    const found: (Entry | undefined)[] = [];
+    const report = (): void => {
+      let first: Entry | undefined;
+      for (const each of queue.values()) if (!first || each.createRevision < first.createRevision) first = each;
+      if (first !== reported) found.push(first && unmarked(first));
+      reported = first;
+    };
+    for (const { key, entry, last } of changes) {
+      if (entry && isQueued(name, entry)) queue.set(key, entry);
+      else queue.delete(key);
+      if (last) report();
+    }
+    // An empty queue has no event, and is reported too.
+    if (changes.length === 0) report();
+    return found;
+  };
 }
 
 /** The lease that a key is named after, if it may be a contender's that somebody has written without that lease. */

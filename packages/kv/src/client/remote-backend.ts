@@ -6,10 +6,11 @@ import { Channel } from './channel.js';
 import { Endpoints } from './endpoints.js';
 import type { Credentials } from './login.js';
 import { RemoteCall } from './remote-call.js';
-import { RemoteWatch } from './remote-watch.js';
+import { RemoteWatch, type WatchContext } from './remote-watch.js';
 import { invalid, optionCheck, rangeOf, type Keys } from './requests.js';
 import { checkSignal } from './signals.js';
 import { GrpcTransport } from './transport.js';
+import { WatchReader } from './watch-reader.js';
 
 const defaultTimeoutMs = 10_000;
 /** Watches that hear nothing make one request in this time, which finds out whether their server hangs. */
@@ -29,6 +30,7 @@ const checkOptions = optionCheck(
 export class RemoteBackend implements Backend {
   readonly #clock: KvClock;
   readonly #endpoints: Endpoints;
+  readonly #watchContext: WatchContext;
   #probedAt = -Infinity;
 
   /** Throws `SynodError` `config`. */
@@ -42,6 +44,13 @@ export class RemoteBackend implements Backend {
     credentialsOf(options);
     this.#clock = clock;
     this.#endpoints = new Endpoints(options, clock, dial);
+    this.#watchContext = {
+      endpoints: this.#endpoints,
+      clock,
+      latest: new Map(),
+      call: (...given) => this.call(...given),
+      probe: (keys) => this.#probe(keys),
+    };
   }
 
   call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
@@ -55,11 +64,8 @@ export class RemoteBackend implements Backend {
     });
   }
 
-  watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen = 0): AsyncGenerator<Event[]> {
-    const [endpoints, clock, call] = [this.#endpoints, this.#clock, this.call.bind(this)];
-    return new RemoteWatch({ endpoints, clock, call, probe: (keys) => this.#probe(keys) }, request, seen).events(
-      signal,
-    );
+  watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen = 0): AsyncIterable<Event[]> {
+    return new WatchReader(new RemoteWatch(this.#watchContext, request, seen), signal);
   }
 
   /** Every server with batches does, once its cluster has no member of 0.2.0. */

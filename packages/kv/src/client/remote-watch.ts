@@ -5,6 +5,7 @@ import { errorIn, EtcdError, hasCode, isTransient, WentBack } from '../errors.js
 import { EventType, noBytes, type Backend, type Event, type KeyValue, type pb } from '../protocol.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
 import { rangeOf, revisionOf, type Keys } from './requests.js';
+import type { WatchFeed, WatchReader } from './watch-reader.js';
 
 const limits = {
   /** A stream that has been quiet for so long asks for the revision, unless its server reports it unasked. */
@@ -17,22 +18,37 @@ const limits = {
   lastingMs: 5_000,
 };
 
-interface WatchContext extends Pick<Backend, 'call'> {
+/** What the watches of one client share. */
+export interface WatchContext extends Pick<Backend, 'call'> {
   readonly endpoints: Endpoints;
   readonly clock: KvClock;
+  /** By subject, the watch that has delivered last, for as long as its stream lasts. */
+  readonly latest: Map<string, RemoteWatch>;
   /** Makes a request, so that the client leaves a server that hangs. */
   probe(keys: Keys): void;
+}
+
+interface LastEvent {
+  readonly key: Buffer;
+  readonly revision: bigint;
+  readonly digest: string;
+  readonly link: Link;
 }
 
 /**
  * A watch across servers. When the client moves on, it opens a stream there too, and keeps the earlier one until the new
  * one has delivered: that may only be slow. Each revision is taken from the stream that completes it first.
+ *
+ * Each watch begins with one reader, so the server checks its rights and its start. Watches of the same subject merge
+ * once they have delivered the same revision. From then on, an event is sent and decoded once for all their readers.
  */
-export class RemoteWatch {
+export class RemoteWatch implements WatchFeed {
   readonly #context: WatchContext;
   readonly #request: pb.WatchCreateRequest;
+  /** Equal for requests that differ only in their start. */
+  readonly #subject: string;
   readonly #streams = new Map<Link, AbortController>();
-  readonly #inbox: { readonly events: Event[]; readonly taken: () => void }[] = [];
+  readonly #readers = new Set<WatchReader>();
   #refusals = new Refusals();
   /** The first revision that has not been delivered. */
   #next: bigint;
@@ -40,7 +56,7 @@ export class RemoteWatch {
   #reported = 0n;
   /** The highest revision that the store has shown, and the last event. */
   #seen: bigint;
-  #last: { readonly key: Buffer; readonly revision: bigint; readonly digest: string } | undefined;
+  #last: LastEvent | undefined;
   #hasBegun = false;
   #failures = 0;
   #failure: { readonly error: unknown } | undefined;
@@ -51,42 +67,57 @@ export class RemoteWatch {
   constructor(context: WatchContext, request: pb.WatchCreateRequest, seen: number) {
     this.#context = context;
     this.#request = request;
+    this.#subject = subjectOf(request);
     this.#next = request.startRevision;
     this.#seen = BigInt(seen);
   }
 
-  async *events(signal: AbortSignal): AsyncGenerator<Event[]> {
+  /** The first reader starts the watch. */
+  add(reader: WatchReader): void {
+    const isFirst = this.#readers.size === 0;
+    this.#readers.add(reader);
+    if (isFirst) void this.#run();
+  }
+
+  /** The watch ends with its last reader. */
+  remove(reader: WatchReader): void {
+    this.#readers.delete(reader);
+    if (this.#readers.size === 0) this.#wake();
+  }
+
+  get #isRunning(): boolean {
+    return this.#readers.size > 0 && !this.#failure;
+  }
+
+  /** Keeps a stream open at the client's current endpoint. */
+  async #run(): Promise<void> {
     const { endpoints } = this.#context;
     const wake = (): void => this.#wake();
-    signal.addEventListener('abort', wake);
     endpoints.listeners.add(wake);
     try {
-      while (!signal.aborted) {
-        const delivery = this.#inbox.shift();
-        if (delivery) {
-          delivery.taken();
-          yield delivery.events;
-        } else if (this.#failure) throw this.#failure.error;
-        else if (this.#pauses === 0 && !this.#streams.has(endpoints.current)) void this.#follow(endpoints.current);
+      while (this.#readers.size > 0) {
+        if (this.#failure) throw this.#failure.error;
+        if (this.#pauses === 0 && !this.#streams.has(endpoints.current)) void this.#follow(endpoints.current);
         else await new Promise<void>((resolve) => (this.#wake = resolve));
       }
+    } catch (error) {
+      for (const reader of this.#readers) reader.fail(error);
+      this.#readers.clear();
     } finally {
-      signal.removeEventListener('abort', wake);
       endpoints.listeners.delete(wake);
       this.#keepOnly(0);
-      for (const { taken } of this.#inbox) taken();
     }
   }
 
-  /** Ends all but the newest streams. */
+  /** Ends all but the newest streams. It gives a reason, because `abort` would otherwise build an error. */
   #keepOnly(count: number, kept?: Link): void {
     for (const [link, controller] of this.#streams) {
-      if (link !== kept && this.#streams.size > count && this.#streams.delete(link)) controller.abort();
+      if (link !== kept && this.#streams.size > count && this.#streams.delete(link)) controller.abort('not needed');
     }
   }
 
   async #follow(link: Link): Promise<void> {
-    const { clock, endpoints } = this.#context;
+    const { clock, endpoints, latest } = this.#context;
     const controller = new AbortController();
     const openedAt = clock.now();
     link.users++;
@@ -103,6 +134,8 @@ export class RemoteWatch {
       if (!isTransient(error) && !isOfEndpoint) this.#failure ??= { error };
       else if (!mayBeByProxy) endpoints.leave(link);
     } finally {
+      // The next stream may find a store that has gone back, which must not fail a watch that began there.
+      if (latest.get(this.#subject) === this) latest.delete(this.#subject);
       endpoints.release(link);
     }
     if (controller.signal.aborted) return;
@@ -121,7 +154,6 @@ export class RemoteWatch {
     const reportedBefore = this.#reported;
     let [events, report, quiet, isReporting] = [[] as Event[], 0n, 0, false];
     const tick = (): void => {
-      if (this.#inbox.length > 0) return; // the reader is behind
       if (quiet++ > 0 && !isReporting) call.requestProgress();
       if (quiet > (isReporting ? limits.quietPeriodsIfReporting : limits.quietPeriods))
         this.#context.probe(this.#ownKey);
@@ -142,7 +174,7 @@ export class RemoteWatch {
         // etcd's gRPC proxy may confirm a watcher with its start, which the store need not have reached.
         const isOnlyStart = created && revision === request.startRevision;
         if (revision > this.#seen && !isOnlyStart) this.#seen = revision;
-        if (!created && !fragment && watchId !== -1n) await this.#deliver(link, events.splice(0), revision);
+        if (!created && !fragment && watchId !== -1n) this.#deliver(link, events.splice(0), revision);
       }
     } finally {
       stopTicks();
@@ -150,17 +182,52 @@ export class RemoteWatch {
   }
 
   /** `revision`: of the response. Without events, the server has sent everything up to it. */
-  #deliver(link: Link, all: readonly Event[], revision: bigint): Promise<void> | undefined {
+  #deliver(link: Link, all: readonly Event[], revision: bigint): void {
     const events = all.filter(({ kv }) => kv!.modRevision >= this.#next);
     const { type, kv } = events.at(-1) ?? {};
     this.#next = max(this.#next, (all.at(-1)?.kv!.modRevision ?? revision) + 1n);
     this.#failures = 0;
     if (link === this.#context.endpoints.current) this.#keepOnly(1, link);
-    if (!kv) return undefined;
+    if (!kv) return;
     const digest = digestOf(type === EventType.PUT ? kv : undefined);
-    this.#last = { key: Buffer.from(kv.key ?? noBytes), revision: kv.modRevision, digest };
-    this.#wake();
-    return new Promise((taken) => this.#inbox.push({ events, taken }));
+    this.#last = { key: Buffer.from(kv.key ?? noBytes), revision: kv.modRevision, digest, link };
+    const delivery = { events, isShared: this.#readers.size > 1 };
+    for (const reader of this.#readers) {
+      reader.take(delivery);
+      if (reader.isFull) this.#leaveBehind(reader);
+    }
+    if (this.#isRunning) this.#merge();
+  }
+
+  /** Gives a slow reader its own watch from this position, which starts when it has read what it has. */
+  #leaveBehind(reader: WatchReader): void {
+    const own = new RemoteWatch(this.#context, this.#request, Number(this.#seen));
+    own.#next = this.#next;
+    own.#last = this.#last;
+    own.#hasBegun = true;
+    reader.feed = own;
+    this.remove(reader);
+  }
+
+  /** Hands the readers to a watch that is at the same position, or else offers this one to the others. */
+  #merge(): void {
+    const { latest } = this.#context;
+    const other = latest.get(this.#subject);
+    if (!other || other === this || !other.#isRunning || !this.#isLevelWith(other)) {
+      latest.set(this.#subject, this);
+      return;
+    }
+    other.#seen = max(other.#seen, this.#seen);
+    for (const reader of this.#readers) {
+      reader.feed = other;
+      other.add(reader);
+      this.remove(reader);
+    }
+  }
+
+  /** Another endpoint may belong to a restored store, where the same revision means something else. */
+  #isLevelWith(other: RemoteWatch): boolean {
+    return other.#next === this.#next && other.#last?.link === this.#last?.link;
   }
 
   #passCompaction(compacted: bigint, reported: bigint): void {
@@ -192,6 +259,10 @@ export class RemoteWatch {
   get #ownKey(): Keys {
     return { key: this.#request.key, rangeEnd: noBytes };
   }
+}
+
+function subjectOf({ key, rangeEnd, filters, prevKv }: pb.WatchCreateRequest): string {
+  return `${key.toString('base64')} ${rangeEnd.toString('base64')} ${filters.join()} ${prevKv}`;
 }
 
 function digestOf(kv: KeyValue | undefined): string {

@@ -80,25 +80,13 @@ export async function untilEvents(
   }
 }
 
-/** The changes after a revision. `isSeen`: the store has had it. */
-export async function* changesAfter(
-  backend: Backend,
-  keys: Keys,
-  revision: number,
-  signal: AbortSignal,
-  isSeen: boolean,
-): AsyncGenerator<WatchEvent> {
-  const request = watchOf(keys, revision);
-  for await (const events of backend.watch(request, signal, isSeen ? revision : 0)) yield* eventsOf(events);
-}
-
 /** A put for each key of the listing, and then the changes. After a compaction it lists again, and yields the difference. */
 export async function* stateAndChanges(
   backend: Backend,
   keys: Keys,
   first: Listing,
   signal: AbortSignal,
-): AsyncGenerator<WatchEvent> {
+): AsyncGenerator<WatchEvent[]> {
   const known = new Map<string, bigint>();
   const idOf = ({ key }: KeyValue): string => key.toString('latin1');
   const noted = (events: readonly Event[], listedAt?: number): WatchEvent[] => {
@@ -121,20 +109,20 @@ export async function* stateAndChanges(
     try {
       const { kvs, revision }: Listing = listing ?? (await scan(backend, rangeOf(keys), { signal }));
       // The listing is emptied, or it would stay in memory for as long as the watch.
-      yield* noted(differenceTo(kvs.splice(0)), revision);
-      for await (const events of backend.watch(watchOf(keys, revision), signal, revision)) yield* noted(events);
+      yield noted(differenceTo(kvs.splice(0)), revision);
+      for await (const events of backend.watch(watchOf(keys, revision), signal, revision)) yield noted(events);
     } catch (error) {
       if (!hasCode(error, 'compacted')) throw error;
     }
   }
 }
 
-function watchOf(keys: Keys, after: number): pb.WatchCreateRequest {
+export function watchOf(keys: Keys, after: number): pb.WatchCreateRequest {
   return pb.WatchCreateRequest.create({ ...keys, startRevision: BigInt(after + 1) });
 }
 
 /** `listedAt`: the events are no history, but lead to the state at this revision. */
-function eventsOf(events: readonly Event[], listedAt?: number): WatchEvent[] {
+export function eventsOf(events: readonly Event[], listedAt?: number): WatchEvent[] {
   const revisionAt = (place: number): number => listedAt ?? Number(events[place]!.kv!.modRevision);
   return events.map(({ type, kv }, place) => {
     const [keyBytes, key, revision] = [kv!.key, kv!.key.toString(), revisionAt(place)];

@@ -6,6 +6,7 @@ import { until } from '@synod/kernel/testing';
 import { GrpcHost, type GrpcHostOptions } from '@synod/rpc/server';
 import { cleanup } from '@synod/rpc/testing';
 import { gate, startCluster } from '../../test/cluster.js';
+import type { WatchEvent } from '../api.js';
 import { WatchStream } from '../node/watch-stream.js';
 import { noBytes, pb } from '../protocol.js';
 import { EtcdServices } from '../server/etcd-services.js';
@@ -33,7 +34,7 @@ async function setUp({ foreign, ...options }: Partial<GrpcHostOptions> & { forei
   const backend = new RemoteBackend({ endpoints: host.address }, clock, () => new Channel(transport, clock));
   opened({ close: () => backend.close().then(() => host.close(0)) });
   const used = () => [...streams.map(({ name }) => name), ...unary.mock.calls.map(([method]) => method)];
-  return { a, clock, etcd, host, transport, streams, used, kv: new KvClient(backend, 600_000, clock) };
+  return { a, backend, clock, etcd, host, transport, streams, used, kv: new KvClient(backend, 600_000, clock) };
 }
 
 function recordStreams(transport: GrpcTransport) {
@@ -209,27 +210,71 @@ test.each([
 test('watchers share one stream, each gets only its own events, and one that ends is cancelled at the server', async () => {
   const { a, kv, used } = await setUp();
   const cancel = jest.spyOn(WatchStream.prototype, 'cancel');
-  const watches = many(40, (i) => kv.watch(`k${i % 2}`, { fromRevision: 2 }));
+  const watches = many(40, (i) => kv.watch(`k${i}`, { fromRevision: 2 }));
   const firsts = Promise.all(watches.map((watch) => watch.next()));
-  for (const key of ['k0', 'k1']) await a.put(key, '');
-  expect(await firsts).toMatchObject(many(40, (i) => ({ value: { key: `k${i % 2}` } })));
+  await Promise.all(many(40, (i) => a.put(`k${i}`, '')));
+  expect(await firsts).toMatchObject(many(40, (i) => ({ value: { key: `k${i}` } })));
   await watches[0]!.return!();
   await until(() => cancel.mock.calls.length === 1);
-  const revision = await a.put('k0', '');
+  const revision = await a.put('k2', '');
   expect([await watches[2]!.next(), used()]).toMatchObject([{ value: { revision } }, ['Watch']]);
 });
 
 test('a watcher that is not read delays no other, is not buffered without bound, and later misses nothing', async () => {
   const { a, clock, kv } = await setUp();
-  const cancel = jest.spyOn(WatchStream.prototype, 'cancel');
+  const create = jest.spyOn(WatchStream.prototype, 'create');
   const [slow, quick] = many(2, () => kv.watch('k', { fromRevision: 2 }));
   await Promise.all([slow!.next(), quick!.next(), a.put('k', '')]);
   for (let i = 0; i < 16; i++) await Promise.all([quick!.next(), a.put('k', 'x'.repeat(500_000))]);
-  expect(cancel).toHaveBeenCalledTimes(1);
   const revisions: number[] = [];
   void (async () => {
     for await (const { revision } of slow!) if (revisions.push(revision) === 16) break;
   })();
   await until(() => clock.advance(5).then(() => revisions.length === 16));
   expect(revisions).toEqual(many(16, (i) => i + 3));
+  // Nine values pass 4 MiB, and the rest comes from the server again.
+  expect(create.mock.calls.map(([{ startRevision }]) => startRevision)).toEqual([2n, 2n, 12n]);
+});
+
+test('watches of one key merge into one watcher, which ends with the last, and each owns its events', async () => {
+  const { a, kv } = await setUp();
+  const watches = many(3, () => kv.watch('k', { fromRevision: 2 }));
+  await Promise.all([...watches.map((watch) => watch.next()), a.put('k', '')]);
+  await until(() => a.node.index.size === 1);
+  await a.put('k', 'v');
+  for (const watch of watches) {
+    const { keyBytes, entry } = (await watch.next()).value as WatchEvent;
+    expect(entry).toMatchObject({ key: 'k', value: 'v' });
+    keyBytes.fill(0);
+    entry!.bytes.fill(0);
+  }
+  await watches[0]!.return!();
+  await watches[1]!.return!();
+  await a.delete('k');
+  expect(await watches[2]!.next()).toMatchObject({ value: { type: 'delete' } });
+  await watches[2]!.return!();
+  await until(() => a.node.index.size === 0);
+});
+
+test('a watch that catches up does not merge with one that is ahead', async () => {
+  const { a, kv } = await setUp();
+  for (let i = 0; i < 3; i++) await a.put('k', 'x'.repeat(600_000)); // one response each
+  await kv.watch('k', { fromRevision: 4 }).next();
+  const late = kv.watch('k', { fromRevision: 2 });
+  await late.next();
+  await a.put('k', '');
+  for (const revision of [3, 4, 5]) expect(((await late.next()).value as WatchEvent).revision).toBe(revision);
+});
+
+test('watches with other ranges or filters do not merge at an event that they all get', async () => {
+  const { a, backend } = await setUp();
+  const variants = [{ rangeEnd: Buffer.from('l') }, {}, { filters: [pb.WatchCreateRequest_FilterType.NODELETE] }];
+  const watches = variants.map((fields) => {
+    const request = pb.WatchCreateRequest.create({ key: Buffer.from('k'), startRevision: 2n, ...fields });
+    return backend.watch(request, new AbortController().signal)[Symbol.asyncIterator]();
+  });
+  await Promise.all([...watches.map((watch) => watch.next()), a.put('k', '')]);
+  await Promise.all([a.put('k2', ''), a.delete('k'), a.put('k', '')]);
+  const results = await Promise.all(watches.map((watch) => watch.next()));
+  expect(results.map(({ value }) => (value as pb.Event[])[0]!.kv!.modRevision)).toEqual([3n, 4n, 5n]);
 });

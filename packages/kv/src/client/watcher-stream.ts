@@ -1,15 +1,13 @@
 import type { SynodError } from '@synod/kernel';
 import { pb } from '../protocol.js';
 import { ClientStream, type StreamContext } from './client-stream.js';
-import type { Watcher, WatcherCarrier } from './watcher.js';
+import { overheadBytes, type Watcher, type WatcherCarrier } from './watcher.js';
 
 const wire = pb.WatchService.watch;
 /** The id of a report that was asked for, and of a refusal. */
 const noId = -1n;
 /** A server that picks the ids itself begins at 0, so it cannot repeat this one by chance. */
 const firstId = 1_000_000n;
-/** The bytes that are counted for a decoded response or event, in addition to its encoding. */
-const overheadBytes = 256;
 /** A stream takes new watchers until their requests have this size. nginx resets one whose requests pass 1 MiB. */
 const maxRequestBytes = 512 << 10;
 /** The most that the requests to create and to cancel a watcher take beside its keys. */

@@ -3,7 +3,9 @@ import type { pb } from '../protocol.js';
 import { follow } from './signals.js';
 
 /** A watcher with so much unread is cancelled at the server, because pausing the stream would stop the others too. */
-const maxUnreadBytes = 4 << 20;
+export const maxUnreadBytes = 4 << 20;
+/** The bytes that are counted for a decoded response or event, in addition to its encoding. */
+export const overheadBytes = 256;
 
 /** One watcher on one server. */
 export interface WatchCall {

@@ -16,12 +16,13 @@ export class Watches {
     this.#waits = waits;
   }
 
-  /** `begin` is called at once, and `source` with its result when the loop begins. */
-  open<T>(
+  /** `begin` is called at once, and `source` with its result when the loop begins. `itemsOf` unpacks each batch. */
+  open<Batch, T>(
     key: Buffer,
     given: AbortSignal | undefined,
     begin: (signal: AbortSignal) => Promise<Listing>,
-    source: (listing: Listing, signal: AbortSignal) => AsyncIterable<T>,
+    source: (listing: Listing, signal: AbortSignal) => AsyncIterable<Batch>,
+    itemsOf: (batch: Batch) => readonly T[],
   ): AsyncIterableIterator<T> {
     const [closing, controller] = [this.#closing, new AbortController()];
     const { signal } = controller;
@@ -33,15 +34,23 @@ export class Watches {
     const waits = this.#waits;
     const items = (async function* () {
       const endWait = waits.begin('the watch of', key);
-      // A reader that has stopped asking never reaches the end of this function.
-      follow({ abort: endWait }, signal);
+      // Reading `signal.aborted` for each item is slow among thousands of signals.
+      let isAborted = false;
+      const abort = (): void => {
+        isAborted = true;
+        // A reader that has stopped asking never reaches the end of the generator.
+        endWait();
+      };
+      follow({ abort }, signal);
       try {
-        for await (const item of source(await start, signal)) {
-          if (signal.aborted) break;
-          yield item;
+        for await (const batch of source(await start, signal)) {
+          for (const item of itemsOf(batch)) {
+            if (isAborted) break;
+            yield item;
+          }
         }
       } catch (error) {
-        if (!signal.aborted) throw error;
+        if (!isAborted) throw error;
       } finally {
         endWait();
         unfollow();
@@ -52,7 +61,7 @@ export class Watches {
     const end = items.return.bind(items);
     return Object.assign(items, {
       return: () => {
-        controller.abort();
+        controller.abort('returned'); // without a reason, it would build an error
         unfollow();
         return end(undefined);
       },
