@@ -108,6 +108,18 @@ describe('watches', () => {
     expect(world.streams).toHaveLength(streamCount);
   });
 
+  test.each([true, false])('resume as one once merged, and all hear of a failure; ids kept: %s', async (keepsIds) => {
+    const { clock, kv, streams } = setUp({ keepsIds });
+    const watches = many(3, () => kv.watch('k', { fromRevision: 2 }));
+    await clock.advanceUntil(Promise.all(watches.map((each) => each.next())));
+    const results = Promise.allSettled(watches.map((each) => each.next()));
+    for (const { client } of streams.splice(0)) client.ended(new SynodError('unavailable', 'reset'));
+    await clock.advance(1_000);
+    expect(streams.flatMap(({ requests }) => requests).filter((name) => name === 'createRequest')).toHaveLength(1);
+    // The scripted store does not hold the last event, as after a restore.
+    expect(await results).toMatchObject(many(3, () => ({ reason: { code: 'refused' } })));
+  });
+
   test('take another stream before their requests reach 1 MiB', async () => {
     const world = setUp({ keepsIds: true });
     const keys = many(150, (i) => String(i).padEnd(10_000));
