@@ -1,4 +1,4 @@
-// One client's mixed workload on a healthy store: `node workload.mjs ENDPOINTS SECONDS [ordered]`. It prints what went
+// A mixed workload on a healthy store: `node workload.mjs ENDPOINTS SECONDS [ordered]`. It prints what went
 // wrong as a JSON list. `ordered`: the store promises to run a client's writes in their order.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openKv } from '@synod/kv';
@@ -23,15 +23,28 @@ function holdLock(index) {
   return kv.lock(`shard/${index}`, ({ signal }) => sleep(endsAt - Date.now(), undefined, { signal }));
 }
 
-let holders = 0;
-async function contendForLock() {
-  while (isRunning()) {
-    await kv.lock('contended', async () => {
-      if (++holders > 1) problems.push('a lock has two holders');
-      await sleep(20);
-      holders--;
-    });
-  }
+/** Several clients, so that a proxy gets watches of one queue from different revisions. */
+const rivals = await Promise.all([1, 2, 3].map(() => openKv({ endpoints })));
+
+/**
+ * Returns the job of one contender. Each must get its turn soon, and so cannot have missed an event.
+ *
+ * @param {string} name
+ * @param {number} permits
+ * @param {import('@synod/kv').Kv[]} clients
+ */
+function contention(name, permits, clients) {
+  let holders = 0;
+  const task = async () => {
+    holders++;
+    if (holders > permits) problems.push(`${name} has ${holders} holders`);
+    await sleep(20);
+    holders--;
+  };
+  return async function contend(/** @type {number} */ index) {
+    const client = clients[index % clients.length] ?? kv;
+    while (isRunning()) await client.lock(name, task, { permits, timeoutMs: eventMs });
+  };
 }
 
 /**
@@ -89,11 +102,14 @@ async function moveExpiringKey() {
 
 await Promise.all([
   together(200, holdLock),
-  together(4, contendForLock),
+  together(4, contention('contended', 1, [kv])),
+  // The one contender of `kv` is far enough from the front to sleep.
+  together(13, contention('long-queue', 1, [kv, ...rivals, ...rivals, ...rivals, ...rivals])),
+  together(9, contention('semaphore', 2, rivals)),
   together(32, watchOwnKey),
   together(8, writeAndWatch),
   together(1, writeInARow),
   together(1, moveExpiringKey),
 ]);
-await kv.close();
+await Promise.all([kv, ...rivals].map((client) => client.close()));
 process.stdout.write(JSON.stringify(problems));
