@@ -102,11 +102,11 @@ describe.each([
   ['(large) 10,000 contenders', 10_000],
 ])('each of %s has the same bounded cost', (_, count) => {
   // A grant, the transaction, the revocation and the delete are four requests.
-  test.each([
+  test.each<[string, (index: number) => LockOptions]>([
     ['a semaphore', () => ({ permits: 100 })],
     ['a shared lock', () => ({ mode: 'shared' })],
     ['readers and writers', (index: number) => ({ mode: index % 7 ? 'shared' : 'exclusive' })],
-  ] as const)(
+  ])(
     'for %s: a client learns of each key when it comes and when it goes',
     async (_, optionsOf) => {
       for (const clients of [1, 20]) {
