@@ -198,6 +198,8 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     ['the store by h2load', { system: 'kv-server', work: 'put', via: 'h2load', servers: 1, inFlight: 1 }],
     ['gets from the store (large)', { system: 'kv-server', work: 'get', via: '@synod/kv', servers: 1, inFlight: 8 }],
     ['locks on etcd by etcd3', { system: 'kv-etcd', work: 'lock', via: 'etcd3', servers: 1, inFlight: 1 }],
+    ['hand-overs', { system: 'kv-server', work: 'hand-over', via: '@synod/kv', servers: 1, inFlight: 4 }],
+    ['redlock', { system: 'redlock', servers: 3, inFlight: 4 }],
     ['hashicorp/raft', { system: 'raft', servers: 1, inFlight: 8 }],
   ];
   for (const [name, contender] of contenders) {
@@ -215,7 +217,14 @@ describe('whoever is installed is measured, and leaves nothing', () => {
     });
   }
 
-  for (const [name, count] of Object.entries({ keys: 300, contenders: 5, watchers: 5, leases: 5, freezes: 1 })) {
+  for (const [name, count] of Object.entries({
+    keys: 300,
+    contenders: 5,
+    semaphore: 150,
+    watchers: 5,
+    leases: 5,
+    freezes: 1,
+  })) {
     const itsRows = kvRows.filter(({ ours }) => ours.scenario?.name === name);
     const contender = { ...itsRows[0].ours, scenario: { name, count, holdMs: 100 } };
     (whyMissing(contender) ? test.skip : test)(

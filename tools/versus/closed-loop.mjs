@@ -7,17 +7,17 @@ export const randomKey = () => `any/${Math.floor(Math.random() * keyCount)}`;
 export const randomValue = () => Buffer.from(Math.random().toString(16).padEnd(16, '0').slice(0, 16));
 
 /**
- * `operate` does one thing and resolves with how many operations that was. Resolves with operations a second, and p50 and
- * p99 in milliseconds; rejects as soon as one fails.
+ * `operate` gets the number of its caller, does one thing and resolves with how many operations that was. Resolves with
+ * operations a second, and p50 and p99 in milliseconds; rejects as soon as one fails.
  */
 export async function closedLoop(operate, { inFlight, warmUp, seconds }) {
   const times = build({ bitBucketSize: 32, autoResize: true, numberOfSignificantValueDigits: 3 });
   const from = performance.now() + warmUp * 1000;
   const to = from + seconds * 1000;
   let operations = 0;
-  const client = async () => {
+  const client = async (_, caller) => {
     for (let began = performance.now(); began < to;) {
-      const done = await operate();
+      const done = await operate(caller);
       const ended = performance.now();
       if (ended >= from && ended < to) {
         operations += done;

@@ -6,6 +6,7 @@ import { withChecker } from './checker.mjs';
 import { hasGoLibrary, withRaft, withReplica } from './embedded.mjs';
 import { withEtcd } from './etcd.mjs';
 import { withKvOnEtcd, withKvServers } from './kv.mjs';
+import { withRedlock } from './redlock.mjs';
 import { withSynod, withSynodUnary } from './synod.mjs';
 
 const contenders = {
@@ -16,6 +17,7 @@ const contenders = {
   etcd: { start: withEtcd, needs: ['etcd', 'setpriv', 'taskset'] },
   'kv-server': { start: withKvServers, needs: ['setpriv'] },
   'kv-etcd': { start: withKvOnEtcd, needs: ['etcd', 'setpriv'] },
+  redlock: { start: withRedlock, needs: ['redis-server', 'setpriv'] },
   checker: { start: withChecker, needs: [] },
   constant: { start: ({ perSecond }, _, use) => use(async () => ({ perSecond, p50: NaN, p99: NaN })), needs: [] },
 };
@@ -27,6 +29,7 @@ const packages = {
   'github.com/hashicorp/raft': 'golang-github-hashicorp-raft-dev',
   'github.com/hashicorp/raft-boltdb': 'golang-github-hashicorp-raft-boltdb-dev',
   h2load: 'nghttp2-client',
+  'redis-server': 'redis-server',
   setpriv: 'util-linux',
   taskset: 'util-linux',
 };

@@ -2,7 +2,7 @@
 import { closedLoop, randomKey, randomValue } from './closed-loop.mjs';
 
 /**
- * @typedef {'put' | 'get' | 'lock'} Work
+ * @typedef {'put' | 'get' | 'lock' | 'hand-over'} Work
  * @typedef {{ inFlight: number, warmUp: number, seconds: number }} Load
  * @typedef {object} Client
  * @property {(key: string, value: Buffer) => Promise<unknown>} put
@@ -12,10 +12,11 @@ import { closedLoop, randomKey, randomValue } from './closed-loop.mjs';
  */
 
 /** A lock creates its key and deletes it. */
-const revisionsOf = { put: 1, get: 0, lock: 2 };
+const revisionsOf = { put: 1, get: 0, lock: 2, 'hand-over': 2 };
 
 /**
- * Puts or gets random keys, or takes and releases one lock, in a closed loop.
+ * Puts or gets random keys, or takes and releases locks, in a closed loop. With `lock` each caller has a name of its own,
+ * and with `hand-over` all have the same.
  *
  * @param {Client} client
  * @param {Work} work
@@ -24,9 +25,10 @@ const revisionsOf = { put: 1, get: 0, lock: 2 };
 export function kvLoad(client, work, load) {
   return verified(client, work, async () => {
     let answered = 0;
-    const operate = async () => {
+    const operate = async (/** @type {number} */ caller) => {
       if (work === 'put') await client.put(randomKey(), randomValue());
-      else if (work === 'lock') await client.lock('lock', () => {}, { ttl: 10 });
+      else if (work === 'lock') await client.lock(`lock-${caller}`, () => {}, { ttl: 10 });
+      else if (work === 'hand-over') await client.lock('lock', () => {}, { ttl: 10 });
       else if (!(await client.get(randomKey()))) throw new Error('a get found nothing');
       answered++;
       return 1;

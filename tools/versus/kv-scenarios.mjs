@@ -13,11 +13,12 @@ import { firstSuccess } from './failover.mjs';
 /**
  * @typedef {import('@synod/kv').Kv} Kv
  * @typedef {{ services: Subprocess[], addresses: string[], openKv: typeof import('@synod/kv').openKv }} Cluster
- * @typedef {(cluster: Cluster, sizes: { count: number, holdMs?: number }) => Promise<object>} Scenario
+ * @typedef {(cluster: Cluster, sizes: { count: number, holdMs?: number, clients?: number }) => Promise<object>} Scenario
  */
 
 const timeoutMs = 120_000;
 const putsPerTransaction = 128;
+const permits = 100;
 const watchedPuts = 50;
 const freezeEveryMs = 3000;
 
@@ -77,6 +78,29 @@ function contenders(cluster, { count }) {
   });
 }
 
+/** @type {Scenario} All jobs start together. Each takes up to 10 ms, so they end in no particular order. */
+async function semaphore(cluster, { count, clients: clientCount = 1 }) {
+  const endpoints = await untilLeader(cluster);
+  const clients = await Promise.all(
+    Array.from({ length: clientCount }, () => cluster.openKv({ endpoints, timeoutMs })),
+  );
+  let running = 0;
+  const job = async () => {
+    running++;
+    assert(running <= permits, 'the semaphore has too many holders');
+    await sleep(10 * Math.random());
+    running--;
+  };
+  const runJobs = (/** @type {number} */ jobs) =>
+    repeat(jobs, jobs, async (i) => clients[i % clientCount]?.lock('pool', job, { permits, ttl: 60, timeoutMs }));
+  try {
+    await runJobs(Math.min(count, 1_000)); // or the shorter queue would pay more for connecting and compiling
+    return { eachMs: (await timed(() => runJobs(count))) / count };
+  } finally {
+    await Promise.all(clients.map((client) => client.close()));
+  }
+}
+
 /** @type {Scenario} */
 function watchers(cluster, { count }) {
   return withClient(cluster, async (kv) => {
@@ -125,7 +149,7 @@ async function freezes(cluster, { count }) {
   return { resumeMs: Math.max(...waits), notes: [`writes resumed after ${waits.map(Math.round).join(', ')} ms`] };
 }
 
-export const scenarios = { keys, contenders, watchers, leases, freezes };
+export const scenarios = { keys, contenders, semaphore, watchers, leases, freezes };
 
 /**
  * Gives `use` a client of one server, by default the leader. Work that hangs ends because its client is closed.

@@ -170,15 +170,23 @@ function machine() {
       return undefined;
     }
   };
+  const { devDependencies } = createRequire(import.meta.url)('../../package.json');
   const versions = {
     etcd: () => versionOf('etcd', ['--version']),
     etcd3: () => createRequire(import.meta.url)('etcd3/package.json').version,
     Go: () => versionOf('go', ['version']),
     h2load: () => versionOf('h2load', ['--version']),
     'hashicorp/raft': () => versionOf('dpkg-query', ['-W', 'golang-github-hashicorp-raft-dev']),
+    redlock: () => devDependencies.redlock,
+    ioredis: () => devDependencies.ioredis,
+    Redis: () => versionOf('redis-server', ['--version']),
     OpenSSL: () => process.versions.openssl,
   };
-  const used = { kv: ['etcd', 'etcd3', 'h2load'], replica: ['etcd', 'hashicorp/raft', 'Go'], tls: ['OpenSSL'] };
+  const used = {
+    kv: ['etcd', 'etcd3', 'h2load', 'Redis', 'redlock', 'ioredis'],
+    replica: ['etcd', 'hashicorp/raft', 'Go'],
+    tls: ['OpenSSL'],
+  };
   return {
     cores: availableParallelism(),
     processor: cpus()[0]?.model,

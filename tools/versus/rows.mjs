@@ -149,19 +149,59 @@ const kvRow = (name, work, against, { via, theirVia = via ?? 'etcd3', ...load })
   ]),
   warmUps: 1,
   // One call at a time would take much longer to make the code hot.
-  warmUpLoad: load.inFlight === 1 && load.work !== 'lock' ? { inFlight: 8 } : undefined,
+  warmUpLoad: load.inFlight === 1 ? { inFlight: 8 } : undefined,
 });
 
 const sameClient = 'etcd, `@synod/kv` on both';
 
-/** Rows that take their figures from the same runs of a scenario. It gets so many `pairs`, whatever the flags say. */
-const scenarioRows = (scenario, pairs, figures) =>
+/** Scenarios take long, so they get so many pairs whatever the flags say. */
+const scenarioPairs = 3;
+
+/** Rows that take their figures from the same runs of a scenario. */
+const scenarioRows = (scenario, figures) =>
   figures.map(([name, measure, work]) => ({
     ...kvRow(name, work, sameClient, { via: '@synod/kv', scenario }),
     measure,
-    pairs,
+    pairs: scenarioPairs,
     warmUps: 0,
   }));
+
+const served = (load) => ({ system: 'kv-server', servers: 3, via: '@synod/kv', ...load });
+
+/** Locks beside what Node programs commonly use, and beside our own puts, which take one commit each. */
+const lockRows = [
+  ...[64, 1].flatMap((inFlight) => {
+    const work = `remote lock and unlock, ${inFlight === 1 ? '1 name' : `${inFlight} names`} in flight`;
+    const locks = served({ work: 'lock', inFlight });
+    return [
+      row(`kv-redlock-${inFlight}`, work, 'redlock on Redis', [locks, { system: 'redlock', servers: 3, inFlight }]),
+      row(`kv-lock-puts-${inFlight}`, work, `Synod's puts, ${inFlight} in flight`, [
+        locks,
+        served({ work: 'put', inFlight }),
+      ]),
+    ].map((each) => ({ ...each, warmUps: 1, warmUpLoad: { inFlight: Math.max(inFlight, 8) } }));
+  }),
+  {
+    ...row('kv-hand-over', 'hand-overs of one lock among 16 contenders of one client', "Synod's puts, 1 in flight", [
+      served({ work: 'hand-over', inFlight: 16 }),
+      served({ work: 'put', inFlight: 1 }),
+    ]),
+    warmUps: 2,
+  },
+];
+
+/** A ratio of 1 means that a contender costs the same in a queue that is ten times as long. */
+const semaphoreRows = [1, 20].map((clients) => ({
+  ...row(
+    `kv-semaphore-${clients}`,
+    `time for each of 10,000 jobs at a semaphore, from ${clients === 1 ? 'one client' : `${clients} clients`}`,
+    'Synod with 1,000 jobs',
+    [10_000, 1_000].map((count) => served({ scenario: { name: 'semaphore', count, clients } })),
+    'eachMs',
+  ),
+  pairs: scenarioPairs,
+  warmUps: 0,
+}));
 
 /** The table of `--kv`. */
 export const kvRows = [
@@ -178,6 +218,7 @@ export const kvRows = [
     inFlight: 1,
     via: '@synod/kv',
   }),
+  ...lockRows,
   ...['put', 'get'].flatMap((work) => {
     const remote = (name, against, inFlight, clients) =>
       kvRow(name, `remote ${work}, ${inFlight} in flight`, against, { work, inFlight, ...clients });
@@ -191,20 +232,21 @@ export const kvRows = [
       remote(`kv-remote-${work}-1`, 'etcd, h2load on both', 1, viaH2load),
     ];
   }),
-  ...scenarioRows({ name: 'contenders', count: 1000 }, 2, [
+  ...scenarioRows({ name: 'contenders', count: 1000 }, [
     ['kv-contenders', 'elapsedMs', '1,000 contenders of one client pass through one lock'],
   ]),
-  ...scenarioRows({ name: 'watchers', count: 2000 }, 3, [
+  ...semaphoreRows,
+  ...scenarioRows({ name: 'watchers', count: 2000 }, [
     ['kv-watchers', 'elapsedMs', '2,000 watchers of one key get 50 puts'],
   ]),
-  ...scenarioRows({ name: 'leases', count: 5000, holdMs: 12_000 }, 1, [
+  ...scenarioRows({ name: 'leases', count: 5000, holdMs: 12_000 }, [
     ['kv-leases-servers', 'serversCpuMs', 'CPU time of all servers while 5,000 leases are held for 12 s'],
     ['kv-leases-client', 'clientCpuMs', 'CPU time of the client that holds them'],
   ]),
-  ...scenarioRows({ name: 'freezes', count: 5 }, 1, [
+  ...scenarioRows({ name: 'freezes', count: 5 }, [
     ['kv-freezes', 'resumeMs', 'longest time until writes resume, of five freezes of the leader 3 s apart'],
   ]),
-  ...scenarioRows({ name: 'keys', count: 1_000_000 }, 1, [
+  ...scenarioRows({ name: 'keys', count: 1_000_000 }, [
     ...['written', 'listed', 'deleted'].map((done) => [
       `kv-million-${done}`,
       `${done}Ms`,
