@@ -26,7 +26,8 @@ const shared = { mode: 'shared' } as const;
 
 test('shared holders run together, and those that come after an exclusive waiter wait for it', async () => {
   const { holding, release } = await queue(shared, shared, {}, shared, shared);
-  expect([await holding(), await release(0), await release(1), await release(2)]).toEqual([[0, 1], [1], [2], [3, 4]]);
+  expect(await holding()).toEqual([0, 1]);
+  expect([await release(0), await release(1), await release(2)]).toEqual([[1], [2], [3, 4]]);
 });
 
 test('a semaphore admits so many, in order, whichever holder leaves', async () => {

@@ -149,6 +149,8 @@ test('a write in a batch has an unknown outcome once it is sent, and none before
   early.abort();
   await until(() => calls.mock.calls.length === 3);
   late.abort();
+  // A client that took these writes for unsent would go on to repeat them for ever, on a clock that stands still.
+  expect(await outcomes[1]).toBe('cancelled false');
   await clock.advance(100);
   await host.close(0);
   expect(await Promise.all(outcomes)).toEqual([
