@@ -109,12 +109,15 @@ export class Contender {
 
   /** Puts the key under a lease. Resolves to whether no other key is below the name. */
   async #join(value: Buffer, signal: AbortSignal): Promise<boolean> {
-    const { backend, spareLeases } = this.#context;
+    const { backend, queues, spareLeases } = this.#context;
     const spare = spareLeases.take(this.#ttl);
-    if (!spare) await this.#lease.start({ signal });
+    const granted = spare ? undefined : this.#lease.start({ signal });
     const renewed = spare && this.#lease.adopt(spare, { signal });
-    const request = joiningOf(this.#name, this.#lease.id, marked(this.#permits, value));
-    const [response] = await Promise.all([backend.call('txn', request, { signal, isIdempotent: true }), renewed]);
+    const put = (): Promise<pb.TxnResponse> => {
+      const request = joiningOf(this.#name, this.#lease.id, marked(this.#permits, value));
+      return backend.call('txn', request, { signal, isIdempotent: true });
+    };
+    const [response] = await Promise.all([queues.sendInOrder(this.#name, granted, signal, put), renewed]);
     const { kvs, count } = response.responses.at(-1)!.response!.value as pb.RangeResponse;
     this.#token = response.succeeded ? revisionOf(response) : Number(kvs[0]!.createRevision);
     return response.succeeded && count === 1n;

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { expect, test } from '@jest/globals';
 import { contend, startStore } from '../../test/store.js';
+import { KvClient } from './kv-client.js';
 
 /** A client that has locked often enough to have so many spare leases. */
 async function withSpares(count = 1, ttl = 10) {
@@ -75,4 +76,17 @@ test('late copies of its requests do not bring back a lock that had a spare leas
   const revision = await other.revision();
   await store.advance(1_100);
   expect([await other.list('x/'), await other.revision()]).toEqual([[], revision]);
+});
+
+test('in an outage, spare leases hold up the close of their client for half a second', async () => {
+  const { store, kv } = await withSpares(3);
+  kv.faults.cut();
+  await expect(store.advanceUntil(KvClient.prototype.close.call(kv), 510)).resolves.toBeUndefined();
+});
+
+test('the calls of one client queue in their order, whether or not they find a spare lease', async () => {
+  const { kv } = await withSpares(2);
+  const order: number[] = [];
+  await Promise.all([10, 17, 10, 10, 17].map((ttl, i) => kv.lock('x', () => order.push(i), { ttl })));
+  expect(order).toEqual([0, 1, 2, 3, 4]);
 });

@@ -9,6 +9,8 @@ const limits = {
   ms: 5_000,
   /** For each TTL. More locks than this, released at once, are a burst and no steady demand. */
   leases: 1_024,
+  /** A spare lease blocks nobody, so an outage must not hold up `close` or the end of the process for its sake. */
+  revocationMs: 500,
 };
 
 type SpareContext = Pick<ClientContext, 'backend' | 'clock' | 'cleanups' | 'draining'>;
@@ -61,7 +63,7 @@ export class SpareLeases {
   discard(): void {
     for (const { grants, cancelSweep } of this.#stocks.values()) {
       cancelSweep();
-      for (const { id } of grants) void this.#cleanups.revoke(id);
+      for (const { id } of grants) void this.#revoke(id);
     }
     this.#stocks.clear();
   }
@@ -79,7 +81,7 @@ export class SpareLeases {
     try {
       const grant = await requestGrant(this.#context, ttl, {});
       if (this.#stocks.get(ttl) === stock) stock.grants.push(grant);
-      else void this.#cleanups.revoke(grant.id);
+      else void this.#revoke(grant.id);
     } catch {
       // The next lock asks for its own lease, and reports what is wrong.
     } finally {
@@ -88,11 +90,26 @@ export class SpareLeases {
     }
   }
 
+  async #revoke(ID: bigint): Promise<void> {
+    const endHold = this.#cleanups.hold();
+    // A time limit would make the client leave a server that is only far away.
+    const patience = new AbortController();
+    const cancelTimer = after(this.#clock, limits.revocationMs, () => patience.abort());
+    try {
+      await this.#context.backend.call('leaseRevoke', { ID }, { signal: patience.signal, isIdempotent: true });
+    } catch {
+      // It has ended already, or will expire.
+    } finally {
+      cancelTimer();
+      endHold();
+    }
+  }
+
   /** Revokes the leases that are too old, and runs again when the next one is. */
   #sweep(ttl: number, stock: Stock): void {
     const { grants, releasedAt } = stock;
     const tooOld = this.#clock.now() - Math.min(ttl * 1000 * limits.shareOfTtl, limits.ms);
-    while (grants[0] && grants[0].sentAt.monotonic <= tooOld) void this.#cleanups.revoke(grants.shift()!.id);
+    while (grants[0] && grants[0].sentAt.monotonic <= tooOld) void this.#revoke(grants.shift()!.id);
     const leftMs = (grants[0]?.sentAt.monotonic ?? releasedAt) - tooOld;
     if (leftMs <= 0) this.#stocks.delete(ttl);
     else stock.cancelSweep = after(this.#clock, leftMs, () => this.#sweep(ttl, stock), { background: true });

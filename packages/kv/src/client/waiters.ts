@@ -3,9 +3,10 @@
 import { after, type KvClock } from '../clock.js';
 import { isTransient } from '../errors.js';
 import type { Backend, Event } from '../protocol.js';
+import { WriteOrder } from '../write-order.js';
 import { queueLimits, QueueReader, type QueueLimits } from './queue-reader.js';
 import type { Place, QueueView } from './queue-view.js';
-import { follow, sleepUnless } from './signals.js';
+import { follow, sleepUnless, waitWithin } from './signals.js';
 
 const timing = {
   retryMs: 200,
@@ -28,6 +29,8 @@ export class LockQueues {
   readonly draining: AbortSignal;
   readonly #backend: Backend;
   readonly #byName = new Map<string, Waiters>();
+  /** The contenders for each name that have not sent their key yet. */
+  readonly #arrivals = new Map<string, { readonly order: WriteOrder; count: number }>();
 
   constructor(backend: Backend, clock: KvClock, draining: AbortSignal) {
     this.#backend = backend;
@@ -37,6 +40,32 @@ export class LockQueues {
 
   readerOf(name: string): QueueReader {
     return new QueueReader(this.#backend, name, this.limits);
+  }
+
+  /**
+   * Sends a contender's key once its lease is granted, and after those that this client has begun earlier. Otherwise one
+   * with a spare lease, which has no `granted`, would overtake them.
+   */
+  async sendInOrder<T>(
+    name: string,
+    granted: Promise<void> | undefined,
+    signal: AbortSignal,
+    send: () => Promise<T>,
+  ): Promise<T> {
+    if (!granted && !this.#arrivals.has(name)) return send();
+    const arrivals = this.#arrivals.get(name) ?? { order: new WriteOrder(), count: 0 };
+    this.#arrivals.set(name, arrivals);
+    arrivals.count++;
+    const { turn, leave } = arrivals.order.take();
+    try {
+      await granted;
+      if (turn) await waitWithin(this.clock, turn, { signal });
+      return send();
+    } finally {
+      leave();
+      arrivals.count--;
+      if (arrivals.count === 0) this.#arrivals.delete(name);
+    }
   }
 
   /** The waiter's key must have been put. Returns those that it has joined. */
