@@ -41,3 +41,25 @@ test('every message that the servers send survives its encoding', () => {
   expect(missing()).toEqual([]);
   expect(() => multiMessageCodec.decode(Uint8Array.of(1, 2))).toThrow('not a message of the replicated log');
 }, 60_000);
+
+test('a server that has missed a replacement learns of it from the new server alone', () => {
+  const replace = { at: 0, type: 'replace', server: 'S1', leader: false };
+  const run = replicaSystem.start({
+    ...replicaSystem.plan(1),
+    nodes: ['S1', 'S2', 'S3'],
+    limits: { founders: 3 },
+    faults: [],
+    operations: [replace],
+  });
+  const { simulation } = run;
+  simulation.crash('S3');
+  run.operate(replace);
+  simulation.runUntil(() => run.answers['replaced'] === 1, { within: 30_000, goal: 'the replacement' });
+  const blocksOf = (node: string) => run.describe(node)[0];
+  const hasLog = () => blocksOf("S1'") === blocksOf('S2') && blocksOf('S2') !== blocksOf('S3');
+  simulation.runUntil(hasLog, { within: 30_000, goal: 'the new server has the log' });
+  for (const node of ['S1', 'S2']) if (simulation.isUp(node)) simulation.crash(node);
+  expect(blocksOf('S3')).not.toBe(blocksOf("S1'"));
+  simulation.restart('S3');
+  simulation.runUntil(() => blocksOf('S3') === blocksOf("S1'"), { within: 30_000, goal: 'S3 has caught up' });
+});

@@ -78,6 +78,7 @@ export class SimulatedCluster<Command, Result> {
           this.#replicas.get(node)!.released(output, input);
         },
       }),
+      former: (node, from) => this.#meet(node, from),
       check: (simulation) => {
         for (const [node, end] of this.#ends) if (!simulation.isUp(node)) end();
       },
@@ -151,6 +152,15 @@ export class SimulatedCluster<Command, Result> {
     };
     clock.soon(() => replica.replay(replayed));
     return replica.definition;
+  }
+
+  /** `node` looks for the name of `from` elsewhere. A real link dials a later disk back at the address in its hello. */
+  #meet(node: NodeId, from: NodeId): undefined {
+    const { placeOf, spares } = this.#options;
+    // With `placeOf`, the topology models the links.
+    const member = placeOf ? undefined : this.memberAt(from);
+    const self = spares?.get(node) ?? node;
+    if (member && member.since > 0 && member.id !== self) this.simulation.direct(node, member.id, from);
   }
 
   #wrap(node: NodeId, id: NodeId, replica: ReplicaNode<Command, Result>): Replica<Command, Result> {
