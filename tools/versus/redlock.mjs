@@ -1,16 +1,14 @@
 // The npm package redlock on independent Redis servers, each of which syncs every write before it answers.
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { freeAddresses } from '@synod/cluster';
 import { Subprocess } from '@synod/server/internal/subprocess';
 import { Redis } from 'ioredis';
+// @ts-expect-error The `exports` of its package.json leave out its types.
+import Redlock from 'redlock';
 import { closedLoop } from './closed-loop.mjs';
 
-// Its `exports` hide its types from an `import`.
-const require = createRequire(import.meta.url);
-const { default: Redlock } = require('redlock');
 const ttlMs = 10_000;
 
 /** @type {(contender: { servers: number, inFlight: number }, directory: string, use: import('./embedded.mjs').Use) => Promise<unknown>} */

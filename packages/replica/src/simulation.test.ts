@@ -43,7 +43,7 @@ test('every message that the servers send survives its encoding', () => {
 }, 60_000);
 
 test('a server that has missed a replacement learns of it from the new server alone', () => {
-  const replace = { at: 0, type: 'replace', server: 'S1', leader: false };
+  const replace = { at: 0, type: 'replace', server: 'S1', leader: false } as const;
   const run = replicaSystem.start({
     ...replicaSystem.plan(1),
     nodes: ['S1', 'S2', 'S3'],

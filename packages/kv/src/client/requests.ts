@@ -149,7 +149,7 @@ const conditionNames = Object.fromEntries(
   ['key', 'prefix', 'op', ...Object.keys(targets)].map((name) => [name, true as const]),
 );
 
-export function compareOf(condition: Condition): pb.Compare {
+function compareOf(condition: Condition): pb.Compare {
   const { key, prefix, op = '=', ...rest } = readOptions(condition, conditionNames);
   const [[field, value] = [], ...others] = Object.entries<unknown>(rest) as [keyof typeof targets, unknown][];
   if (field === undefined || !Object.hasOwn(targets, field) || value === undefined || others.length > 0) {
