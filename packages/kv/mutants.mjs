@@ -1304,7 +1304,7 @@ export const mutants = [
     file: 'src/client/queue-view.ts',
     find: 'if (!this.#hasRoomFor(place)) return;',
     replace: 'if (!this.#hasRoomFor(place)) continue;',
-    killedBy: coordination('shared holders run together'),
+    killedBy: waiters('a reader does not pass the waiting writer'),
   },
   {
     name: 'a contender that counts only its own permits',

@@ -103,6 +103,13 @@ test.each([2, 12])('a reader joins %d others when the writer before it, of its o
   await clock.advanceUntil(reader.begun, 1);
 });
 
+test('a reader does not pass the waiting writer of another client', async () => {
+  const { a, kv, enqueue } = await setUp();
+  await enqueue(a, { mode: 'shared' });
+  await enqueue(a);
+  expect((await enqueue(kv, { mode: 'shared' })).isHolding).toBe(false);
+});
+
 test('a holder behind more data than one read returns keeps others out', async () => {
   const { clock, a, kv, enqueue } = await setUp();
   await Promise.all(Array.from({ length: 1_100 }, (_, i) => a.put(`x/data ${i}`, '')));
