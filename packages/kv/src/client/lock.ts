@@ -1,4 +1,4 @@
-// Locks and elections: how long a caller waits, when it queues again, and what it is told if it does not get the lock.
+// Locks and elections: how long a caller waits, when it queues again, and which error it gets if it does not get the lock.
 import { hostname } from 'node:os';
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';

@@ -50,7 +50,7 @@ test.each(['five seconds pass', 'its client closes'])('a spare lease is revoked 
   expect(await other.leases()).toEqual([]);
 });
 
-test('a spare lease whose grant is under way when its client closes is revoked', async () => {
+test('a spare lease whose grant is in flight when its client closes is revoked', async () => {
   const { store, kv, other } = await withSpares(1, 600);
   const holder = contend(kv, 'x');
   await holder.begun;

@@ -122,7 +122,7 @@ test('a holder behind more data than one read returns keeps others out', async (
   await clock.advanceUntil(waiter.begun, 1);
 });
 
-test('every waiter of a long queue is told at its time limit that the lock is busy', async () => {
+test('every waiter of a long queue fails as busy at its time limit', async () => {
   const { clock, a, kv, enqueue } = await setUp();
   for (let i = 0; i < 40; i++) await enqueue(a);
   const waits = [300, 100, 200, 200].map((timeoutMs) => kv.lock('x', () => {}, { timeoutMs }));

@@ -12,7 +12,7 @@ const timing = {
   retryMs: 200,
   /** A view outlives its last waiter for so long, because the next one often comes soon. */
   idleMs: 1_000,
-  /** A view is read anew after this time. A watch that resumes on etcd can miss a delete at the compacted revision. */
+  /** A view is read again after this time. A watch that resumes on etcd can miss a delete at the compacted revision. */
   viewMs: 60_000,
 };
 
