@@ -150,3 +150,24 @@ describe('is not noticed, and the node serves with less', () => {
     expect([simulation.isUp('S1'), refused]).toEqual([true, []]);
   });
 });
+
+test('the writes of a replacement never count as those of the disk that it replaces', () => {
+  simulation = startPost({ spares: new Map([["S3'", 'S3']]), disk: { writeMs: [1, 1] } });
+  simulation.restart("S3'");
+  simulation.run({ for: 200 });
+  for (const text of ['a', 'b', 'c']) note("S3'", text);
+  simulation.crash('S3');
+
+  // S1 handles this letter in the same turn in which the name moves.
+  simulation.pause('S1');
+  simulation.invoke("S3'", { post: 'S1', text: 'after three writes' });
+  simulation.run({ for: 50 });
+  simulation.resume('S1');
+  simulation.direct('S1', 'S3', "S3'");
+  simulation.run({ for: 50 });
+
+  simulation.direct('S1', 'S3', 'S3');
+  simulation.restart('S3');
+  simulation.run({ for: 200 });
+  expect(simulation.isUp('S3')).toBe(true);
+});

@@ -13,6 +13,8 @@ export class NamedEvents<M> implements TransportEvents<M> {
   readonly #linked = new Set<NodeId>();
   /** The latest disk state of each node that asked for a link. */
   readonly #standings = new Map<NodeId, DiskState>();
+  /** For each name, the node whose greeting was passed on last. */
+  readonly #greeted = new Map<NodeId, NodeId>();
 
   /** `former` is called for a message from a node that, as far as this one knows, does not hold its name. */
   constructor(
@@ -44,7 +46,7 @@ export class NamedEvents<M> implements TransportEvents<M> {
   greet(peer: NodeId, standing: DiskState): string | undefined {
     this.#standings.set(peer, standing);
     if (!this.#knows(peer)) return undefined;
-    const refusal = this.#events.greet(this.#directory.nameOf(peer), standing);
+    const refusal = this.#passOnGreeting(peer, standing);
     invariant(
       refusal !== undefined || !this.#disk.mustRefuse(standing),
       () => `${this.#node} welcomes ${peer} on a disk that lacks a write which it has heard of`,
@@ -54,8 +56,12 @@ export class NamedEvents<M> implements TransportEvents<M> {
 
   heard(peer: NodeId, number: number): void {
     if (!this.#knows(peer)) return;
-    this.#disk.hear(this.#standings.get(peer)!, number);
-    this.#events.heard(this.#directory.nameOf(peer), number);
+    const name = this.#directory.nameOf(peer);
+    const standing = this.#standings.get(peer)!;
+    // The name has just moved, and `moved` is still to come. The write would count as one of the former node's disk.
+    if (this.#greeted.get(name) !== peer) this.#passOnGreeting(peer, standing);
+    this.#disk.hear(standing, number);
+    this.#events.heard(name, number);
   }
 
   refused(reason: string): void {
@@ -76,9 +82,15 @@ export class NamedEvents<M> implements TransportEvents<M> {
   /** The node looks for a name somewhere else now. */
   moved(name: NodeId, from: NodeId, to: NodeId): void {
     const standing = this.#standings.get(to);
-    if (standing) this.#events.greet(name, standing);
+    if (standing) this.#passOnGreeting(to, standing);
     if (this.#linked.has(from)) this.#events.link(name, false);
     if (this.#linked.has(to)) this.#events.link(name, true);
+  }
+
+  #passOnGreeting(peer: NodeId, standing: DiskState): string | undefined {
+    const name = this.#directory.nameOf(peer);
+    this.#greeted.set(name, peer);
+    return this.#events.greet(name, standing);
   }
 
   #knows(peer: NodeId): boolean {
