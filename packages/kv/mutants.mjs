@@ -992,7 +992,7 @@ export const mutants = [
   {
     name: 'a holder that counts from the answer to its grant',
     rule: 'a holder gives up before any server ends its lease',
-    file: 'src/client/lease.ts',
+    file: 'src/client/grant.ts',
     find: 'ttl: Number(granted.TTL), sentAt }',
     replace: 'ttl: Number(granted.TTL), sentAt: sentAt && now(clock) }',
     killedBy: exclusion('the last grant that succeeded'),
@@ -1016,7 +1016,7 @@ export const mutants = [
   {
     name: 'a holder that does not notice a sleep of its machine',
     rule: 'a holder learns of a loss before it acts again',
-    file: 'src/client/lease.ts',
+    file: 'src/client/grant.ts',
     find: 'Math.max(monotonic - then.monotonic, wall - then.wall);',
     replace: 'monotonic - then.monotonic;',
     killedBy: lock('after the machine has slept'),
@@ -1024,7 +1024,7 @@ export const mutants = [
   {
     name: 'a holder that trusts the time of day alone',
     rule: 'a holder learns of a loss before it acts again',
-    file: 'src/client/lease.ts',
+    file: 'src/client/grant.ts',
     find: 'Math.max(monotonic - then.monotonic, wall - then.wall);',
     replace: 'wall - then.wall;',
     killedBy: lock('after the event loop was blocked'),

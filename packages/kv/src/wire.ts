@@ -1,6 +1,6 @@
 // The encodings of calls, and what both ends of the batched stream agree on (proto/synod/kv/v1/batch_service.proto).
 import type { MethodDefinition } from '@grpc/grpc-js';
-import * as generated from '@synod/rpc/internal/gen/etcdserverpb/rpc';
+import * as generated from '@synod/rpc/internal/etcd-encoders';
 import { pb, type Method, type Request, type Response } from './protocol.js';
 
 /** A method's place here is its number in a batch. Only methods that every client may call belong here. */

@@ -1,10 +1,6 @@
 import { after, sleep, type KvClock } from '../clock.js';
 import { EtcdError, ignoring, isTransient } from '../errors.js';
 import type { Backend, BackendOptions } from '../protocol.js';
-import type { RunningTasks } from './running-tasks.js';
-import type { SpareLeases } from './spare-leases.js';
-import type { LockQueues } from './waiters.js';
-import type { Waits } from './waits.js';
 
 const timing = {
   attemptMs: 10_000,
@@ -102,19 +98,4 @@ export class Cleanups {
 
 function mayPass(error: unknown): boolean {
   return isTransient(error) || (error instanceof EtcdError && error.refusal === 'tooManyRequests');
-}
-
-/** What the parts of a client share. */
-export interface ClientContext {
-  readonly backend: Backend;
-  readonly clock: KvClock;
-  readonly cleanups: Cleanups;
-  readonly waits: Waits;
-  readonly queues: LockQueues;
-  readonly spareLeases: SpareLeases;
-  readonly tasks: RunningTasks;
-  /** Fires when `close` is called. No task begins afterwards. */
-  readonly draining: AbortSignal;
-  /** Fires when the client closes, which is after the grace period of its tasks. */
-  readonly closing: AbortSignal;
 }

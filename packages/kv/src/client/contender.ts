@@ -4,7 +4,7 @@ import type { Condition, Holding, LockOptions, Value } from '../api.js';
 import { after, sleep } from '../clock.js';
 import { ignoring } from '../errors.js';
 import type { BackendOptions, pb } from '../protocol.js';
-import type { ClientContext } from './cleanups.js';
+import type { ClientContext } from './context.js';
 import { RenewedLease } from './lease.js';
 import type { Place, Standing } from './queue-view.js';
 import { contenderKeyOf, joiningOf, marked } from './queue.js';

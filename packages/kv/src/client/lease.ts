@@ -3,7 +3,8 @@ import type { CallOptions } from '@synod/replica';
 import type { Lease } from '../api.js';
 import { after, type KvClock } from '../clock.js';
 import type { BackendOptions, pb } from '../protocol.js';
-import type { ClientContext } from './cleanups.js';
+import type { ClientContext } from './context.js';
+import { msSince, now, requestGrant, type Grant, type Moment } from './grant.js';
 import { invalid } from './requests.js';
 import { follow, LazyController } from './signals.js';
 
@@ -21,45 +22,10 @@ const defaultTtl = 10;
 /** A timer of Node that is set for longer runs at once. */
 const maxTimerMs = 2 ** 31 - 2;
 
-/** A moment on two clocks. The monotonic one may stand still while the machine sleeps; the wall clock may be set back. */
-interface Moment {
-  readonly monotonic: number;
-  readonly wall: number;
-}
-
-function now(clock: KvClock): Moment {
-  return { monotonic: clock.now(), wall: clock.wall?.() ?? 0 };
-}
-
-function msSince(clock: KvClock, then: Moment): number {
-  const { monotonic, wall } = now(clock);
-  return Math.max(monotonic - then.monotonic, wall - then.wall);
-}
-
 /** Returns the whole seconds to ask for. */
 export function checkTtl(ttl: number): number {
   if (typeof ttl === 'number' && ttl > 0 && ttl < Infinity) return Math.ceil(ttl);
   throw invalid('ttl', 'be a positive number of seconds', ttl);
-}
-
-export interface Grant {
-  readonly id: bigint;
-  readonly ttl: number;
-  /** No server began to count the TTL before this. */
-  readonly sentAt: Moment;
-}
-
-/** The server picks the id, so that a late copy of the request cannot bring a revoked lease back. */
-export async function requestGrant(
-  { backend, cleanups, clock }: Pick<ClientContext, 'backend' | 'cleanups' | 'clock'>,
-  ttl: number,
-  { signal, timeoutMs }: CallOptions,
-): Promise<Grant> {
-  const onLate = ({ ID }: pb.LeaseGrantResponse): void => void cleanups.revoke(ID);
-  const request = { ID: 0n, TTL: BigInt(ttl) };
-  const sentAt = now(clock);
-  const granted = await backend.call('leaseGrant', request, { signal, timeoutMs, isIdempotent: true, onLate });
-  return { id: granted.ID, ttl: Number(granted.TTL), sentAt };
 }
 
 /** A part of the client that has a lease of its own. */

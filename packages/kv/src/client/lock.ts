@@ -5,7 +5,7 @@ import type { CallOptions } from '@synod/replica';
 import type { LockOptions } from '../api.js';
 import { after } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
-import type { ClientContext } from './cleanups.js';
+import type { ClientContext } from './context.js';
 import { Contender, type Task } from './contender.js';
 import type { Standing } from './queue-view.js';
 import { prefixOf } from './queue.js';

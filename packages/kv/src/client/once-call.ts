@@ -4,7 +4,7 @@ import type { CallOptions } from '@synod/replica';
 import type { Holding, RunOnceOptions, RunOnceResult, Value } from '../api.js';
 import { hasCode, isTransient } from '../errors.js';
 import type { KeyValue } from '../protocol.js';
-import type { ClientContext } from './cleanups.js';
+import type { ClientContext } from './context.js';
 import { checkTtl } from './lease.js';
 import type { Task } from './contender.js';
 import { acquire, checkWait } from './lock.js';

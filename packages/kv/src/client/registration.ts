@@ -2,7 +2,7 @@ import type { CallOptions } from '@synod/replica';
 import type { Condition, Key, LeaseOptions, Registration, Value } from '../api.js';
 import { hasCode, isTransient } from '../errors.js';
 import { EventType, type Event, type KeyValue } from '../protocol.js';
-import type { ClientContext } from './cleanups.js';
+import type { ClientContext } from './context.js';
 import { RenewedLease } from './lease.js';
 import { bytesOf, keysOf, keyValuesOf, putOf, rangeOf, revisionOf, txnOf } from './requests.js';
 import { untilEvents } from './scans.js';

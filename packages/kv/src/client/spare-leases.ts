@@ -1,6 +1,5 @@
-import { after, type KvClock } from '../clock.js';
-import type { Cleanups, ClientContext } from './cleanups.js';
-import { requestGrant, type Grant } from './lease.js';
+import { after } from '../clock.js';
+import { requestGrant, type Grant, type GrantContext } from './grant.js';
 import { follow } from './signals.js';
 
 const limits = {
@@ -13,7 +12,10 @@ const limits = {
   revocationMs: 500,
 };
 
-type SpareContext = Pick<ClientContext, 'backend' | 'clock' | 'cleanups' | 'draining'>;
+interface SpareContext extends GrantContext {
+  /** Fires when the client begins to close. */
+  readonly draining: AbortSignal;
+}
 
 /** The spare leases of one TTL. It exists for as long as locks with that TTL are released now and then. */
 interface Stock {
@@ -30,15 +32,11 @@ interface Stock {
  */
 export class SpareLeases {
   readonly #context: SpareContext;
-  readonly #clock: KvClock;
-  readonly #cleanups: Cleanups;
   /** By the TTL that was asked for. */
   readonly #stocks = new Map<number, Stock>();
 
   constructor(context: SpareContext) {
     this.#context = context;
-    this.#clock = context.clock;
-    this.#cleanups = context.cleanups;
     follow({ abort: () => this.discard() }, context.draining);
   }
 
@@ -55,7 +53,7 @@ export class SpareLeases {
   released(ttl: number, wasInDemand: boolean): void {
     if (this.#context.draining.aborted) return;
     const stock = this.#stocks.get(ttl) ?? this.#open(ttl);
-    stock.releasedAt = this.#clock.now();
+    stock.releasedAt = this.#context.clock.now();
     if (wasInDemand && stock.grants.length + stock.requested < limits.leases) void this.#request(ttl, stock);
   }
 
@@ -69,14 +67,14 @@ export class SpareLeases {
   }
 
   #open(ttl: number): Stock {
-    const stock: Stock = { grants: [], requested: 0, releasedAt: this.#clock.now(), cancelSweep: () => {} };
+    const stock: Stock = { grants: [], requested: 0, releasedAt: this.#context.clock.now(), cancelSweep: () => {} };
     this.#stocks.set(ttl, stock);
     this.#sweep(ttl, stock);
     return stock;
   }
 
   async #request(ttl: number, stock: Stock): Promise<void> {
-    const endHold = this.#cleanups.hold();
+    const endHold = this.#context.cleanups.hold();
     stock.requested++;
     try {
       const grant = await requestGrant(this.#context, ttl, {});
@@ -91,10 +89,10 @@ export class SpareLeases {
   }
 
   async #revoke(ID: bigint): Promise<void> {
-    const endHold = this.#cleanups.hold();
+    const endHold = this.#context.cleanups.hold();
     // A time limit would make the client leave a server that is only far away.
     const patience = new AbortController();
-    const cancelTimer = after(this.#clock, limits.revocationMs, () => patience.abort());
+    const cancelTimer = after(this.#context.clock, limits.revocationMs, () => patience.abort());
     try {
       await this.#context.backend.call('leaseRevoke', { ID }, { signal: patience.signal, isIdempotent: true });
     } catch {
@@ -108,10 +106,10 @@ export class SpareLeases {
   /** Revokes the leases that are too old, and runs again when the next one is. */
   #sweep(ttl: number, stock: Stock): void {
     const { grants, releasedAt } = stock;
-    const tooOld = this.#clock.now() - Math.min(ttl * 1000 * limits.shareOfTtl, limits.ms);
+    const tooOld = this.#context.clock.now() - Math.min(ttl * 1000 * limits.shareOfTtl, limits.ms);
     while (grants[0] && grants[0].sentAt.monotonic <= tooOld) void this.#revoke(grants.shift()!.id);
     const leftMs = (grants[0]?.sentAt.monotonic ?? releasedAt) - tooOld;
     if (leftMs <= 0) this.#stocks.delete(ttl);
-    else stock.cancelSweep = after(this.#clock, leftMs, () => this.#sweep(ttl, stock), { background: true });
+    else stock.cancelSweep = after(this.#context.clock, leftMs, () => this.#sweep(ttl, stock), { background: true });
   }
 }

@@ -5,7 +5,7 @@ import { every } from '../clock.js';
 import { ignoring } from '../errors.js';
 import { isTtlLease, newLeaseId, type KeyValue } from '../protocol.js';
 import { emptiedLimits } from '../store/emptied-leases.js';
-import type { ClientContext } from './cleanups.js';
+import type { ClientContext } from './context.js';
 import { checkTtl } from './lease.js';
 import { invalid, rangeOf, type Keys } from './requests.js';
 import { scan } from './scans.js';

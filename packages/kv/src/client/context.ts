@@ -1,0 +1,22 @@
+import type { KvClock } from '../clock.js';
+import type { Backend } from '../protocol.js';
+import type { Cleanups } from './cleanups.js';
+import type { RunningTasks } from './running-tasks.js';
+import type { SpareLeases } from './spare-leases.js';
+import type { LockQueues } from './waiters.js';
+import type { Waits } from './waits.js';
+
+/** What the parts of a client share. */
+export interface ClientContext {
+  readonly backend: Backend;
+  readonly clock: KvClock;
+  readonly cleanups: Cleanups;
+  readonly waits: Waits;
+  readonly queues: LockQueues;
+  readonly spareLeases: SpareLeases;
+  readonly tasks: RunningTasks;
+  /** Fires when `close` is called. No task begins afterwards. */
+  readonly draining: AbortSignal;
+  /** Fires when the client closes, which is after the grace period of its tasks. */
+  readonly closing: AbortSignal;
+}
