@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { existsSync } from 'node:fs';
 
-// A checkout runs its workspace; the installed package runs the copy that tools/prepare.mjs made.
+// A checkout runs its workspace; the installed package runs the copy that tools/build/prepare.mjs made.
 const workspace = new URL('../apps/register-server/bin/synod-register-server.js', import.meta.url);
 await import(
   existsSync(workspace) ? workspace.href : '../dist/node_modules/@synod/register-server/bin/synod-register-server.js'

@@ -1,4 +1,4 @@
-# https://buf.build/docs/configuration/v2/buf-gen-yaml; run by tools/codegen.mjs, from this folder.
+# https://buf.build/docs/configuration/v2/buf-gen-yaml; run by tools/build/codegen.mjs, from this folder.
 version: v2
 clean: true
 inputs:

@@ -1,4 +1,4 @@
-// Runs one tier of checks (tools/suites.mjs), and ends with one line of totals.
+// Runs one tier of checks (tools/jest/suites.mjs), and ends with one line of totals.
 //   node tools/test.mjs [nx options]        `npm test`: the quick tests
 //   node tools/test.mjs --ci                types, lint and the suites of .ci/run; the totals include `npm test`
 //   node tools/test.mjs --long [suite...]   `npm run test:long`: the whole long tier, or the named suites of any tier
@@ -7,8 +7,8 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { resultsFile, resultsFolder, resultsOptions } from './results.mjs';
-import { filesOf, namesOf, projects, tiers } from './suites.mjs';
+import { resultsFile, resultsFolder, resultsOptions } from './jest/results.mjs';
+import { filesOf, namesOf, projects, tiers } from './jest/suites.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const totalsFile = `${root}.nx/totals.json`;
@@ -78,7 +78,12 @@ function runSuites(suites) {
     for (const project of folders) {
       console.log(`\n> ${suite}: ${project}`);
       rmSync(resultsFile(project, suite), { force: true });
-      const args = [`${root}tools/jest.mjs`, `--suite=${suite}`, '--verbose=false', ...resultsOptions(project, suite)];
+      const args = [
+        `${root}tools/jest/run.mjs`,
+        `--suite=${suite}`,
+        '--verbose=false',
+        ...resultsOptions(project, suite),
+      ];
       count(project, suite, spawnSync(process.execPath, args, { cwd: root + project, stdio: 'inherit' }).status);
     }
     return `${suite} ${Math.round((performance.now() - start) / 1000)} s`;

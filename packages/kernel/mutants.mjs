@@ -1,5 +1,5 @@
 // Mistakes in what every protocol stands on: the loop, the quorum, the order of names. Each, put into the source, must be
-// noticed by the test it names; see tools/mutants.mjs.
+// noticed by the test it names; see tools/mutants/mutants.mjs.
 
 const loop = 'src/loop.test.ts';
 const loopEnd = 'src/loop-end.test.ts';

@@ -1,5 +1,5 @@
 // Mistakes that key-value stores and lock libraries have made. Each, put into the source, must be noticed by the test it
-// names; see tools/mutants.mjs.
+// names; see tools/mutants/mutants.mjs.
 
 const machine = (test) => ({ file: 'src/store/kv-machine.test.ts', test });
 const watch = (test) => ({ file: 'src/node/watch-stream.test.ts', test });

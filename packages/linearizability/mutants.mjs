@@ -1,5 +1,5 @@
 // A checker that is wrong in silence is worse than none. Each of these mistakes, put into the source, must be noticed
-// by the test it names; see tools/mutants.mjs.
+// by the test it names; see tools/mutants/mutants.mjs.
 
 const agreement = 'src/agreement.test.ts';
 const check = 'src/check-history.test.ts';

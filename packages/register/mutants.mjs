@@ -1,5 +1,5 @@
 // Known mistakes of implementations in the field, and rules whose absence was seen to break safety or liveness
-// (docs/concepts/registers.md). Each, put into the source, must be noticed by the test it names; see tools/mutants.mjs. Some stand
+// (docs/concepts/registers.md). Each, put into the source, must be noticed by the test it names; see tools/mutants/mutants.mjs. Some stand
 // here a second time, "among others": the simulation finds them too, among all that it does, as `npm run soak` shows.
 
 const atomicity = 'src/atomicity.test.ts';

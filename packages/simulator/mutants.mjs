@@ -1,5 +1,5 @@
 // Mistakes after which peers no longer notice that a disk has lost what it confirmed. Each, put into the source, must be
-// noticed by the test it names; see tools/mutants.mjs.
+// noticed by the test it names; see tools/mutants/mutants.mjs.
 
 const lostWrites = 'src/lost-writes.test.ts';
 

@@ -1,5 +1,5 @@
 // Mistakes that a disk punishes, each of which, put into the source, must be noticed by the test it names; see
-// tools/mutants.mjs.
+// tools/mutants/mutants.mjs.
 
 const commitQueue = 'src/commit-queue.test.ts';
 const damage = 'src/damage.test.ts';

@@ -1,5 +1,5 @@
 // Mistakes in the rules of tokens (docs/concepts/registers.md), each noticed by the test it names; see
-// tools/mutants.mjs.
+// tools/mutants/mutants.mjs.
 
 const manager = 'src/token-manager.test.ts';
 

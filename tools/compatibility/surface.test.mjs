@@ -4,7 +4,7 @@ import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { makeWorkspace } from '../fixture.mjs';
+import { makeWorkspace } from '../checks/fixture.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const workspaces = [];

@@ -10,8 +10,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, jest, test } from '@
 import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { Subprocess } from '@synod/server/internal/subprocess';
-import { condaPrograms, hasMicromamba } from '../conda.mjs';
-import { repository } from '../shipped.mjs';
+import { condaPrograms, hasMicromamba } from '../install/conda.mjs';
+import { repository } from '../build/shipped.mjs';
 
 const timeoutMs = 10 * 60_000;
 jest.setTimeout(timeoutMs);

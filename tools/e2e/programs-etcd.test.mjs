@@ -3,8 +3,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { otherRelease, unpack } from '../debian.mjs';
-import { repository } from '../shipped.mjs';
+import { otherRelease, unpack } from '../install/debian.mjs';
+import { repository } from '../build/shipped.mjs';
 
 const timeoutMs = 10 * 60_000;
 const cache = join(repository, '.nx', 'debian');
@@ -34,7 +34,7 @@ if (!isUsable) process.stderr.write(`the comparison is skipped: wanted etcd 3.5 
 (isUsable ? test : test.skip)(
   'Synod answers as etcd 3.5 does (needs Debian)',
   () => {
-    const { status, stderr } = spawnSync(process.execPath, [join(repository, 'tools', 'jest.mjs'), 'same-answers'], {
+    const { status, stderr } = spawnSync(process.execPath, [join(repository, 'tools/jest/run.mjs'), 'same-answers'], {
       cwd: join(repository, 'apps', 'kv-server'),
       env: { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}`, COMPARED_ETCD: found, SEEDS: '20' },
       encoding: 'utf8',

@@ -18,9 +18,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
-import { condaPrograms, hasMicromamba } from '../conda.mjs';
-import { debianPackages, unpack } from '../debian.mjs';
-import { repository } from '../shipped.mjs';
+import { condaPrograms, hasMicromamba } from '../install/conda.mjs';
+import { debianPackages, unpack } from '../install/debian.mjs';
+import { repository } from '../build/shipped.mjs';
 
 /** @import { ChildProcess, SpawnOptions } from 'node:child_process' */
 

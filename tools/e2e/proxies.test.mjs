@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { debianPackages, unpack } from '../debian.mjs';
+import { debianPackages, unpack } from '../install/debian.mjs';
 import { Deployment } from '../proxies/deployment.mjs';
-import { repository } from '../shipped.mjs';
+import { repository } from '../build/shipped.mjs';
 
 const timeoutMs = 5 * 60_000;
 const hasEtcd = spawnSync('etcd', ['--version']).status === 0;

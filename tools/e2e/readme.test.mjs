@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
 import { Pty } from '@synod/pty';
-import { repository } from '../shipped.mjs';
+import { repository } from '../build/shipped.mjs';
 
 const read = (path) => readFileSync(join(repository, path), 'utf8');
 const readme = read('README.md');

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { openKv } from '@synod/kv';
-import { repository } from '../shipped.mjs';
+import { repository } from '../build/shipped.mjs';
 
 const program = `
 import { openKv } from '@synod/kv';

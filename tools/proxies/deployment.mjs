@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
-import { repository } from '../shipped.mjs';
+import { repository } from '../build/shipped.mjs';
 
 /** @import { ChildProcess } from 'node:child_process' */
 /** @import { Server, Socket } from 'node:net' */

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { repository } from '../shipped.mjs';
+import { repository } from '../build/shipped.mjs';
 
 /**
  * Installs and builds a released commit in .nx/releases, unless that is done already.

@@ -6,7 +6,7 @@ import { expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { load } from '../compatibility/cluster.mjs';
-import { repository } from '../shipped.mjs';
+import { repository } from '../build/shipped.mjs';
 import { buildRelease } from './build.mjs';
 
 test('a server of df7de959 accepts, proposes, fetches and replays a value of 1.4 MiB', async () => {

@@ -6,7 +6,7 @@ import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { ids, load as importFrom, startCluster, synod } from '../compatibility/cluster.mjs';
 import { collect, phases, systems } from '../compatibility/systems.mjs';
-import { repository } from '../shipped.mjs';
+import { repository } from '../build/shipped.mjs';
 import { buildRelease } from './build.mjs';
 import { releases } from './releases.mjs';
 

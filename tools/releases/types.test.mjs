@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { repository } from '../shipped.mjs';
+import { repository } from '../build/shipped.mjs';
 import { buildRelease } from './build.mjs';
 import { releases } from './releases.mjs';
 import { typeChanges } from './type-changes.mjs';

@@ -1,0 +1,34 @@
+// The workspaces that the root package `synod` carries.
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const repository = realpathSync(fileURLToPath(new URL('../..', import.meta.url)));
+
+/** Only tests use it, and it would bring a native terminal library along. */
+const leftOut = '@synod/pty';
+
+/**
+ * @typedef {{ name: string, exports: Record<string, string | object>, dependencies?: Record<string, string>,
+ *   bin?: Record<string, string> }} Manifest
+ * @returns {{ folder: string, manifest: Manifest, entryPoints: string[] }[]} entry points such as `kernel/testing`
+ */
+export function shippedWorkspaces() {
+  return ['packages', 'apps']
+    .flatMap((parent) => readdirSync(join(repository, parent)).map((name) => join(repository, parent, name)))
+    .filter((folder) => existsSync(join(folder, 'package.json')))
+    .map((folder) => {
+      /** @type {Manifest} */
+      const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+      // Exports without conditions are files, such as package.json and workers. Internal ones serve other workspaces.
+      const paths = Object.keys(manifest.exports).filter(
+        (path) => typeof manifest.exports[path] !== 'string' && !path.startsWith('./internal/'),
+      );
+      return {
+        folder,
+        manifest,
+        entryPoints: paths.map((path) => manifest.name.replace('@synod/', '') + path.slice(1)),
+      };
+    })
+    .filter(({ manifest }) => manifest.name !== leftOut);
+}

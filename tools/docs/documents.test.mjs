@@ -1,0 +1,131 @@
+// Documents must not lie: links lead somewhere, commands exist, and the example that counts words runs.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, relative } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, test } from '@jest/globals';
+import { onFreePorts } from './example-on-free-ports.mjs';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const read = (path) => readFileSync(join(root, path), 'utf8');
+const documents = documentsIn('');
+
+test('there are documents to check', () => {
+  expect(documents).toEqual(
+    expect.arrayContaining(['README.md', 'docs/concepts/ledger.md', 'packages/kernel/README.md']),
+  );
+});
+
+describe.each(documents)('%s', (document) => {
+  const text = read(document);
+
+  test('links to files and headings that exist', () => {
+    expect(links(text).filter((link) => !resolves(document, link))).toEqual([]);
+  });
+
+  test('names npm scripts that exist, at the root or in its own package', () => {
+    const scripts = { ...scriptsIn(''), ...scriptsIn(dirname(document)) };
+    const named = [...codeIn(text).matchAll(/\bnpm (?:run )?([a-z]+(?::[a-z]+)?)\b/g)].map(([command, name]) => ({
+      command,
+      name,
+    }));
+    const ours = named.filter(({ command, name }) => command.startsWith('npm run ') || name in lifecycle);
+    expect(ours.filter(({ name }) => !(name in scripts)).map(({ command }) => command)).toEqual([]);
+  });
+});
+
+test('every decision stands in the list of decisions', () => {
+  const list = read('docs/decisions/README.md');
+  const records = documents.filter((path) => /^docs\/decisions\/\d{4}/.test(path));
+  expect(records.filter((path) => !list.includes(`(${path.split('/').at(-1)})`))).toEqual([]);
+});
+
+describe('docs/concepts/guarantees.md', () => {
+  // Each list item is a promise. It links to test files, and the title of each link is the name of a test.
+  const promises = read('docs/concepts/guarantees.md').match(/^- .*(\n {2}.*)*/gm);
+
+  test.each(promises.map((item) => [item.split('\n')[0].slice(2), item]))('names existing tests for: %s', (_, item) => {
+    const tests = [...item.matchAll(/\]\(\.\.\/\.\.\/(\S+\.test\.ts)(?: (['"])(.+)\2)?\)/g)];
+    expect(tests.length).toBeGreaterThan(0);
+    expect(tests.filter(([, file, , name]) => !name || !read(file).includes(name)).map(([link]) => link)).toEqual([]);
+  });
+});
+
+test('three servers of examples/words.mjs count the same word, and exit with 0 on SIGTERM', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-words-'));
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
+  writeFileSync(join(folder, 'server.mjs'), await onFreePorts(read('examples/words.mjs')));
+  try {
+    expect((await printed(folder, ['S1', 'S2', 'S3'])).toSorted()).toEqual(['1', '2', '3']);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
+
+test("the manual's shutdown recipe is the code of the example service", () => {
+  const [, recipe] = /^## Shutting down$.*?^```js\n(.*?)^```/ms.exec(read('docs/operating/instances.md'));
+  for (const paragraph of recipe.split('\n\n')) expect(read('examples/kv/service.mjs')).toContain(paragraph);
+});
+
+/** All Markdown below a folder of the repository, without what is installed or made. */
+function documentsIn(folder) {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (!entry.isDirectory()) return path.endsWith('.md') ? [path] : [];
+    return ['node_modules', 'dist', '.git', '.nx', 'synod-data'].includes(entry.name) ? [] : documentsIn(path);
+  });
+}
+
+function scriptsIn(folder) {
+  const manifest = join(folder, 'package.json');
+  return existsSync(join(root, manifest)) ? JSON.parse(read(manifest)).scripts : {};
+}
+
+/** What npm runs without `run`. */
+const lifecycle = { start: true, test: true };
+
+/** Targets of links and pictures, without those that lead to other sites. */
+function links(text) {
+  const prose = text.replace(/^```.*?^```/gms, '').replace(/`[^`\n]*`/g, '');
+  const targets = [...prose.matchAll(/\]\(([^()\s]+)(?: (['"]).*?\2)?\)/g)].map(([, target]) => target);
+  return targets.filter((target) => !/^[a-z]+:/.test(target));
+}
+
+function resolves(document, link) {
+  const [path, heading] = link.split('#');
+  const target = path === '' ? document : relative(root, join(root, dirname(document), path));
+  if (!existsSync(join(root, target))) return false;
+  return heading === undefined || anchors(read(target)).includes(heading);
+}
+
+/** The names that headings get as link targets: lower case, words joined by hyphens, without punctuation. */
+function anchors(text) {
+  const headings = [...text.replace(/^```.*?^```/gms, '').matchAll(/^#+ (.*)$/gm)].map(([, heading]) => heading);
+  return headings.map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N} _-]/gu, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+function codeIn(text) {
+  return [...text.matchAll(/^```.*?^```|`[^`\n]*`/gms)].map(([code]) => code).join('\n');
+}
+
+/** Runs `server.mjs` of a folder under each of these names until each has printed a line, and ends them. */
+async function printed(folder, names) {
+  const servers = names.map((name) =>
+    spawn(process.execPath, ['server.mjs', name], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] }),
+  );
+  const lines = await Promise.all(
+    servers.map(async ({ stdout }) => (await once(createInterface({ input: stdout }), 'line'))[0]),
+  );
+  for (const server of servers) server.kill();
+  await Promise.all(servers.map((server) => once(server, 'close')));
+  expect(servers.map(({ exitCode }) => exitCode)).toEqual(names.map(() => 0));
+  return lines;
+}

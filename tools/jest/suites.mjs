@@ -1,0 +1,104 @@
+// The test suites, and the tier that runs each. A test file's path decides its suite.
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repository } from '../build/shipped.mjs';
+
+/** Suites of the long tier whose files are in tools/. Either a folder or the files are named after the suite. */
+const toolSuites = [
+  'seeds',
+  'releases',
+  'install',
+  'toolchains',
+  'newest-node',
+  'long-runs',
+  'network',
+  'deployments',
+  'kubernetes',
+  'programs',
+  'proxies',
+  'pm2',
+  'workflow',
+];
+
+/** The suites of `npm test`, of `.ci/run` after that, and of `npm run test:long`, in the order in which they run. */
+export const tiers = {
+  quick: ['test'],
+  ci: ['compatibility', 'e2e'],
+  long: ['large', 'processes', 'tooling', 'mutants', 'benchmarks', ...toolSuites],
+};
+
+/** Patterns for paths relative to the repository. The first match wins, and the last one matches every path. */
+const rules = [
+  { suite: 'mutants', path: /\/mutants\.test\./ },
+  { suite: 'compatibility', path: /^tools\/(compatibility\/|install\/pack)/ },
+  { suite: 'test', path: /^tools\/install\/footprint\./ },
+  ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/(checks|docs|e2e|install)/${suite}\\b`) })),
+  ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/${suite}/`) })),
+  { suite: 'benchmarks', path: /\/e2e\/(bench|versus)\./ },
+  { suite: 'test', path: /\/e2e\/smoke\// },
+  { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/(torture|apply)\.)/ },
+  { suite: 'e2e', path: /^tools\/e2e\/readme\./ },
+  { suite: 'processes', path: /^(tools|\w+\/[^/]+)\/e2e\// },
+  { suite: 'tooling', path: /^tools\/\w+\/(boundaries|check-types|mutation|purity)\./ },
+  { suite: 'tooling', path: /^packages\/lab\/src\/(bench|nemesis|record)\// },
+  { suite: 'test', path: /^/ },
+];
+
+/** A test with this in its name, or in that of its `describe`, moves from the first two tiers to the suite `large`. */
+const largeTag = '(large)';
+const timed = [...tiers.quick, ...tiers.ci];
+
+/**
+ * The suite that runs a test file.
+ *
+ * @param {string} file relative to the repository, with forward slashes
+ * @returns {string | undefined}
+ */
+export function suiteOf(file) {
+  return rules.find(({ path }) => path.test(file))?.suite;
+}
+
+/** The folders of all projects, relative to the repository. */
+export const projects = [
+  ...['packages', 'apps'].flatMap((parent) => readdirSync(join(repository, parent)).map((it) => `${parent}/${it}`)),
+  'tools',
+];
+
+/**
+ * The test files of a project that a suite runs, relative to the repository.
+ *
+ * @param {string} suite
+ * @param {string} project
+ * @returns {string[]}
+ */
+export function filesOf(suite, project) {
+  if (suite !== 'large') return testFilesIn(project).filter((file) => suiteOf(file) === suite);
+  const files = timed.flatMap((other) => filesOf(other, project));
+  return files.filter((file) => readFileSync(join(repository, file), 'utf8').includes(largeTag));
+}
+
+/**
+ * The names of the tests that a suite runs in its files.
+ *
+ * @param {string} suite
+ * @returns {RegExp}
+ */
+export function namesOf(suite) {
+  const tag = largeTag.replaceAll(/[()]/g, '\\$&');
+  if (suite === 'large') return new RegExp(tag);
+  return new RegExp(timed.includes(suite) ? `^(?![^]*${tag})` : '^');
+}
+
+/**
+ * All test files below a folder. Both are relative to the repository.
+ *
+ * @param {string} folder
+ * @returns {string[]}
+ */
+export function testFilesIn(folder) {
+  return readdirSync(join(repository, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (!entry.isDirectory()) return /\.test\.(tsx?|mjs)$/.test(path) ? [path] : [];
+    return ['node_modules', 'dist'].includes(entry.name) ? [] : testFilesIn(path);
+  });
+}
