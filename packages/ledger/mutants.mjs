@@ -391,9 +391,9 @@ export const mutants = [
   {
     name: 'a transfer that overtakes one of its account that waits',
     rule: 'transfers of one account are decided in arrival order, one at a time',
-    file: 'src/machine.ts',
-    find: 'if (!isBehindOthers && this.#state.canExecute(transfer)) {',
-    replace: 'if (this.#state.canExecute(transfer)) {',
+    file: 'src/transfer-requests.ts',
+    find: 'if (!isBehindOthers && state.canExecute(transfer)) {',
+    replace: 'if (state.canExecute(transfer)) {',
     killedBy: { file: deciding, test: 'a transfer behind one that waits is not overtaken' },
   },
   {
@@ -455,7 +455,7 @@ export const mutants = [
   {
     name: 'a repeat under way taken for a new transfer',
     rule: 'a repeat under way joins it',
-    file: 'src/machine.ts',
+    file: 'src/transfer-requests.ts',
     find: 'outcome?.transfer ?? pending?.transfer ?? undecided?.transfer;',
     replace: 'outcome?.transfer ?? pending?.transfer;',
     killedBy: { file: atMostOnce, test: 'while the transfer waits for a round it joins it' },
@@ -463,7 +463,7 @@ export const mutants = [
   {
     name: 'a repeat of a pending transfer that joins the queue again',
     rule: 'a repeat gets the outcome, or `pending` while it is',
-    file: 'src/machine.ts',
+    file: 'src/transfer-requests.ts',
     find: 'outcome?.transfer ?? pending?.transfer ?? undecided?.transfer;',
     replace: 'outcome?.transfer ?? undecided?.transfer;',
     killedBy: { file: atMostOnce, test: 'while it is pending, also after a restart' },
@@ -471,7 +471,7 @@ export const mutants = [
   {
     name: 'other content accepted under a used id',
     rule: 'other content under the id is refused',
-    file: 'src/machine.ts',
+    file: 'src/transfer-requests.ts',
     find: 'if (!sameTransfer(before, transfer)) {',
     replace: 'if (!sameTransfer(before, before)) {',
     killedBy: { file: atMostOnce, test: 'other content is refused' },
@@ -527,9 +527,9 @@ export const mutants = [
   {
     name: 'a queue that starts no round when a transfer joins',
     rule: 'a server with a queue also starts a round for its head when a transfer joins',
-    file: 'src/machine.ts',
-    find: '    this.#replies.pending([id], transfer, `${waiting} pending before it`, effects);\n    this.#queueRounds.hurry(now);',
-    replace: '    this.#replies.pending([id], transfer, `${waiting} pending before it`, effects);',
+    file: 'src/transfer-requests.ts',
+    find: '    replies.pending([id], transfer, `${waiting} pending before it`, effects);\n    queueRounds.hurry(now);',
+    replace: '    replies.pending([id], transfer, `${waiting} pending before it`, effects);',
     killedBy: { file: pending, test: 'a transfer that joins starts one' },
   },
   {
@@ -583,9 +583,9 @@ export const mutants = [
   {
     name: 'committed answered before the block',
     rule: '`durability: committed` are answered when the block is',
-    file: 'src/machine.ts',
-    find: "if (command.durability === 'local') return this.#replies.decided([id], outcome, effects);",
-    replace: 'return this.#replies.decided([id], outcome, effects);',
+    file: 'src/transfer-requests.ts',
+    find: "if (command.durability === 'local') return replies.decided([id], outcome, effects);",
+    replace: 'return replies.decided([id], outcome, effects);',
     killedBy: { file: committed, test: 'is answered when the block is' },
   },
   {
@@ -632,8 +632,8 @@ export const mutants = [
     name: 'a snapshot that answers nobody who waits for a commit',
     rule: 'a snapshot answers those that wait for commits',
     file: 'src/machine.ts',
-    find: 'this.#shortage.applied(own, this.#state.adopt',
-    replace: 'this.#shortage.applied([], this.#state.adopt',
+    find: 'this.#shortage.applied(own, executed',
+    replace: 'this.#shortage.applied([], executed',
     killedBy: { file: snapshot, test: 'answers those who wait for a commit' },
   },
   {

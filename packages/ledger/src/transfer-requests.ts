@@ -1,0 +1,175 @@
+import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import type { Consensus } from '@synod/paxos';
+import type { AccountRequests } from './account-requests.js';
+import { isName, notDecided, notPending, notUpgraded, tooManyPending, validate, validateGather } from './checks.js';
+import type { LedgerCommand, LedgerProtocol, TransferCommand } from './protocol.js';
+import type { Replies } from './replies.js';
+import type { QueueRounds } from './rounds/queue-rounds.js';
+import type { Shortage } from './rounds/shortage.js';
+import type { LedgerState } from './state/ledger-state.js';
+import type { Upgrade } from './state/upgrade.js';
+import { sameTransfer, type Transfer } from './transfer.js';
+
+type Command<Type> = Extract<LedgerCommand, { type: Type }>;
+type LedgerEffects = Effects<LedgerProtocol>;
+
+interface TransferContext {
+  readonly self: NodeId;
+  readonly members: readonly NodeId[];
+  /** No more transfers join a queue while this many wait. */
+  readonly pendingEntries: number;
+  readonly consensus: Consensus<Transfer>;
+  readonly state: LedgerState;
+  readonly shortage: Shortage;
+  readonly replies: Replies;
+  readonly queueRounds: QueueRounds;
+  readonly upgrade: Upgrade;
+  readonly accountRequests: AccountRequests;
+  /** The error for requests while this server is not ready; undefined if it is. */
+  readonly unready: () => SynodError | undefined;
+}
+
+/**
+ * The commands that make, retry and withdraw transfers. A transfer is *undecided* while it waits for a round, *pending*
+ * while it waits for money in its account's queue, and *decided* once it has an outcome.
+ */
+export class TransferRequests {
+  readonly #context: TransferContext;
+
+  constructor(context: TransferContext) {
+    this.#context = context;
+  }
+
+  run(
+    id: OperationId,
+    command: Command<'transfer' | 'attempt-queue' | 'withdraw'>,
+    effects: LedgerEffects,
+    now: Time,
+  ): void {
+    switch (command.type) {
+      case 'transfer':
+        return this.#transfer(id, this.#withExactReceiver(command), effects, now);
+      case 'attempt-queue':
+        return this.#attemptQueue(id, command, effects, now);
+      case 'withdraw':
+        return this.#withdraw(id, command, effects);
+    }
+  }
+
+  /**
+   * Spells the receiver as the chain does, if the caller wrote another Unicode form. The sender is left as it is written,
+   * because the caller's rights were checked for that name.
+   */
+  #withExactReceiver(command: TransferCommand): TransferCommand {
+    const { transfer } = command;
+    const to = this.#context.state.accounts.find(transfer.to)?.id ?? transfer.to;
+    return to === transfer.to ? command : { ...command, transfer: { ...transfer, to } };
+  }
+
+  /** Decides at most once by id, in order of arrival, and locally as long as the money suffices. */
+  #transfer(id: OperationId, command: TransferCommand, effects: LedgerEffects, now: Time): void {
+    const { self, members, consensus, state, shortage, upgrade, unready } = this.#context;
+    const { transfer } = command;
+    const rejection = validate(transfer, state.accounts, self) ?? validateGather(command.gather, members) ?? unready();
+    if (rejection) return refuse(id, rejection, effects);
+    if (this.#repeat(id, command, effects, now)) return;
+    // A server of an earlier release could not read a block with a memo.
+    if (transfer.memo && !upgrade.check(effects)) {
+      return refuse(id, notUpgraded(self, members, consensus.linked), effects);
+    }
+    const isBehindOthers = shortage.undecided.lengthOf(transfer.from) > 0;
+    if (!isBehindOthers && state.canExecute(transfer)) {
+      this.#execute(id, command, effects, now);
+    } else {
+      this.#defer(id, command, isBehindOthers, effects, now);
+    }
+  }
+
+  #execute(id: OperationId, command: TransferCommand, effects: LedgerEffects, now: Time): void {
+    const { state, shortage, replies } = this.#context;
+    const outcome = state.execute(command.transfer, 'local', effects);
+    if (command.durability === 'local') return replies.decided([id], outcome, effects);
+    shortage.awaitCommit(outcome, id, command.gather, effects, now);
+  }
+
+  /** Lets a transfer wait for a round, or at the end of its account's queue. */
+  #defer(id: OperationId, command: TransferCommand, isBehindOthers: boolean, effects: LedgerEffects, now: Time): void {
+    const { self, pendingEntries, state, shortage, replies, queueRounds } = this.#context;
+    const { transfer } = command;
+    const waiting = state.queues.lengthOf(transfer.from);
+    // A transfer behind one that waits for a round may end up in the queue with it, so it counts towards the limit.
+    const joins = command.short === 'queue' && (isBehindOthers || waiting > 0);
+    if (joins && state.queues.length + shortage.undecided.length >= pendingEntries) {
+      return refuse(id, tooManyPending(self, pendingEntries), effects);
+    }
+    // A round may bring the money, so one comes before a rejection and before an account's first pending transfer.
+    const needsRound = waiting === 0 || command.short === 'reject';
+    if (isBehindOthers || needsRound) return shortage.add(command, id, effects, now);
+    state.enqueue(transfer, effects);
+    replies.pending([id], transfer, `${waiting} pending before it`, effects);
+    queueRounds.hurry(now);
+  }
+
+  /** Handles a repeated id, which joins the transfer in flight or gets its outcome. Returns false if the id is new. */
+  #repeat(id: OperationId, command: TransferCommand, effects: LedgerEffects, now: Time): boolean {
+    const { consensus, state, shortage, replies } = this.#context;
+    const { transfer, durability } = command;
+    const outcome = state.outcomes.find(transfer.from, transfer.id);
+    const pending = state.queues.find(transfer.from, transfer.id);
+    const undecided = shortage.undecided.find(transfer.from, transfer.id);
+    const before = outcome?.transfer ?? pending?.transfer ?? undecided?.transfer;
+    if (!before) return false;
+    if (!sameTransfer(before, transfer)) {
+      refuse(id, idConflict(before, transfer), effects);
+    } else if (undecided) {
+      undecided.askers.push({ id, durability });
+    } else if (pending) {
+      replies.pending([id], transfer, 'still pending', effects);
+    } else if (outcome) {
+      // An entry stays in the local log until a block holds it.
+      const mustWait = durability === 'committed' && consensus.log.has(outcome.sequence);
+      if (mustWait) shortage.awaitCommit(outcome, id, command.gather, effects, now);
+      else replies.decided([id], outcome, effects);
+    }
+    return true;
+  }
+
+  #attemptQueue(id: OperationId, command: Command<'attempt-queue'>, effects: LedgerEffects, now: Time): void {
+    const { members, shortage, accountRequests } = this.#context;
+    const rejection = accountRequests.validateOwner(command.account) ?? validateGather(command.gather, members);
+    if (rejection) return refuse(id, rejection, effects);
+    shortage.attemptQueue(command.account, command.gather, id, effects, now);
+  }
+
+  /** Takes a pending transfer out of its queue. One that is decided already is answered with its outcome. */
+  #withdraw(id: OperationId, command: Command<'withdraw'>, effects: LedgerEffects): void {
+    const { state, shortage, replies, accountRequests, unready } = this.#context;
+    const { account, id: transferId } = command;
+    const wrongAccount = accountRequests.validateOwner(account);
+    if (wrongAccount) return refuse(id, wrongAccount, effects);
+    const rejection = isName(transferId) ? unready() : notPending(account, transferId);
+    if (rejection) return refuse(id, rejection, effects);
+    const withdrawn = state.withdraw(account, transferId, effects);
+    const outcome = withdrawn ?? state.outcomes.find(account, transferId);
+    if (!outcome) {
+      const isUndecided = accountRequests.isUndecided(account, transferId);
+      const error = isUndecided ? notDecided(account, transferId) : notPending(account, transferId);
+      return refuse(id, error, effects);
+    }
+    replies.decided([id], outcome, effects);
+    if (!withdrawn) return;
+    // The money may suffice for the transfers that were behind it.
+    const executed = state.executeHeads(account, effects);
+    shortage.applied([], executed, effects);
+  }
+}
+
+function idConflict(before: Transfer, transfer: Transfer): SynodError {
+  const hasSameMemo = (before.memo ?? '') === (transfer.memo ?? '');
+  const was = `${before.amount} to ${before.to}${hasSameMemo ? '' : ' with another memo'}`;
+  return new SynodError('id_conflict', `id: ${JSON.stringify(transfer.id)} was used for ${was} before`);
+}
+
+function refuse(id: OperationId, error: SynodError, effects: LedgerEffects): void {
+  effects.answer(id, { type: 'error', error });
+}
