@@ -254,7 +254,7 @@ export const mutants = [
   {
     name: 'a commit by height alone',
     rule: 'an accepted block is committed only if it is the chosen one',
-    file: multi('machine'),
+    file: '../paxos/src/multi/inbox.ts',
     find: 'block?.height === height && sameBallot(block.ballot, ballot)',
     replace: 'block?.height === height',
     killedBy: leader('with the highest ballot'),
@@ -522,7 +522,7 @@ export const mutants = [
   {
     name: 'a commit by ballot alone',
     rule: 'an accepted block is committed only if it is the chosen one',
-    file: multi('machine'),
+    file: '../paxos/src/multi/inbox.ts',
     find: 'block?.height === height && sameBallot',
     replace: 'block && sameBallot',
     killedBy: voting('stores each block of one leader'),
@@ -948,9 +948,9 @@ export const mutants = [
   {
     name: 'a removed server that is informed too early',
     rule: 'a removed server is needed until the change has settled',
-    file: multi('machine'),
-    find: ' || !isSettled(log.head)) return;',
-    replace: ') return;',
+    file: '../paxos/src/multi/inbox.ts',
+    find: '    if (!isSettled(head)) return;\n',
+    replace: '',
     killedBy: members('is informed only when its removal has settled'),
   },
   {
@@ -1062,7 +1062,7 @@ export const mutants = [
   {
     name: 'a vote of another disk that counts',
     rule: "a vote counts only if it comes from the member's disk",
-    file: multi('machine'),
+    file: '../paxos/src/multi/inbox.ts',
     find: 'if (isMember) election.leader?.accepted',
     replace: 'election.leader?.accepted',
     killedBy: members('does not promise, vote or confirm'),
@@ -1070,7 +1070,7 @@ export const mutants = [
   {
     name: 'a confirmation of another disk that counts',
     rule: "a vote counts only if it comes from the member's disk",
-    file: multi('machine'),
+    file: '../paxos/src/multi/inbox.ts',
     find: 'if (isMember) election.leader?.acknowledged',
     replace: 'election.leader?.acknowledged',
     killedBy: members('does not promise, vote or confirm'),
@@ -1086,7 +1086,7 @@ export const mutants = [
   {
     name: 'a disk that is heard before it is admitted',
     rule: 'a second disk never acts under the id of a member',
-    file: multi('machine'),
+    file: '../paxos/src/multi/inbox.ts',
     find: "    if (trust === 'unadmitted') return;\n",
     replace: '',
     killedBy: members('gets no promise before it is admitted'),
@@ -1102,16 +1102,16 @@ export const mutants = [
   {
     name: 'a sender that is judged by the membership before its message',
     rule: 'a former member never takes part again',
-    file: multi('machine'),
-    find: '      if (log.head.config !== head.config) return this.#deliver(from, message);\n',
+    file: '../paxos/src/multi/inbox.ts',
+    find: '      if (log.head.config !== head.config) return this.deliver(from, message);\n',
     replace: '',
     killedBy: members('gets no promise once it is replaced'),
   },
   {
     name: 'a report for another disk that ends this one',
     rule: 'only a former member ends',
-    file: multi('machine'),
-    find: '      if (message.disk !== identity.disk) return;\n',
+    file: '../paxos/src/multi/inbox.ts',
+    find: '    if (message.disk !== identity.disk) return;\n',
     replace: '',
     killedBy: members('a report that was meant for it'),
   },
@@ -1134,7 +1134,7 @@ export const mutants = [
   {
     name: 'a founder that votes before it is recorded',
     rule: "a lost disk's promises are not forgotten",
-    file: multi('machine'),
+    file: '../paxos/src/multi/inbox.ts',
     find: '    if (!identity.takes(message)) return;\n',
     replace: '',
     killedBy: members('does not vote until a majority'),
@@ -1248,9 +1248,9 @@ export const mutants = [
   {
     name: 'a snapshot that continues a discarded one',
     rule: 'a snapshot is stored whole or not at all',
-    file: multi('machine'),
-    find: '        this.#draft = undefined;\n',
-    replace: '        if (command.head) this.#draft = undefined;\n',
+    file: '../paxos/src/multi/commands.ts',
+    find: 'this.#draft = undefined;',
+    replace: 'if (command.head) this.#draft = undefined;',
     killedBy: compaction('holds nothing of one that was given up'),
   },
   {

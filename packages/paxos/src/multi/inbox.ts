@@ -1,0 +1,153 @@
+import type { NodeId } from '@synod/kernel';
+import { sameBallot } from '../ballot.js';
+import type { CatchUp } from './catch-up.js';
+import type { Context } from './context.js';
+import type { Election } from './election.js';
+import type { Follower } from './follower.js';
+import type { Founding } from './founding.js';
+import { isSettled } from './model.js';
+import type { Presence } from './presence.js';
+import { commitNoticeRound, type Message, type Sender } from './protocol.js';
+import type { Requests } from './requests.js';
+
+interface Parts {
+  readonly election: Election;
+  readonly requests: Requests;
+  readonly catchUp: CatchUp;
+  readonly follower: Follower;
+  readonly founding: Founding;
+  readonly presence: Presence;
+  /** Lets all parts act on a block that was just committed. */
+  readonly review: () => void;
+}
+
+/** Judges the sender of each message by its disk, and passes what it may send to the part that handles it. */
+export class Inbox {
+  readonly #context: Context;
+  readonly #parts: Parts;
+
+  constructor(context: Context, parts: Parts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  deliver(from: NodeId, message: Message, unproven: readonly NodeId[] = []): void {
+    const { self, identity } = this.#context;
+    const { election, founding } = this.#parts;
+    const { sender } = message;
+    if (from === self) return this.#dispatch(from, message, true);
+    // Any disk that was ever admitted proves that a cluster exists.
+    if (sender.since !== undefined) founding.sawMember();
+    const trust = identity.trust(from, sender);
+    if (trust === 'former') return this.#informFormerMember(from, message);
+
+    // These messages get a disk admitted, so they are the only ones that a new disk may send.
+    if (message.type === 'pledge') return founding.receive(from, message);
+    if (message.type === 'introduce') return identity.introduced(from, message);
+    if (message.type === 'acquainted') return identity.acquainted(from, message, unproven);
+    if (message.type === 'join') return election.leader?.reconfiguration.join(from, message);
+    if (trust === 'unadmitted') return;
+
+    if (message.type === 'members') return this.#membersReported(from, message);
+    // This disk may be new itself, and then knows nothing of what an earlier one has promised.
+    if (!identity.takes(message)) return;
+    this.#deliverToLog(from, message, trust === 'member');
+  }
+
+  /** Answers a disk that was removed or replaced with the membership, which ends it. */
+  #informFormerMember(from: NodeId, message: Message): void {
+    const { head } = this.#context.log;
+    const { config } = head;
+    // Two servers must not answer each other's reports for ever.
+    if (message.type === 'members') return;
+    // No block has changed the founding membership, so there is no removal to report.
+    if (config.height === 0) return;
+    // Until the change has settled, that disk may be needed to choose it again.
+    if (!isSettled(head)) return;
+    this.#context.send(from, { type: 'members', disk: message.sender.disk, config });
+  }
+
+  #membersReported(from: NodeId, message: Message<'members'>): void {
+    const { identity } = this.#context;
+    const { founding, requests } = this.#parts;
+    // The report was meant for another disk under this id.
+    if (message.disk !== identity.disk) return;
+    founding.membersReported(message.config);
+    identity.membersReported(from, message.config);
+    // No more blocks will arrive, so only the report can answer the changes that this server has asked for.
+    if (identity.end) requests.settleChanges(message.config, true);
+  }
+
+  /** Reads the header first, because it may commit the block that the body builds on. */
+  #deliverToLog(from: NodeId, message: Message, isMember: boolean): void {
+    const { identity, log } = this.#context;
+    const { catchUp, review } = this.#parts;
+    const { head } = log;
+    this.#hear(from, message.sender);
+    if (log.head !== head) {
+      review();
+      if (identity.end) return;
+      // If the block changed the membership, the sender must be judged again.
+      if (log.head.config !== head.config) return this.deliver(from, message);
+    }
+    this.#dispatch(from, message, isMember);
+    catchUp.from(from);
+  }
+
+  /** Notes how far a peer is. If it has committed the block that this server accepted, that block is chosen. */
+  #hear(from: NodeId, { disk, since, height, ballot }: Sender): void {
+    const { peers, now, log } = this.#context;
+    const offered = peers.get(from)?.offered ?? 0;
+    peers.set(from, { heardAt: now, height, offered, founderDisk: since === 0 ? disk : undefined });
+    const block = log.accepted?.block;
+    if (block?.height === height && sameBallot(block.ballot, ballot)) log.commit(block);
+  }
+
+  /** A sender that this log does not name yet may lead and send blocks, but only a member counts towards a quorum. */
+  #dispatch(from: NodeId, message: Message, isMember: boolean): void {
+    const { election, requests, catchUp, follower, presence } = this.#parts;
+    switch (message.type) {
+      case 'accept':
+        return follower.accept(message);
+      case 'accepted':
+        if (isMember) election.leader?.accepted(from, message);
+        return;
+      case 'heartbeat':
+        if (!election.follow(message.ballot)) return;
+        if (message.round !== commitNoticeRound) follower.acknowledge(from, message);
+        return;
+      case 'ack':
+        if (isMember) election.leader?.acknowledged(from, message);
+        return;
+      case 'takeover':
+        return election.takeOver(message.ballot);
+      case 'probe':
+      case 'stance':
+      case 'prepare':
+      case 'promise':
+      case 'nack':
+        return election.receive(from, message, isMember);
+      case 'forward':
+      case 'sync':
+      case 'synced':
+      case 'change':
+      case 'declined':
+        return requests.receive(from, message);
+      case 'fetch':
+      case 'blocks':
+      case 'offer':
+      case 'pull':
+      case 'chunk':
+        return catchUp.receive(from, message);
+      case 'presence':
+        return this.#context.roles.report(from, message.sender.since, message);
+      case 'cleared':
+        return presence.cleared(message);
+      case 'echo':
+        // An echo carries its time plus 1, because 0 is `stopEchoAt`.
+        if (from === this.#context.self) follower.measure(message.at - 1);
+        return;
+      default: // `deliver` has handled the messages about admission
+    }
+  }
+}
