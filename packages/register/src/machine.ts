@@ -1,42 +1,35 @@
 import {
   Effects,
-  SynodError,
   type Admission,
   type Input,
   type Machine,
   type MachineDefinition,
   type NodeId,
-  type OperationId,
   type Output,
   type Time,
 } from '@synod/kernel';
 import type { Cell } from './replica/cell.js';
-import { validateKey, validateOperation, validatePage, unknownKey } from './checks.js';
+import { Commands } from './commands.js';
 import { LayoutKeeper } from './layout/layout-keeper.js';
 import { Vote } from './layout/vote.js';
 import { Configuration } from './membership/configuration.js';
 import { newIncarnation, type Incarnation } from './membership/incarnation.js';
 import { Membership } from './membership/membership.js';
+import type { Standing } from './membership/standing.js';
 import type { RegisterMessage, RequestId } from './messages.js';
-import {
-  checkOptions,
-  defaultLimits,
-  defaultTiming,
-  type Limits,
-  type RegisterOptions,
-  type Timing,
-} from './options.js';
-import type { KeyCommand, RegisterCommand, RegisterProtocol, RegisterStatus } from './protocol.js';
+import { checkOptions, defaultLimits, defaultTiming, type RegisterOptions, type Timing } from './options.js';
+import type { RegisterProtocol } from './protocol.js';
 import { Questions } from './coordinator/questions.js';
 import { Reach } from './coordinator/reach.js';
 import { Reader } from './coordinator/reader.js';
 import { liveKeys, nameInKey, registerRecordCodec } from './replica/records.js';
 import { Registers } from './replica/registers.js';
 import { Replica } from './replica/replica.js';
-import type { ReplicaSet } from './replica-set.js';
 import { recordOfNode, recoverParts, stateAtStart, type StoredRecord } from './stored-state.js';
 import { isNewer, type Timestamp } from './timestamp.js';
 import { Writer } from './coordinator/writer.js';
+
+type Delivery = Extract<Input<RegisterProtocol>, { kind: 'deliver' }>;
 
 /**
  * Atomic registers as a machine: what a loop needs to run one node of them. Throws `SynodError` `config` for options
@@ -50,7 +43,7 @@ export function registerMachine(options: RegisterOptions): MachineDefinition<Reg
     recover() {
       const { self, members, replicaSetOf } = options;
       const registers = new Registers(self, members, replicaSetOf);
-      /** All but the cells: few. */
+      /** The few records that are not cells. */
       const records: StoredRecord[] = [];
       return {
         add(key, record) {
@@ -63,12 +56,13 @@ export function registerMachine(options: RegisterOptions): MachineDefinition<Reg
   };
 }
 
+/**
+ * One node of the registers. It passes each input to the part that handles it: the reader and the writer coordinate this
+ * node's operations, and the replica answers those of other nodes.
+ */
 class RegisterMachine implements Machine<RegisterProtocol> {
-  readonly #self: NodeId;
   readonly #timing: Timing;
-  readonly #limits: Limits;
   readonly #incarnation: Incarnation;
-  readonly #registers: Registers;
   readonly #membership: Membership;
   readonly #keeper: LayoutKeeper;
   readonly #reach = new Reach();
@@ -76,6 +70,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   readonly #replica: Replica;
   readonly #reader: Reader;
   readonly #writer: Writer;
+  readonly #commands: Commands;
   readonly #onConfirmed: RegisterOptions['onConfirmed'];
   readonly #confirmed = new Map<string, Timestamp>();
   #requests = 0;
@@ -84,14 +79,12 @@ class RegisterMachine implements Machine<RegisterProtocol> {
 
   constructor(options: RegisterOptions, registers: Registers, records: readonly StoredRecord[]) {
     const { self, random, onConfirmed, layouts } = options;
-    this.#self = self;
     this.#timing = { ...defaultTiming, ...options.timing };
-    this.#limits = { ...defaultLimits, ...options.limits };
+    const limits = { ...defaultLimits, ...options.limits };
     this.#incarnation = newIncarnation(random);
     this.#onConfirmed = onConfirmed;
     const node = recordOfNode(records);
-    this.#registers = registers;
-    this.#questions = new Questions(self, this.#incarnation, this.#limits);
+    this.#questions = new Questions(self, this.#incarnation, limits);
     const nextNumber = (): number => ++this.#requests;
     const shared = {
       registers,
@@ -105,7 +98,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       incarnation: this.#incarnation,
       identity: node?.identity ?? this.#incarnation,
       standing: stateAtStart(records, registers.size > 0, options.replacement || layouts?.isNewNode),
-      limits: this.#limits,
+      limits,
       timing: this.#timing,
     });
     const { resendMs } = this.#timing;
@@ -114,16 +107,28 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     const parts = {
       self,
       timing: this.#timing,
-      registers: this.#registers,
+      registers,
       membership: this.#membership,
       reach: this.#reach,
       nextNumber,
       questions: this.#questions,
       confirmed: (key: string, cell: Cell) => this.#confirm(key, cell),
     };
-    this.#replica = new Replica(self, this.#registers, this.#membership, this.#limits);
+    this.#replica = new Replica(self, registers, this.#membership, limits);
     this.#reader = new Reader(parts);
     this.#writer = new Writer(parts, this.#incarnation);
+    this.#commands = new Commands({
+      self,
+      limits,
+      registers,
+      membership: this.#membership,
+      keeper: this.#keeper,
+      replica: this.#replica,
+      reader: this.#reader,
+      writer: this.#writer,
+      restart: (effects, now) => this.#restart(effects, now),
+      relocate: (effects, now) => this.#relocate(effects, now),
+    });
   }
 
   get hasGathered(): boolean {
@@ -131,19 +136,19 @@ class RegisterMachine implements Machine<RegisterProtocol> {
   }
 
   get admission(): Admission | undefined {
-    return this.#membership.admission;
+    return this.#membership.standing.admission;
   }
 
   isSuperseded(peer: NodeId, identity: string): boolean {
-    return this.#membership.isSuperseded(peer, identity);
+    return this.#membership.standing.isSuperseded(peer, identity);
   }
 
   get hasHistory(): boolean {
-    return this.#membership.hasHistory;
+    return this.#membership.standing.hasHistory;
   }
 
-  clusterView(): ReturnType<Membership['view']> {
-    return this.#membership.view();
+  clusterView(): ReturnType<Standing['view']> {
+    return this.#membership.standing.view();
   }
 
   get wakeAt(): Time | undefined {
@@ -159,41 +164,45 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     }
     switch (input.kind) {
       case 'invoke':
-        this.#invoke(input.id, input.command, effects, now);
+        this.#commands.invoke(input.id, input.command, effects, now);
         break;
       case 'deliver':
-        if (isOfQuorum(input.message) && !this.#membership.counts(input.from, input.disk)) break;
-        // Only an answer shows that it hears, too.
-        if (input.message.type === 'value' || input.message.type === 'ack') this.#reach.heard(input.from);
-        if (input.message.type === 'configuration' && this.#keeper.heard(input.from, input.message, effects))
-          this.#relocate(effects, now);
-        if (this.#membership.isPeer(input.from) || isOfCopying(input.message))
-          this.#deliver(input.from, input.message, effects, now);
+        this.#deliver(input, effects, now);
         break;
       case 'link':
-        this.#reach.link(input.peer, input.up);
-        this.#keeper.link(input.peer, input.up, effects);
-        this.#membership.link(input.peer, input.up, effects);
-        if (input.up) {
-          this.#reader.askAgain(input.peer);
-          this.#writer.askAgain(input.peer);
-        }
+        this.#link(input.peer, input.up, effects);
         break;
       case 'wake':
-        // Only now: the answers of what has waited may be further on in this turn.
+        // No other input checks the time, because an answer that seems late may be further on in this turn.
         if (this.#wakeAt !== undefined && now >= this.#wakeAt) this.#tick(effects, now);
         break;
       case 'turn':
-        // A round of a register that is here alone ends when it begins: the next one of its register may then begin.
-        while (this.#reader.isReady || this.#writer.isReady) {
-          this.#reader.startReady(effects, now);
-          this.#writer.startReady(effects, now);
-        }
-        this.#questions.ask(this.#membership.mark, effects);
+        this.#endTurn(effects, now);
         return effects;
     }
     this.#wakeAt ??= this.#isIdle ? undefined : now + this.#timing.tickMs;
     return effects;
+  }
+
+  #link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
+    this.#reach.link(peer, up);
+    this.#keeper.link(peer, up, effects);
+    this.#membership.link(peer, up, effects);
+    if (up) {
+      // What was in flight when the link broke is lost.
+      this.#reader.askAgain(peer);
+      this.#writer.askAgain(peer);
+    }
+  }
+
+  /** Starts the rounds for all that this turn has brought, and sends their questions together. */
+  #endTurn(effects: Effects<RegisterProtocol>, now: Time): void {
+    // If this node is a register's only replica, a round ends as it begins, and the next one may begin too.
+    while (this.#reader.isReady || this.#writer.isReady) {
+      this.#reader.startReady(effects, now);
+      this.#writer.startReady(effects, now);
+    }
+    this.#questions.ask(this.#membership.standing.mark, effects);
   }
 
   #tick(effects: Effects<RegisterProtocol>, now: Time): void {
@@ -208,13 +217,28 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     return this.#membership.isIdle && this.#keeper.isIdle && this.#reader.isIdle && this.#writer.isIdle;
   }
 
-  #deliver(from: NodeId, message: RegisterMessage, effects: Effects<RegisterProtocol>, now: Time): void {
+  #deliver({ from, disk, message }: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
+    const { standing } = this.#membership;
+    // A disk that may be superseded is part of no quorum.
+    if (isOfQuorum(message) && !standing.counts(from, disk)) return;
+    // Only an answer shows that the peer hears this node, too.
+    if (message.type === 'value' || message.type === 'ack') this.#reach.heard(from);
+    // A layout comes first, because it may make its sender a peer.
+    if (message.type === 'configuration') {
+      const hasNewLayout = this.#keeper.heard(from, message, effects);
+      if (hasNewLayout) this.#relocate(effects, now);
+    }
+    if (standing.isPeer(from) || isOfCopying(message)) this.#dispatch(from, message, effects, now);
+  }
+
+  #dispatch(from: NodeId, message: RegisterMessage, effects: Effects<RegisterProtocol>, now: Time): void {
     switch (message.type) {
       case 'read':
         return this.#replica.read(from, message, effects);
       case 'write':
         return this.#replica.write(from, message, effects);
       case 'value':
+        // Requests are numbered anew at each start, so an answer to an earlier incarnation must not count.
         if (message.incarnation !== this.#incarnation) return;
         this.#reader.values(from, message.items, effects, now);
         return this.#writer.values(from, message.items, effects, now);
@@ -229,89 +253,36 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       case 'copy':
         return this.#membership.copy(from, message, effects);
       case 'page':
+        // A handover and a refill both ask for pages. Each recognises the answers to its own requests.
         this.#keeper.paged(from, message, effects, now);
         return this.#membership.paged(from, message, effects, now);
-      case 'configuration':
-        if (this.#membership.configured(from, message, effects)) this.#restart(effects, now);
+      case 'configuration': {
+        const hasNewDisks = this.#membership.configured(from, message, effects);
+        if (hasNewDisks) this.#restart(effects, now);
+      }
     }
   }
 
+  /** Moves the running operations to the replica sets of a new layout. */
   #relocate(effects: Effects<RegisterProtocol>, now: Time): void {
     this.#reader.relocate(effects);
     this.#writer.relocate(effects);
     this.#restart(effects, now);
   }
 
+  /** Begins every running phase again, because its replies may be from disks that no longer count. */
   #restart(effects: Effects<RegisterProtocol>, now: Time): void {
     this.#keeper.restart();
     this.#reader.restart(effects, now);
     this.#writer.restart(effects, now);
   }
 
-  #invoke(id: OperationId, command: RegisterCommand, effects: Effects<RegisterProtocol>, now: Time): void {
-    switch (command.type) {
-      case 'status':
-        return effects.answer(id, { type: 'status', status: this.#status });
-      case 'replace':
-        if (this.#membership.replace(id, command, effects, now)) this.#restart(effects, now);
-        return;
-      case 'layout': {
-        const { mark } = this.#membership;
-        effects.answer(id, this.#keeper.invoke(command, effects));
-        if (this.#membership.mark !== mark) this.#relocate(effects, now);
-        return;
-      }
-      case 'cells': {
-        const rejection = validatePage(command.from, command.limit);
-        if (rejection) return effects.answer(id, { type: 'error', error: rejection });
-        const limits = { ...this.#limits, pageCells: Math.min(command.limit, this.#limits.pageCells) };
-        return effects.answer(id, {
-          type: 'cells',
-          ...this.#registers.page(command.from, limits, ({ isHere }) => isHere),
-        });
-      }
-      case 'consult':
-        return effects.answer(id, { type: 'consulted', replies: this.#replica.consult(command) });
-      case 'inspect':
-      case 'read':
-      case 'write':
-      case 'delete': {
-        const set = validateKey(command.key) ?? this.#registers.setOf(command.key) ?? unknownKey(command.key);
-        if (set instanceof SynodError) return effects.answer(id, { type: 'error', error: set });
-        return this.#operate(id, command, set, effects, now);
-      }
-    }
-  }
-
-  #operate(id: OperationId, command: KeyCommand, set: ReplicaSet, effects: Effects<RegisterProtocol>, now: Time): void {
-    const { key } = command;
-    const rejection = validateOperation(this.#self, command, set, this.#limits.valueBytes);
-    if (rejection) return effects.answer(id, { type: 'error', error: rejection });
-    switch (command.type) {
-      case 'inspect':
-        return effects.answer(id, { type: 'cell', cell: this.#registers.cell(key) });
-      case 'read':
-        return this.#reader.add(key, set, { id, arrived: now });
-      case 'write': {
-        const { value, alone = false } = command;
-        // The caller may change its bytes while the write waits. (`slice` of a Buffer would show the same ones.)
-        return this.#writer.add(key, set, { id, arrived: now, value: new Uint8Array(value), alone });
-      }
-      case 'delete':
-        return this.#writer.add(key, set, { id, arrived: now, value: undefined, alone: true });
-    }
-  }
-
+  /** Reports a value that a quorum holds. Rounds may end out of order, so only a newer one is reported. */
   #confirm(key: string, cell: Cell): void {
     if (!this.#onConfirmed || !isNewer(cell, this.#confirmed.get(key))) return;
     const { counter, writer, incarnation } = cell;
     this.#confirmed.set(key, { counter, writer, incarnation });
     this.#onConfirmed(key, cell);
-  }
-
-  get #status(): RegisterStatus {
-    const active = new Set([...this.#reader.active, ...this.#writer.active]).size;
-    return { ...this.#membership.status, ...this.#keeper.status, cells: this.#registers.size, active };
   }
 }
 

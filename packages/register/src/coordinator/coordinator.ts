@@ -183,7 +183,7 @@ export abstract class Coordinator<O extends Operation> {
 
   #startNext(lane: Lane<O>, effects: Effects<RegisterProtocol>, now: Time): void {
     if (lane.isEmpty) this.#lanes.delete(lane.key);
-    if (!lane.canStart || !this.parts.membership.mayServe(lane.set)) return;
+    if (!lane.canStart || !this.parts.membership.standing.mayServe(lane.set)) return;
     const round = new Round<O>(
       lane.key,
       lane.set,
@@ -222,7 +222,7 @@ export abstract class Coordinator<O extends Operation> {
   #hearSelf(round: Round<O>, effects: Effects<RegisterProtocol>, now: Time): void {
     const { self, registers, membership } = this.parts;
     const { asked, imposed } = round.phase!;
-    if (!asked.includes(self) || !membership.mayServe(round.set)) return;
+    if (!asked.includes(self) || !membership.standing.mayServe(round.set)) return;
     this.#hear(round, self, imposed ? undefined : registers.cell(round.key), effects, now);
   }
 
@@ -271,7 +271,7 @@ export abstract class Coordinator<O extends Operation> {
     const { waiting, running } = lane.takeOverdue(since);
     for (const { id } of running) effects.answer(id, { type: 'error', error: this.noQuorum(lane.running, lane.key) });
     for (const { id } of waiting) {
-      const error = this.parts.membership.validate(lane.set) ?? this.noQuorum(undefined, lane.key);
+      const error = this.parts.membership.standing.validate(lane.set) ?? this.noQuorum(undefined, lane.key);
       effects.answer(id, { type: 'error', error });
     }
   }

@@ -61,7 +61,7 @@ export class Writer extends Coordinator<WriteOperation> {
    * any time.
    */
   #mustConsult({ set }: Round<WriteOperation>, own: Timestamp | undefined): boolean {
-    if (set.writer === 'any' || set.isHandedOver || this.parts.membership.hadAnother) return true;
+    if (set.writer === 'any' || set.isHandedOver || this.parts.membership.standing.hadAnother) return true;
     return own?.writer !== this.parts.self || own.incarnation !== this.#incarnation;
   }
 

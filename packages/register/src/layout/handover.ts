@@ -43,8 +43,9 @@ export class Handover {
   get isComplete(): boolean {
     const { self, membership } = this.#parts;
     // Its own cells count only once it is sure that they are all that it has acknowledged.
-    const isCopied = (node: NodeId): boolean => (node === self ? membership.isReady : this.#recovery.copied.has(node));
-    this.#isComplete ||= membership.isReady && this.#sources.every((set) => hasMajority(set, isCopied));
+    const isCopied = (node: NodeId): boolean =>
+      node === self ? membership.standing.isReady : this.#recovery.copied.has(node);
+    this.#isComplete ||= membership.standing.isReady && this.#sources.every((set) => hasMajority(set, isCopied));
     return this.#isComplete;
   }
 
@@ -59,12 +60,12 @@ export class Handover {
   }
 
   tick(linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>, now: Time): void {
-    if (!this.isComplete && this.#parts.membership.isReady) this.#recovery.ask(linked, effects, now);
+    if (!this.isComplete && this.#parts.membership.standing.isReady) this.#recovery.ask(linked, effects, now);
   }
 
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
     const { registers, membership } = this.#parts;
-    if (this.#isComplete || page.identity !== (membership.diskOf(from) ?? page.identity)) return;
+    if (this.#isComplete || page.identity !== (membership.standing.diskOf(from) ?? page.identity)) return;
     if (!this.#recovery.answered(from, page)) return;
     this.#recovery.paged(from, page, effects, now);
     registers.adoptAll(page.cells, effects);

@@ -44,7 +44,7 @@ export class LayoutKeeper {
     vote.stored = stored?.vote;
     configuration.copiedLayout = stored?.copiedLayout ?? 0;
     const layout = stageOf(layouts?.fetched) > stageOf(stored?.layout) ? layouts!.fetched : stored?.layout;
-    if (layout) this.#use(layout, stored?.layout ? stored.isInHistory : !isNewDisk && membership.hasHistory);
+    if (layout) this.#use(layout, stored?.layout ? stored.isInHistory : !isNewDisk && membership.standing.hasHistory);
     return layout !== undefined;
   }
 
@@ -58,7 +58,7 @@ export class LayoutKeeper {
     if (up) this.#linked.add(peer);
     else this.#linked.delete(peer);
     // The membership sends it to the nodes that share a set with this one.
-    if (up && configuration.layout && !membership.isPeer(peer)) effects.to(peer, configuration.message);
+    if (up && configuration.layout && !membership.standing.isPeer(peer)) effects.to(peer, configuration.message);
   }
 
   tick(effects: Effects<RegisterProtocol>, now: Time): void {
@@ -84,7 +84,7 @@ export class LayoutKeeper {
     const { configuration, membership, layouts } = this.#parts;
     const [own, theirs] = [stageOf(configuration.layout), stageOf(layout)];
     if (theirs < own && configuration.isInHistory) effects.to(from, configuration.message);
-    if (!layout || !layouts || (own === 0 && membership.isStranger(from))) return false;
+    if (!layout || !layouts || (own === 0 && membership.standing.isStranger(from))) return false;
     if (theirs <= own && configuration.isInHistory) return false;
     this.#take(theirs > own ? layout : configuration.layout!, true, effects);
     return true;
@@ -98,11 +98,11 @@ export class LayoutKeeper {
       : new SynodError('invalid_argument', 'this node was started without the option `layouts`');
     if (error) return { type: 'error', error };
     if (learn && stageOf(learn) > stageOf(configuration.layout) && this.#belongsTo(learn)) {
-      this.#take(learn, membership.hasHistory, effects);
+      this.#take(learn, membership.standing.hasHistory, effects);
     }
     const own = this.#layout;
     const isCurrent = learn?.fingerprints.join() === own.fingerprints.join() && !own.previous;
-    if (ballot && isCurrent && membership.isReady) {
+    if (ballot && isCurrent && membership.standing.isReady) {
       vote.cast(numberOf(own), ballot, proposal);
       membership.save(effects);
     }
@@ -121,7 +121,7 @@ export class LayoutKeeper {
 
   get #isEmpty(): boolean {
     const { membership, registers } = this.#parts;
-    return !membership.hasHistory && registers.size === 0;
+    return !membership.standing.hasHistory && registers.size === 0;
   }
 
   /** A node without a stored layout may have been started with the configuration of any layout. */
@@ -137,11 +137,11 @@ export class LayoutKeeper {
     const layout = this.#layout;
     return {
       node: self,
-      disk: membership.diskOf(self)!,
+      disk: membership.standing.diskOf(self)!,
       peers: membership.registration.peers,
       layout,
       isEmpty: this.#isEmpty,
-      isReady: membership.isReady,
+      isReady: membership.standing.isReady,
       hasCopied: layout.previous !== undefined && this.#handover!.isComplete,
       isComplete: this.isComplete,
       cells: registers.size,

@@ -59,11 +59,11 @@ export class Replica {
     let bytes = 0;
     return keys.map((key) => {
       const set = validateKey(key) ? undefined : this.#registers.setOf(key);
-      if (!set?.isHere || !this.#membership.mayServe(set)) return undefined;
+      if (!set?.isHere || !this.#membership.standing.mayServe(set)) return undefined;
       // A client cannot tell that this disk is a backup. Only peers can.
       if (!this.#membership.registration.hasMetMajority(set.others)) return undefined;
       const { length: replicas } = set.replicas;
-      const basis = this.#quorumIds.of(this.#membership, set.replicas);
+      const basis = this.#quorumIds.of(this.#membership.standing, set.replicas);
       if (timestampOnly) return { timestamp: this.#registers.timestamp(key), value: undefined, replicas, basis };
       const isFirst = bytes === 0;
       const cell = this.#registers.cell(key);
@@ -90,7 +90,7 @@ export class Replica {
   /** Undefined: nothing may be answered. A register that this node does not hold is no reason to stop, nor to agree. */
   #sharedSet(from: NodeId, key: string): ReplicaSet | undefined {
     const set = this.#registers.setOf(key);
-    if (!set?.isHere || !set.replicas.includes(from) || !this.#membership.mayServe(set)) return undefined;
+    if (!set?.isHere || !set.replicas.includes(from) || !this.#membership.standing.mayServe(set)) return undefined;
     return set;
   }
 }

@@ -1,0 +1,182 @@
+import { compareNatural, quorumSize } from '@synod/kernel';
+import type { Admission, ClusterView, NodeId, SynodError } from '@synod/kernel';
+import { notReady } from '../checks.js';
+import { nodesIn, setsIn, type Layout } from '../layout/layout.js';
+import type { RegisterStatus } from '../protocol.js';
+import { replicasOf, type ReplicaSet } from '../replica-set.js';
+import type { MemberState } from '../replica/records.js';
+import type { Registers } from '../replica/registers.js';
+import type { ConfigId, Configuration } from './configuration.js';
+import type { DiskRegistration } from './disk-registration.js';
+import type { Incarnation } from './incarnation.js';
+import type { MembershipOptions } from './membership-options.js';
+
+/**
+ * Where this node stands in its cluster, and what follows from that: what it may serve, what it claims, and which disks
+ * it counts. It sends and stores nothing, and only `Membership` changes it.
+ */
+export class Standing {
+  state: MemberState;
+  /** This disk has copied all that a lost one held. */
+  isHealed = false;
+  /** The layout names this disk. */
+  isNamed = false;
+  /** The peers. Under a layout, these are the nodes that share a replica set with this one. */
+  others: readonly NodeId[];
+  /** The replicas of each set that this node belongs to; undefined if it is not known which sets there are. */
+  ownSets: readonly (readonly NodeId[])[] | undefined;
+  readonly #options: MembershipOptions;
+  readonly #self: NodeId;
+  readonly #identity: Incarnation;
+  readonly #registers: Registers;
+  readonly #configuration: Configuration;
+  readonly #registration: DiskRegistration;
+
+  constructor(options: MembershipOptions, others: readonly NodeId[], registration: DiskRegistration) {
+    const { self } = options;
+    this.state = options.standing;
+    this.others = others;
+    this.ownSets = options.replicaSets?.map(replicasOf).filter((replicas) => replicas.includes(self));
+    this.#options = options;
+    this.#self = self;
+    this.#identity = options.identity;
+    this.#registers = options.registers;
+    this.#configuration = options.configuration;
+    this.#registration = registration;
+  }
+
+  /** Returns this node and its peers, in natural order. While a layout is sealed, its former sets count as well. */
+  setLayout(layout: Layout): NodeId[] {
+    const self = this.#self;
+    const sets = setsIn(layout, layout.previous).map(replicasOf);
+    const ownSets = sets.filter((set) => set.includes(self));
+    const distinct = new Map(ownSets.map((set) => [set.join('\n'), set]));
+    const members = [...new Set([self, ...ownSets.flat()])].sort(compareNatural);
+    this.ownSets = [...distinct.values()];
+    this.others = members.filter((member) => member !== self);
+    this.isNamed = layout.nodes.some(({ id, disk }) => id === self && disk === this.#identity);
+    return members;
+  }
+
+  get mark(): ConfigId {
+    return this.#configuration.mark;
+  }
+
+  isPeer(node: NodeId): boolean {
+    return node === this.#self || this.others.includes(node);
+  }
+
+  /** With whom this node serves registers: the others of each replica set. */
+  get otherReplicas(): readonly (readonly NodeId[])[] {
+    return this.ownSets?.map((replicas) => replicas.filter((node) => node !== this.#self)) ?? [this.others];
+  }
+
+  /** The disk of a node, as far as this one knows. */
+  diskOf(node: NodeId): Incarnation | undefined {
+    return node === this.#self ? this.#identity : this.#registration.identityOf(node);
+  }
+
+  /** This disk was given to the node in place of another one. */
+  get isReplacement(): boolean {
+    return this.#configuration.of(this.#self) !== undefined;
+  }
+
+  /** The node had another disk before this one. What it issued there may surface at any time. */
+  get hadAnother(): boolean {
+    return this.isReplacement || this.isHealed;
+  }
+
+  /** Whether this disk has nothing left to copy, and belongs to the history of its layout if it has one. */
+  get isAdmitted(): boolean {
+    const { layout, isInHistory } = this.#configuration;
+    return this.state === 'member' && (!layout || isInHistory);
+  }
+
+  /** A disk that a configuration names is known to all who have that one, and nobody else counts what it says. */
+  isKnownTo(nodes: readonly NodeId[]): boolean {
+    return this.isReplacement || this.isNamed || this.#registration.isKnownTo(nodes);
+  }
+
+  /** Whether it may serve all its sets. */
+  get isReady(): boolean {
+    return this.isAdmitted && this.otherReplicas.every((others) => this.isKnownTo(others));
+  }
+
+  /** Whether this node may answer questions about registers of this set, and ask its own. */
+  mayServe(set: ReplicaSet): boolean {
+    return this.isAdmitted && !set.isSealed && this.isKnownTo(set.others);
+  }
+
+  /** The error for operations while this node may not serve the set. */
+  validate(set: ReplicaSet): SynodError | undefined {
+    return this.mayServe(set) ? undefined : notReady(this.#options, set, this.state);
+  }
+
+  /**
+   * What this disk claims in its hello. A replacement claims nothing, because the mark says which disk counts. A layout that
+   * names this disk lets it serve without an introduction, so it also claims towards all nodes that a layout may admit it to.
+   */
+  get admission(): Admission | undefined {
+    if (this.state !== 'member' || this.isReplacement) return undefined;
+    const all = nodesIn(this.#configuration.layout, this.#options.layouts?.first).map(({ id }) => id);
+    const namedTo = all.filter((node) => node !== this.#self && (this.isNamed || !this.isPeer(node)));
+    const admission = { identity: this.#identity, by: this.#registration.knownTo };
+    return namedTo.length > 0 ? { ...admission, namedTo } : admission;
+  }
+
+  /** See `Machine.hasHistory`. Replica sets need not overlap, so a founder must be known to a majority of all nodes. */
+  get hasHistory(): boolean {
+    if (this.#configuration.layout) return this.#configuration.isInHistory;
+    if (this.#configuration.replacements.length > 0) return true;
+    if (this.state !== 'member') return this.state === 'lost' && this.#registers.size > 0;
+    const needed = this.#registers.size > 0 ? quorumSize(this.others.length + 1) - 1 : this.others.length;
+    return this.#registration.knownTo.length >= needed;
+  }
+
+  /** See `Machine.clusterView`. */
+  view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
+    const members = [this.#self, ...this.others];
+    const vacant = this.others.filter((node) => this.diskOf(node) === undefined);
+    return { role: this.#role, members, voters: members, vacant, admittedBy: this.#registration.knownTo };
+  }
+
+  /** A founder follows only peers that have recorded it, so that an old disk cannot draw it into another history. */
+  isStranger(peer: NodeId): boolean {
+    const isFounder = this.state === 'member' && !this.hasHistory && !this.#configuration.layout;
+    return isFounder && !this.#registration.isKnownTo([peer]);
+  }
+
+  /** Whether the disk of a peer must be refused for good. */
+  isSuperseded(peer: NodeId, identity: Incarnation): boolean {
+    return !this.#configuration.of(peer) && this.#registration.hasSuperseded(peer, identity);
+  }
+
+  /**
+   * Whether a peer that claims this admitted disk may be part of a quorum. A node that never met a superseded disk cannot tell
+   * which of the two of them is out of date, so it does not refuse that disk, but it does not count it either.
+   */
+  counts(peer: NodeId, claimed: Incarnation | undefined): boolean {
+    // For a peer that was replaced, the mark of each message says which disk counts.
+    if (claimed === undefined || this.#configuration.of(peer)) return true;
+    return claimed === (this.#registration.identityOf(peer) ?? claimed);
+  }
+
+  get status(): Omit<RegisterStatus, 'cells' | 'active'> {
+    return {
+      node: this.#self,
+      incarnation: this.#options.incarnation,
+      identity: this.#identity,
+      standing: this.state,
+      ready: this.isReady,
+      replacements: this.#configuration.replacements,
+      peers: this.#registration.status,
+    };
+  }
+
+  get #role(): ClusterView['role'] {
+    const isEmpty = !this.hasHistory && this.#registers.size === 0;
+    if (!isEmpty) return this.state === 'member' ? 'voter' : 'other';
+    const isJoining = this.state === 'waiting' || this.#configuration.layout !== undefined;
+    return isJoining ? 'empty joiner' : 'empty founder';
+  }
+}
