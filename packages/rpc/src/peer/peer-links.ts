@@ -1,4 +1,4 @@
-import { status, type ServerDuplexStream } from '@grpc/grpc-js';
+import type { ServerDuplexStream } from '@grpc/grpc-js';
 import {
   compareNatural,
   invariant,
@@ -11,33 +11,23 @@ import {
 } from '@synod/kernel';
 import type { LinkFaults } from '../admin/admin-backend.js';
 import { peerLink } from '../encoding/link-frames.js';
-import type { MessageCodec } from '../encoding/message-codec.js';
 import type { Hello, LinkRequest, LinkResponse } from '../gen/synod/peer/v1/peer.js';
 import type { GrpcService } from '../host/grpc-service.js';
 import { Dialer } from './dialer.js';
 import { Guests } from './guests.js';
-import {
-  helloTo,
-  isDialable,
-  nameless,
-  diskStateIn,
-  whyNot,
-  type DiskIdentity,
-  type LinkIdentity,
-} from './handshake.js';
-import { InboundStream, type Receiver } from './inbound-stream.js';
+import { helloTo, nameless, type DiskIdentity, type LinkIdentity } from './handshake.js';
+import { InboundStream } from './inbound-stream.js';
 import type { MissingPeer } from './link-event.js';
 import { LinkHealth } from './link-health.js';
 import { LinkHistories } from './link-histories.js';
 import { defaultLinkLimits, type LinkLimits } from './link-limits.js';
 import { LinkLog } from './link-log.js';
 import { LinkMembers, supersededBy, type LinkMember } from './link-members.js';
-import { receiverOf } from './link-receiver.js';
-import { agreedVersion } from './link-versions.js';
 import { Outbox } from './outbox.js';
-import { closedForNow, PeerLink } from './peer-link.js';
+import { PeerLink } from './peer-link.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
 import { authenticated, credentialsFor, type PeerTlsOptions } from './peer-tls.js';
+import { Reception } from './reception.js';
 
 export type { PeerLinksOptions };
 
@@ -54,7 +44,6 @@ export class PeerLinks<M> implements Transport<M> {
   readonly service: GrpcService;
   readonly health: LinkHealth;
   #own: LinkIdentity;
-  readonly #codec: MessageCodec<M>;
   readonly #dynamic: PeerLinksOptions<M>['dynamic'];
   readonly #limits: Required<LinkLimits>;
   readonly #outbox: Outbox<M>;
@@ -66,6 +55,7 @@ export class PeerLinks<M> implements Transport<M> {
   #disk: DiskIdentity = nameless;
   readonly #links: Map<NodeId, PeerLink>;
   readonly #guests: Guests;
+  readonly #reception: Reception<M>;
   #events: TransportEvents<M> | undefined;
   #closed = false;
   /** The links that the operator switched on or off by name. All others, later ones too, follow `#allowsOthers`. */
@@ -80,13 +70,12 @@ export class PeerLinks<M> implements Transport<M> {
     this.#security = { tls, refusals };
     this.#own = own;
     this.#dynamic = dynamic;
-    this.#codec = codec;
     this.#limits = { ...defaultLinkLimits, ...limits };
     this.#log = new LinkLog(report);
     this.#histories = new LinkHistories(this.#log, dynamic?.accepts);
     this.#replaced = replaced ?? (() => {});
     const others = [...peers].filter(([peer]) => peer !== own.self);
-    this.#links = new Map(others.map(([peer, address]) => [peer, this.#link(peer, address)]));
+    this.#links = new Map(others.map(([peer, address]) => [peer, this.#newLink(peer, address)]));
     this.#outbox = new Outbox({ links: this.#links, codec, audible, limits: this.#limits, log: this.#log });
     this.#guests = new Guests(own.self, 2 * this.#limits.handshakeMs, (link) => this.#forget(link), dynamic?.admits);
     this.health = new LinkHealth(options, {
@@ -96,6 +85,22 @@ export class PeerLinks<M> implements Transport<M> {
       isGuest: (link) => this.#guests.has(link),
       allows: (peer) => this.#allows(peer),
       drops: (peer) => this.#outbox.dropTo.has(peer),
+    });
+    this.#reception = new Reception({
+      codec,
+      links: this.#links,
+      members: this.#members,
+      guests: this.#guests,
+      histories: this.#histories,
+      log: this.#log,
+      maxGuests: this.#limits.guests,
+      isDynamic: dynamic !== undefined,
+      own: () => this.#own,
+      events: () => this.#started(),
+      keeps: (peer) => this.#keeps(peer),
+      dropsFrom: (peer) => this.#dropFrom.has(peer),
+      isHeld: () => this.#held,
+      newLink: (peer, address) => this.#newLink(peer, address),
     });
     this.service = {
       name: 'synod.peer.v1.PeerService',
@@ -161,13 +166,16 @@ export class PeerLinks<M> implements Transport<M> {
   setPeers(peers: ReadonlyMap<NodeId, readonly [string, ...string[]]>): void {
     for (const [peer, addresses] of peers) {
       if (peer === this.#own.self) continue;
-      const link = this.#links.get(peer) ?? this.#link(peer, addresses[0]);
+      const link = this.#links.get(peer) ?? this.#newLink(peer, addresses[0]);
       this.#links.set(peer, link);
       this.#guests.delete(link);
       link.setAddresses(addresses);
     }
-    const drop = (link: PeerLink): void => (this.#dynamic ? this.#guests.add(link) : this.#forget(link));
-    for (const [peer, link] of this.#links) if (!peers.has(peer)) drop(link);
+    for (const [peer, link] of this.#links) {
+      if (peers.has(peer)) continue;
+      if (this.#dynamic) this.#guests.add(link);
+      else this.#forget(link);
+    }
     this.#keepLinks();
   }
 
@@ -210,7 +218,8 @@ export class PeerLinks<M> implements Transport<M> {
 
   /** The peers whose links are up, in natural order. */
   get connected(): NodeId[] {
-    return [...this.#links].flatMap(([peer, { up }]) => (up ? [peer] : [])).sort(compareNatural);
+    const connected = [...this.#links.values()].filter(({ up }) => up);
+    return connected.map(({ peer }) => peer).sort(compareNatural);
   }
 
   /** The peers whose links are down, and why, in natural order. Guests are never missing. */
@@ -241,7 +250,8 @@ export class PeerLinks<M> implements Transport<M> {
 
   /** Resolves when every peer that links are kept to was reached once, has refused this node, or could not be reached. */
   async tried(): Promise<void> {
-    await Promise.all([...this.#links.values()].filter(({ kept }) => kept).map(({ tried }) => tried));
+    const kept = [...this.#links.values()].filter((link) => link.kept);
+    await Promise.all(kept.map(({ tried }) => tried));
   }
 
   /** Messages that were not sent because too many waited, or because they were too long. */
@@ -256,12 +266,8 @@ export class PeerLinks<M> implements Transport<M> {
     this.#keepLinks();
   }
 
-  #link(peer: NodeId, address: string): PeerLink {
-    const hello = (): Hello => {
-      const ownAddress = this.#dynamic?.address() ?? this.#members.addressOf(this.#own.self);
-      const hello = helloTo(peer, this.#own, this.#started().standing, this.#disk, ownAddress);
-      return { ...hello, history: this.#histories.own };
-    };
+  #newLink(peer: NodeId, address: string): PeerLink {
+    const hello = (): Hello => this.#helloTo(peer);
     const dialer = new Dialer(address, hello, this.#limits, {
       credentials: credentialsFor(peer, this.#security),
       changed: () => link.judge(),
@@ -277,6 +283,12 @@ export class PeerLinks<M> implements Transport<M> {
     });
     const link: PeerLink = new PeerLink(peer, dialer, (up) => this.#changed(link, up));
     return link;
+  }
+
+  #helloTo(peer: NodeId): Hello {
+    const ownAddress = this.#dynamic?.address() ?? this.#members.addressOf(this.#own.self);
+    const hello = helloTo(peer, this.#own, this.#started().standing, this.#disk, ownAddress);
+    return { ...hello, history: this.#histories.own };
   }
 
   #forget(link: PeerLink): void {
@@ -303,65 +315,8 @@ export class PeerLinks<M> implements Transport<M> {
   }
 
   #accept(call: ServerDuplexStream<LinkRequest, LinkResponse>): void {
-    new InboundStream(call, this.#limits, authenticated(call, this.#security, this.#greet.bind(this)));
-  }
-
-  #greet(stream: InboundStream, hello: Hello): Receiver | undefined {
-    const { self } = this.#own;
-    const refuse = (code: status, reason: string) => void stream.end(code, reason);
-    const problem = whyNot(hello, this.#own, hello.history === undefined);
-    if (problem !== undefined) return refuse(status.FAILED_PRECONDITION, problem);
-    const known = this.#links.get(hello.from);
-    const hasAddress = this.#dynamic !== undefined && isDialable(hello.address);
-    if (!known && !(hasAddress && this.#guests.admits(hello.from))) {
-      return refuse(status.FAILED_PRECONDITION, `${self} knows no node '${hello.from}'`);
-    }
-    if (!this.#keeps(hello.from)) return refuse(status.UNAVAILABLE, closedForNow);
-    if (this.#histories.mustWait(hello)) return refuse(status.UNAVAILABLE, closedForNow);
-    // First, because what this node knows of replacements and processes says nothing about another history's.
-    const conflict = this.#histories.judge(hello);
-    if (conflict !== undefined) return refuse(status.FAILED_PRECONDITION, conflict);
-    if (!known && this.#guests.size >= this.#limits.guests) {
-      return refuse(status.UNAVAILABLE, `${self} has too many links to non-members (limit ${this.#limits.guests})`);
-    }
-    const rejection = this.#members.validate(hello);
-    if (rejection) return void stream.refuse(rejection);
-    const link = known ?? this.#link(hello.from, hello.address);
-    // A server that joined is always ahead of the replacements known here, so it is compared with the linked process.
-    const succeeds = !this.#dynamic || link.isSucceededBy(hello);
-    const isSuccessor = succeeds && this.#members.isBehind(hello);
-    const isDuplicate = isSuccessor ? undefined : link.isDuplicate(hello);
-    if (isDuplicate) {
-      return void isDuplicate.then((is) => {
-        if (!is) stream.greetAgain(hello);
-        // The process that answers may be a former disk. Until it has greeted, it proves nothing against this one.
-        else if (succeeds === undefined) refuse(status.UNAVAILABLE, closedForNow);
-        else this.#refuseDuplicate(stream, link);
-      });
-    }
-    const events = this.#started();
-    const lacks = events.greet(link.peer, diskStateIn(hello));
-    if (lacks !== undefined) return void stream.refuse(new SynodError('disk_cut', lacks));
-    this.#histories.accept(hello);
-    stream.welcome(events.standing.incarnation, events.history && true);
-    // A new node learns its peers' addresses only over a link, so it must be able to dial back a peer that has moved.
-    if (isSuccessor && (hasAddress || !this.#dynamic)) link.dialAt(hello.address);
-    if (hasAddress) link.claim(hello.address);
-    link.accept(stream, hello, agreedVersion(hello, this.#own.versions)!);
-    if (!known) {
-      this.#links.set(link.peer, link);
-      link.keep(true);
-      this.#guests.add(link);
-    }
-    if (this.#held) link.hold(true);
-    const parts = { codec: this.#codec, log: this.#log, histories: this.#histories, guests: this.#guests };
-    return receiverOf({ ...parts, link, stream, hello, events, isDropped: () => this.#dropFrom.has(link.peer) });
-  }
-
-  #refuseDuplicate(stream: InboundStream, { peer, address }: PeerLink): void {
-    const reason = `${peer} is already running at ${address}: a second process cannot use its name, or a copy of its data`;
-    this.#log.duplicate(peer, address);
-    stream.refuse(new SynodError('replaced', reason));
+    const greet = authenticated(call, this.#security, (stream, hello) => this.#reception.greet(stream, hello));
+    new InboundStream(call, this.#limits, greet);
   }
 
   #changed(link: PeerLink, up: boolean): void {

@@ -1,0 +1,170 @@
+import { status } from '@grpc/grpc-js';
+import { SynodError, type NodeId, type TransportEvents } from '@synod/kernel';
+import type { MessageCodec } from '../encoding/message-codec.js';
+import type { Hello } from '../gen/synod/peer/v1/peer.js';
+import type { Guests } from './guests.js';
+import { diskStateIn, isDialable, whyNot, type LinkIdentity } from './handshake.js';
+import type { InboundStream, Receiver } from './inbound-stream.js';
+import type { LinkHistories } from './link-histories.js';
+import type { LinkLog } from './link-log.js';
+import type { LinkMembers } from './link-members.js';
+import { receiverOf } from './link-receiver.js';
+import { agreedVersion } from './link-versions.js';
+import { closedForNow, type PeerLink } from './peer-link.js';
+
+interface Parts<M> {
+  readonly codec: MessageCodec<M>;
+  /** All links of the node. The link of a guest is added when it is welcomed. */
+  readonly links: Map<NodeId, PeerLink>;
+  readonly members: LinkMembers;
+  readonly guests: Guests;
+  readonly histories: LinkHistories;
+  readonly log: LinkLog;
+  readonly maxGuests: number;
+  /** See `PeerLinksOptions.dynamic`. */
+  readonly isDynamic: boolean;
+  readonly own: () => LinkIdentity;
+  readonly events: () => TransportEvents<M>;
+  /** False before the start, after the end, and while the operator has switched that link off. */
+  readonly keeps: (peer: NodeId) => boolean;
+  /** An injected fault: all that the peer sends vanishes. */
+  readonly dropsFrom: (peer: NodeId) => boolean;
+  /** See `Transport.hold`. */
+  readonly isHeld: () => boolean;
+  readonly newLink: (peer: NodeId, address: string) => PeerLink;
+}
+
+interface Refusal {
+  readonly code: status;
+  readonly reason: string;
+}
+
+/** Whether a caller's disk has taken the place of the one that is known under its name. */
+type Succession = 'successor' | 'no successor' | 'not known yet';
+
+/** Answers the hello of each node that dials this one: it refuses the stream, or attaches it to that peer's link. */
+export class Reception<M> {
+  readonly #parts: Parts<M>;
+
+  constructor(parts: Parts<M>) {
+    this.#parts = parts;
+  }
+
+  /** See `Greet`. It checks the caller's cluster, then its disk, then that no other process runs under its name. */
+  greet(stream: InboundStream, hello: Hello): Receiver | undefined {
+    const { links, members, events, newLink } = this.#parts;
+    const refusal = this.#refusalOf(hello);
+    if (refusal) {
+      stream.end(refusal.code, refusal.reason);
+      return undefined;
+    }
+    const wrongDisk = members.validate(hello);
+    if (wrongDisk) {
+      stream.refuse(wrongDisk);
+      return undefined;
+    }
+    const known = links.get(hello.from);
+    const link = known ?? newLink(hello.from, hello.address);
+    const succession = this.#successionOf(link, hello);
+    // A successor takes the name even if the former disk's process still runs.
+    const duplicateCheck = succession === 'successor' ? undefined : link.isDuplicate(hello);
+    if (duplicateCheck) {
+      void duplicateCheck.then((isDuplicate) => {
+        if (isDuplicate) this.#refuseDuplicate(stream, link, succession);
+        else stream.greetAgain(hello);
+      });
+      return undefined;
+    }
+    const whatDiskLacks = events().greet(link.peer, diskStateIn(hello));
+    if (whatDiskLacks !== undefined) {
+      stream.refuse(new SynodError('disk_cut', whatDiskLacks));
+      return undefined;
+    }
+    this.#welcome(stream, hello, link, succession);
+    if (!known) this.#addGuest(link);
+    return this.#receive(stream, hello, link);
+  }
+
+  /** Why the caller gets no link, whichever disk and process it is. */
+  #refusalOf(hello: Hello): Refusal | undefined {
+    const { links, guests, histories, maxGuests, own, keeps } = this.#parts;
+    const { self } = own();
+    const comparesGenerations = hello.history === undefined;
+    const problem = whyNot(hello, own(), comparesGenerations);
+    if (problem !== undefined) return mismatch(problem);
+    const isKnown = links.has(hello.from);
+    if (!isKnown && !this.#mayBeGuest(hello)) return mismatch(`${self} knows no node '${hello.from}'`);
+    if (!keeps(hello.from) || histories.mustWait(hello)) return notNow(closedForNow);
+    // First, because what this node knows of replacements and processes says nothing about another history's.
+    const conflict = histories.judge(hello);
+    if (conflict !== undefined) return mismatch(conflict);
+    if (!isKnown && guests.size >= maxGuests) {
+      return notNow(`${self} has too many links to non-members (limit ${maxGuests})`);
+    }
+    return undefined;
+  }
+
+  /** A link needs both directions, so a guest must say where it can be dialled. */
+  #mayBeGuest(hello: Hello): boolean {
+    return this.#hasAddress(hello) && this.#parts.guests.admits(hello.from);
+  }
+
+  #hasAddress(hello: Hello): boolean {
+    return this.#parts.isDynamic && isDialable(hello.address);
+  }
+
+  #successionOf(link: PeerLink, hello: Hello): Succession {
+    const { members, isDynamic } = this.#parts;
+    // A server that joined is always ahead of the replacements known here, so it is compared with the linked process.
+    if (isDynamic) {
+      const succeeds = link.isSucceededBy(hello);
+      if (succeeds === undefined) return 'not known yet';
+      if (!succeeds) return 'no successor';
+    }
+    return members.isBehind(hello) ? 'successor' : 'no successor';
+  }
+
+  #refuseDuplicate(stream: InboundStream, { peer, address }: PeerLink, succession: Succession): void {
+    // The process that answers may be a former disk. Until it has greeted, it proves nothing against this one.
+    if (succession === 'not known yet') return stream.end(status.UNAVAILABLE, closedForNow);
+    const reason = `${peer} is already running at ${address}: a second process cannot use its name, or a copy of its data`;
+    this.#parts.log.duplicate(peer, address);
+    stream.refuse(new SynodError('replaced', reason));
+  }
+
+  #welcome(stream: InboundStream, hello: Hello, link: PeerLink, succession: Succession): void {
+    const { histories, isDynamic, own } = this.#parts;
+    const events = this.#parts.events();
+    const hasAddress = this.#hasAddress(hello);
+    histories.accept(hello);
+    stream.welcome(events.standing.incarnation, events.history ? true : undefined);
+    // A new node learns its peers' addresses only over a link, so it must be able to dial back a peer that has moved.
+    if (succession === 'successor' && (hasAddress || !isDynamic)) link.dialAt(hello.address);
+    if (hasAddress) link.claim(hello.address);
+    link.accept(stream, hello, agreedVersion(hello, own().versions)!);
+  }
+
+  #addGuest(link: PeerLink): void {
+    const { links, guests } = this.#parts;
+    links.set(link.peer, link);
+    link.keep(true);
+    guests.add(link);
+  }
+
+  #receive(stream: InboundStream, hello: Hello, link: PeerLink): Receiver {
+    const { codec, log, histories, guests, events, dropsFrom, isHeld } = this.#parts;
+    if (isHeld()) link.hold(true);
+    const isDropped = (): boolean => dropsFrom(link.peer);
+    return receiverOf({ codec, log, histories, guests, link, stream, hello, events: events(), isDropped });
+  }
+}
+
+/** The two nodes do not belong together. */
+function mismatch(reason: string): Refusal {
+  return { code: status.FAILED_PRECONDITION, reason };
+}
+
+/** A later attempt may succeed. */
+function notNow(reason: string): Refusal {
+  return { code: status.UNAVAILABLE, reason };
+}
