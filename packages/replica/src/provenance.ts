@@ -47,23 +47,25 @@ export class Provenance<Command> {
   #note: Note;
 
   constructor(ports: Ports, machine: StateMachine<Command>) {
-    const { version, after = 0, earlierVersions = [] } = machine;
+    const { after = 0 } = machine;
     const { log, identity } = ports.context;
     this.#ports = ports;
     this.#after = after;
-    const readers = earlierVersions.map(({ version, apply, restore = machine.restore, codec = machine.codec }) => {
-      return [tagOf(version), { apply, restore, codec }] as const;
-    });
-    this.#readers = new Map<VersionTag, Reader<Command>>([...readers, [tagOf(version), machine]]);
-    this.#oldest = readers.length > 0 ? readers[0]![0] : tagOf(version);
-    this.#note = JSON.parse(
-      log.note(0) ?? JSON.stringify({ unnamed: this.#oldest, skipped: (log.applied === 0 && after) || undefined }),
-    ) as Note;
+    this.#readers = readersOf(machine);
+    const oldest = machine.earlierVersions?.[0] ?? machine;
+    this.#oldest = tagOf(oldest.version);
+    const stored = log.note(0);
+    this.#note = stored === undefined ? this.#firstNote() : (JSON.parse(stored) as Note);
     const { height } = log.head;
-    // A restored founder that is not admitted yet holds the whole log.
-    if (identity.isNew && height > 0 && after > height) this.mismatch = this.#beyond(height);
-    else if (after === this.#note.foreignAfter) this.mismatch = this.#beyond(undefined);
-    else this.#note = { ...this.#note, foreignAfter: undefined };
+    if (identity.isNew && height > 0 && after > height) {
+      // A restored founder that is not admitted yet holds the whole log.
+      this.mismatch = this.#beyond(height);
+    } else if (after === this.#note.foreignAfter) {
+      // An earlier start has refused this state. The log may have grown past it since, which does not make it fit.
+      this.mismatch = this.#beyond(undefined);
+    } else {
+      this.#note = { ...this.#note, foreignAfter: undefined };
+    }
   }
 
   /** The blocks up to this height were first applied before this store existed. */
@@ -93,12 +95,19 @@ export class Provenance<Command> {
     const reader = this.#readers.get(tag);
     // A server that joins takes unnamed data for that of the first version in its options.
     if (reader && (named !== undefined || tag === this.#oldest)) return reader;
-    const [origin, version] = tag === null ? ['without a version', 'undefined'] : [`by version ${tag}`, tag];
+    const origin = tag === null ? 'without a version' : `by version ${tag}`;
+    const version = tag ?? 'undefined';
     throw new SynodError(
       'config',
       `version: ${what()} was written ${origin}, and must be read by the same code on every server. Start with that ` +
         `version again, or pass \`earlierVersions: [{ version: ${version}, apply, restore }]\` with its functions, oldest first`,
     );
+  }
+
+  #firstNote(): Note {
+    const hasSkipped = this.#ports.context.log.applied === 0 && this.#after > 0;
+    if (hasSkipped) return { unnamed: this.#oldest, skipped: this.#after };
+    return { unnamed: this.#oldest };
   }
 
   #beyond(height: number | undefined): SynodError {
@@ -108,4 +117,15 @@ export class Provenance<Command> {
       'Move the state aside, and start with an empty one or with a backup of it that is older than the log';
     return new SynodError('config', `${message}. ${advice}`, { definite: false });
   }
+}
+
+/** The functions of each version. An earlier version shares the present `restore` and `codec` unless it has its own. */
+function readersOf<Command>(machine: StateMachine<Command>): Map<VersionTag, Reader<Command>> {
+  const readers = new Map<VersionTag, Reader<Command>>();
+  for (const earlier of machine.earlierVersions ?? []) {
+    const { version, apply, restore = machine.restore, codec = machine.codec } = earlier;
+    readers.set(tagOf(version), { apply, restore, codec });
+  }
+  readers.set(tagOf(machine.version), machine);
+  return readers;
 }
