@@ -18,14 +18,16 @@ const maxRetryMs = 5_000;
 let defaultValue: Buffer | undefined;
 
 export async function lock<T>(context: ClientContext, name: string, task: Task<T>, options: LockOptions): Promise<T> {
-  const outcome = await (await acquire(context, name, task, options)).run(task);
+  const holder = await acquire(context, name, task, options);
+  const outcome = await holder.run(task);
   if ('lost' in outcome) throw outcome.lost;
   return outcome.value;
 }
 
 export async function elect<T>(context: ClientContext, name: string, lead: Task<T>, options: LockOptions): Promise<T> {
   for (;;) {
-    const outcome = await (await acquire(context, name, lead, { ...options, timeoutMs: Infinity })).run(lead);
+    const holder = await acquire(context, name, lead, { ...options, timeoutMs: Infinity });
+    const outcome = await holder.run(lead);
     if ('value' in outcome) return outcome.value;
   }
 }

@@ -21,6 +21,7 @@ const writes: readonly Method[] = ['put', 'deleteRange', 'leaseGrant', 'leaseRev
 const notInBatch = new StatusError(status.UNIMPLEMENTED, 'make this call by itself');
 const nothingReserved = Promise.resolve(() => {});
 
+type Call = pb.BatchRequest['calls'][number];
 type Answer = pb.BatchResponse['answers'][number];
 
 /**
@@ -53,7 +54,7 @@ export class BatchCalls {
     call.on('end', () => this.close());
     call.once('cancelled', () => {
       this.#state = 'ended';
-      this.#count(0, -this.#unread);
+      this.#addUnread(-this.#unread);
     });
   }
 
@@ -84,38 +85,51 @@ export class BatchCalls {
       this.#end = () => void this.#call.emit('error', { code: status.INVALID_ARGUMENT, details });
       return this.close();
     }
+    // With an empty batch, a client asks whether this server has batches.
     if (calls.length === 0) this.#write([], 0);
     for (const call of calls) this.#begin(call);
     if (this.#isFull) this.#call.pause();
   }
 
-  #begin({ id, method: number, request: bytes }: pb.BatchRequest['calls'][number]): void {
-    const [port, method] = [this.#port, batchedMethods[number]];
+  #begin(call: Call): void {
+    const { id } = call;
     const fail = (error: unknown): void => this.#answer({ id, response: noBytes, ...statusOf(error) });
-    this.#count(1, 0);
+    this.#addRunning(1);
     try {
-      if (!method || port.batchedCalls > maxCalls) throw notInBatch;
-      const request = method === 'txn' ? new EncodedTxn(bytes) : decode(method, bytes);
-      if (!port.hasMajority && !isLocal(method, request)) throw new EtcdError('noLeader');
-      const isWrite = request instanceof EncodedTxn ? request.hasWrite : writes.includes(method);
-      serveRequest(port, isWrite ? this.#writer : this.#reader, method, request, (response) =>
-        this.#answer({ id, response: wireOf(method).responseSerialize(response), code: status.OK, details: '' }),
-      ).catch(fail);
+      this.#serve(call).catch(fail);
     } catch (error) {
       fail(error);
     }
   }
 
+  /** Throws at once if the call cannot begin. */
+  #serve({ id, method: methodNumber, request: bytes }: Call): Promise<unknown> {
+    const port = this.#port;
+    const method = batchedMethods[methodNumber];
+    if (!method || port.batchedCalls > maxCalls) throw notInBatch;
+    const request = method === 'txn' ? new EncodedTxn(bytes) : decode(method, bytes);
+    if (!port.hasMajority && !isLocal(method, request)) throw new EtcdError('noLeader');
+    const isWrite = request instanceof EncodedTxn ? request.hasWrite : writes.includes(method);
+    const caller = isWrite ? this.#writer : this.#reader;
+    return serveRequest(port, caller, method, request, (result) => {
+      const response = wireOf(method).responseSerialize(result);
+      this.#answer({ id, response, code: status.OK, details: '' });
+    });
+  }
+
   #answer(answer: Answer): void {
     this.#answerBytes += answer.response.length;
-    if (this.#answers.push(answer) === 1) this.#port.node.clock.soon(this.#flush);
+    this.#answers.push(answer);
+    if (this.#answers.length === 1) this.#port.node.clock.soon(this.#flush);
     if (this.#answerBytes >= responseBytes) this.#flush();
   }
 
   readonly #flush = (): void => {
-    const [answers, bytes] = [this.#answers, this.#answerBytes];
-    [this.#answers, this.#answerBytes] = [[], 0];
-    this.#count(-answers.length, 0);
+    const answers = this.#answers;
+    const bytes = this.#answerBytes;
+    this.#answers = [];
+    this.#answerBytes = 0;
+    this.#addRunning(-answers.length);
     if (answers.length > 0 && this.#state !== 'ended') this.#write(answers, bytes);
     if (this.#state !== 'ending' || this.#running > 0) return;
     this.#state = 'ended';
@@ -126,24 +140,28 @@ export class BatchCalls {
     const count = Math.max(answers.length, 1);
     // Only the result of a write can be larger than the small answers of one message.
     const release = this.#account.hold(bytes, bytes > responseBytes + smallBytes ? 'large' : 'small');
-    this.#count(0, count);
+    this.#addUnread(count);
     this.#call.write({ answers }, () => {
       if (this.#call.cancelled) return;
       release();
-      this.#count(0, -count);
+      this.#addUnread(-count);
       if (!this.#isFull) this.#call.resume();
     });
   }
 
-  #count(running: number, unread: number): void {
-    this.#running += running;
-    this.#unread += unread;
-    this.#port.batchedCalls += running + unread;
+  #addRunning(count: number): void {
+    this.#running += count;
+    this.#port.batchedCalls += count;
+  }
+
+  #addUnread(count: number): void {
+    this.#unread += count;
+    this.#port.batchedCalls += count;
   }
 }
 
 /** Undefined if the message is no batch within the limits. */
-function callsIn(message: Buffer): pb.BatchRequest['calls'] | undefined {
+function callsIn(message: Buffer): Call[] | undefined {
   try {
     // A large message is looked at before it is decoded, because it could hold a million empty calls.
     if (message.length > batchLimits.bytes && !isOneCall(message)) return undefined;
