@@ -8,6 +8,7 @@ import type { QueueLimits } from '../client/queue-reader.js';
 import { sleep } from '../clock.js';
 import { KvNode } from '../node/kv-node.js';
 import { commandCodec, importLevel, knownLevel, type Command } from '../store/commands.js';
+import type { Change } from '../store/revisions.js';
 import type { Lease } from '../store/state.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
@@ -15,6 +16,7 @@ import {
   drawCrowds,
   drawOperations,
   drawServices,
+  isRemote,
   lockNames,
   longTtl,
   operationTypes,
@@ -28,6 +30,8 @@ type Operation = KvOperation | Parameters<OperatedCluster<Command>['operate']>[0
 type Machine = ConstructorParameters<typeof OperatedCluster<Command>>[1]['machine'];
 
 const lockKey = /^(run-once\/)?lock\//;
+/** The keys that must all be gone once the clients have closed. */
+const temporaryKey = /^(lock|run-once\/lock|ttl|service)/;
 /** With these, a queue of a few contenders makes a client sleep, and read further windows. */
 const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 
@@ -65,7 +69,8 @@ export const kvSystem: System = {
       return operations;
     });
     // Its commands and snapshots are larger than those of the replica's own system.
-    const [snapshotEvery, blockBytes] = [limits['snapshotEvery']! * 4, limits['blockBytes']! * 10];
+    const snapshotEvery = limits['snapshotEvery']! * 4;
+    const blockBytes = limits['blockBytes']! * 10;
     return { ...schedule, limits: { ...limits, snapshotEvery, blockBytes, chunkBytes: 4_096 } };
   },
   start: (schedule, probe) => new Run(schedule as Schedule<Operation>, probe),
@@ -91,18 +96,11 @@ class Run implements RunningSystem<Operation> {
       count: (answer: string) => this.#workload.count(answer),
     };
     this.#cluster = new OperatedCluster<Command>(schedule, application, probe);
-    const simulation = (this.simulation = this.#cluster.simulation);
+    const { simulation } = this.#cluster;
+    this.simulation = simulation;
     this.#workload = new Workload(simulation);
     this.#random = simulation.random('clients');
-    this.#clock = {
-      now: () => simulation.now,
-      soon: (task) => simulation.after(0, task),
-      at(time, task) {
-        let due: (() => void) | undefined = task;
-        simulation.after(time - simulation.now, () => due?.());
-        return () => (due = undefined);
-      },
-    };
+    this.#clock = clockOf(simulation);
     this.#remote = Array.from({ length: remoteClients }, (_, i) => this.#connect(i));
     this.#cluster.start();
   }
@@ -112,17 +110,22 @@ class Run implements RunningSystem<Operation> {
   }
 
   allows(fault: Fault): boolean {
-    const until = fault.kind === 'clock-rate' ? fault.forMs : fault.kind === 'clock-jump' ? 0 : -Infinity;
-    this.#workload.skewedUntil = Math.max(this.#workload.skewedUntil, this.simulation.now + until);
+    if (fault.kind === 'clock-rate' || fault.kind === 'clock-jump') {
+      const forMs = fault.kind === 'clock-rate' ? fault.forMs : 0;
+      this.#workload.skewedUntil = Math.max(this.#workload.skewedUntil, this.simulation.now + forMs);
+    }
     return this.#cluster.allows(fault);
   }
 
   operate(operation: Operation): boolean {
     if ('server' in operation) return this.#cluster.operate(operation);
     const { client: index } = operation;
-    const client = Number.isInteger(index) ? this.#remote[index] : this.#servers.get(this.#cluster.pick(index))?.client;
+    const client = isRemote(index) ? this.#remote[index] : this.#servers.get(this.#cluster.pick(index))?.client;
     if (!client?.process.isAlive) return true; // a client that finds no server has made its attempt too
-    if (!('forMs' in operation)) return (this.#workload.start(client, operation), true);
+    if (!('forMs' in operation)) {
+      this.#workload.start(client, operation);
+      return true;
+    }
     const { type, ms, forMs } = operation;
     if (type === 'delay') client.process.delay(ms / 4, ms);
     else client.process[type](ms);
@@ -132,7 +135,8 @@ class Run implements RunningSystem<Operation> {
   }
 
   async settle(): Promise<void> {
-    const [workload, janitor] = [this.#workload, this.#connect(0)];
+    const workload = this.#workload;
+    const janitor = this.#connect(0);
     for (const { process } of this.#remote) process.heal();
     let intact: NodeId[] = [];
     // It is read in the same step, because the simulation goes on during the await.
@@ -141,43 +145,55 @@ class Run implements RunningSystem<Operation> {
       intact = found ?? [];
       return found !== undefined;
     });
-    for (const [id, { client }] of this.#servers) {
-      if (intact.includes(id)) continue;
-      client?.process.crash();
-      // Its server may still be running, and would go on waking its registrations.
-      void client?.kv.close();
-    }
-    const open = (): unknown[] =>
-      [...workload.open].flatMap(({ client, operation, isDone }) =>
-        client.process.isAlive && !isDone?.() ? operation : [],
-      );
+    this.#endClientsOutside(intact);
+
+    // The living clients finish their work, which frees every lock.
+    const open = (): unknown[] => this.#openOperations();
     await this.#untilNone('every call ends, and every watch and registration is up to date', open, janitor);
-    const clients = [...this.#remote, ...[...this.#servers.values()].flatMap(({ client }) => client ?? [])];
-    const keys = (pattern: RegExp) => (): string[] =>
-      [...workload.truth.keys.keys()].filter((key) => pattern.test(key));
-    await this.#untilNone('a released lock is free', keys(lockKey), janitor);
+    const embedded = [...this.#servers.values()].flatMap(({ client }) => client ?? []);
+    const clients = [...this.#remote, ...embedded];
+    await this.#untilNone('a released lock is free', () => this.#keysLike(lockKey), janitor);
     const taken = new Set<string>();
     for (const name of lockNames) void janitor.kv.elect(name, () => taken.add(name), { ttl: 2, value: '' });
     await this.#until('a free lock is granted', () => taken.size === lockNames.length, janitor);
+
     // A client that closes tries for three seconds only.
     await sleep(this.#clock, 2_000);
     const living = clients.filter(({ process }) => process.isAlive);
     for (const client of living) this.#closed.add(client);
     await Promise.all(living.map(({ kv, process }) => kv.close().then(() => process.crash())));
+
+    // The closed clients have left nothing behind.
     const machines = intact.map((id) => this.#servers.get(id)!.node.machine);
-    await this.#untilNone('no key is left over', keys(/^(lock|run-once\/lock|ttl|service)/), janitor);
+    await this.#untilNone('no key is left over', () => this.#keysLike(temporaryKey), janitor);
     const leases = (): Lease[] => machines.flatMap(({ state }) => [...state.leases.values()]);
     await this.#untilNone('no lease is left over', () => leases().filter((lease) => !this.#mayStay(lease)));
-    const sizeOf = ({ state, bytes }: KvNode['machine']): string =>
-      `${state.store.revision} ${bytes} ${state.leases.size}`;
-    const sizes = (): Set<string> => new Set(machines.map(sizeOf));
-    await this.#until('all states are equal', () => sizes().size === 1);
+    await this.#until('all states are equal', () => areAlike(machines));
     workload.checkLinearizable();
     workload.jobs.checkRecords();
   }
 
   describe(node: NodeId): readonly string[] {
     return this.#cluster.describe(node);
+  }
+
+  /** Ends the embedded clients of all other servers. */
+  #endClientsOutside(intact: readonly NodeId[]): void {
+    for (const [id, { client }] of this.#servers) {
+      if (intact.includes(id)) continue;
+      client?.process.crash();
+      // Its server may still be running, and would go on waking its registrations.
+      void client?.kv.close();
+    }
+  }
+
+  #openOperations(): unknown[] {
+    const open = [...this.#workload.open].filter(({ client, isDone }) => client.process.isAlive && !isDone?.());
+    return open.map(({ operation }) => operation);
+  }
+
+  #keysLike(pattern: RegExp): string[] {
+    return [...this.#workload.truth.keys.keys()].filter((key) => pattern.test(key));
   }
 
   /**
@@ -200,17 +216,37 @@ class Run implements RunningSystem<Operation> {
 
   /** The janitor removes what dead clients have left under long leases, as their expiry would. */
   async #untilNone(goal: string, left: () => readonly unknown[], janitor?: Client): Promise<void> {
-    for (const end = this.simulation.now + 180_000; left().length > 0; await sleep(this.#clock, 200)) {
-      invariant(this.simulation.now < end, () => `after healing ${goal}\n${inspect(left())}`);
-      for (const change of janitor ? [...this.#workload.truth.keys.values()] : []) {
-        const [{ key, lease }, owner] = [change, this.#workload.ownerOf(change)];
-        const isOrphan = owner && (key.startsWith('ttl/') || !owner.client.process.isAlive);
-        if (!isOrphan || (owner.ttl < longTtl && lease !== 0n)) continue;
-        this.#workload.giveUp(key);
-        const id = lockKey.test(key) ? BigInt(`0x${key.split('/').at(-1)}`) : lease;
-        await Promise.allSettled([janitor!.kv.delete(key), key.startsWith('ttl/') || janitor!.kv.revoke(id)]);
+    const deadline = this.simulation.now + 180_000;
+    while (left().length > 0) {
+      invariant(this.simulation.now < deadline, () => `after healing ${goal}\n${inspect(left())}`);
+      if (janitor) {
+        for (const change of [...this.#workload.truth.keys.values()]) {
+          if (this.#needsJanitor(change)) await this.#remove(change, janitor);
+        }
       }
+      await sleep(this.#clock, 200);
     }
+  }
+
+  /** Whether no client will remove this key, and no lease will within the run. */
+  #needsJanitor(change: Change): boolean {
+    const owner = this.#workload.ownerOf(change);
+    if (!owner) return false;
+    const isOrphan = change.key.startsWith('ttl/') || !owner.client.process.isAlive;
+    const expiresSoon = owner.ttl < longTtl && change.lease !== 0n;
+    return isOrphan && !expiresSoon;
+  }
+
+  #remove({ key, lease }: Change, janitor: Client): Promise<unknown> {
+    this.#workload.giveUp(key);
+    const calls: Promise<unknown>[] = [janitor.kv.delete(key)];
+    // The lease of a `ttl` must go with its key, without help.
+    if (!key.startsWith('ttl/')) {
+      // An intruder may have rewritten a contender's key without its lease, but the key ends with that lease's id.
+      const id = lockKey.test(key) ? BigInt(`0x${key.split('/').at(-1)}`) : lease;
+      calls.push(janitor.kv.revoke(id));
+    }
+    return Promise.allSettled(calls);
   }
 
   /** The last client has one endpoint, a balancer. The others know all servers, each in its own order. */
@@ -218,10 +254,9 @@ class Run implements RunningSystem<Operation> {
     const { nodes } = this.simulation;
     const process = new ClientProcess(this.#clock, this.#random, 0.96 + 0.08 * this.#random());
     const portOf = (node: NodeId): MemoryPort | undefined => this.#servers.get(node)?.port;
-    const ports =
-      index === remoteClients - 1
-        ? [() => portOf(this.#cluster.pick(this.#random()))]
-        : nodes.map((_, i) => () => portOf(nodes[(i + index) % nodes.length]!));
+    const balancer = (): MemoryPort | undefined => portOf(this.#cluster.pick(this.#random()));
+    const inOwnOrder = nodes.map((_, i) => nodes[(i + index) % nodes.length]!);
+    const ports = index === remoteClients - 1 ? [balancer] : inOwnOrder.map((node) => () => portOf(node));
     const kv = memoryClient(process, ports, { random: this.#random });
     if (index > 0) partsOf(kv).context.queues.limits = shortQueues;
     return { process, kv };
@@ -231,7 +266,8 @@ class Run implements RunningSystem<Operation> {
   readonly #machine: Machine = (address, clock, random) => {
     const { seed, now } = this.simulation;
     const earlierLevel = seed % 8 === 0 ? 1 : importLevel;
-    const level = seed % 4 === 0 && now === 0 && random() < 0.5 ? earlierLevel : knownLevel;
+    const isEarlierRelease = seed % 4 === 0 && now === 0 && random() < 0.5;
+    const level = isEarlierRelease ? earlierLevel : knownLevel;
     const options = {
       cluster: 'kv',
       id: address.replace("'", ''),
@@ -254,9 +290,7 @@ class Run implements RunningSystem<Operation> {
       },
       restore: (chunks, done) => {
         this.#workload.count('restored');
-        const data = (async function* (all) {
-          yield* all;
-        })([...chunks]);
+        const data = streamOf([...chunks]);
         node.restore(data).then(
           () => clock.soon(() => done()),
           (error: unknown) => done({ error }),
@@ -271,15 +305,8 @@ class Run implements RunningSystem<Operation> {
     node.attach(replica as KvNode['replica']);
     const process = new ClientProcess(node.clock, this.#random);
     server.port = new MemoryPort(node, server.level > 1);
-    server.client = {
-      process,
-      kv: new KvClient(
-        node.backend(async () => {}),
-        undefined,
-        process,
-        this.#random,
-      ),
-    };
+    const backend = node.backend(async () => {});
+    server.client = { process, kv: new KvClient(backend, undefined, process, this.#random) };
     void replica.ended.then(() => process.crash());
   };
 
@@ -291,4 +318,28 @@ class Run implements RunningSystem<Operation> {
       if (isOld) this.simulation.violation(`a level is enabled that the member ${address} does not know`);
     }
   }
+}
+
+function clockOf(simulation: OperatedCluster<Command>['simulation']): Clock {
+  return {
+    now: () => simulation.now,
+    soon: (task) => simulation.after(0, task),
+    at(time, task) {
+      let due: (() => void) | undefined = task;
+      simulation.after(time - simulation.now, () => due?.());
+      return () => {
+        due = undefined;
+      };
+    },
+  };
+}
+
+/** Whether they agree in their revisions, their sizes and their numbers of leases. */
+function areAlike(machines: readonly KvNode['machine'][]): boolean {
+  const summaries = machines.map(({ state, bytes }) => `${state.store.revision} ${bytes} ${state.leases.size}`);
+  return new Set(summaries).size === 1;
+}
+
+async function* streamOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  yield* chunks;
 }

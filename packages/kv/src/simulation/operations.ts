@@ -9,35 +9,57 @@ export const longTtl = 3_600;
 /** The `keep` of a job, by which the lease of its record is recognised. */
 export const recordTtl = 7_200;
 
-/** What a client does. `client` is a remote one; a fraction selects the embedded client of a running server instead. */
-export type KvOperation = { readonly client: number } & (
-  | { readonly type: 'get' | 'put' | 'swap'; readonly key: string; readonly id: string }
-  | { readonly type: 'put-ttl' | 'register'; readonly key: string; readonly id: string; readonly ttl: number }
-  | { readonly type: 'move-ttl'; readonly key: string; readonly id: string; readonly ttl: number }
-  /** Registers a key, and then writes it without a lease. */
-  | { readonly type: 'register-update'; readonly key: string; readonly id: string; readonly ttl: number }
-  | { readonly type: 'watch' }
-  /** `permits` 0 is shared, and `waitMs` -1 is no limit. */
-  | (Record<'ttl' | 'permits' | 'waitMs' | 'holdMs', number> &
-      Record<'name' | 'id', string> & { type: 'lock' | 'elect' })
-  /** Takes a lock once for each of `ids`, with a pause after each release. */
-  | (Record<'ttl' | 'permits' | 'waitMs' | 'holdMs' | 'pauseMs', number> & {
-      type: 'lock-often';
-      name: string;
-      ids: readonly string[];
-    })
-  /** `keep` 0 is for ever. If `throws`, its task fails. */
-  | (Record<'ttl' | 'keep' | 'waitMs' | 'holdMs', number> &
-      Record<'name' | 'id', string> & { type: 'run-once'; throws: boolean })
-  /** Somebody else writes or deletes a contender's key, or revokes its lease. */
-  | { readonly type: 'rewrite' | 'delete' | 'revoke'; readonly name: string; readonly which: number }
-  | {
-      readonly type: 'cut' | 'delay' | 'repeat' | 'stall' | 'reset' | 'crash';
-      readonly ms: number;
-      readonly forMs: number;
-    }
-);
+/** The `waitMs` of a call without a time limit. Schedules are saved as JSON, which has no `Infinity`. */
+const noLimit = -1;
+/** The `permits` of a lock that any number of contenders may share. */
+const shared = 0;
+/** The `keep` of a job whose record never expires. */
+const forEver = 0;
 
+/** An operation on one key. `id` is unique within a run. */
+interface OnKey {
+  readonly key: string;
+  readonly id: string;
+}
+
+/** An operation that queues for a lock, and holds it for a while. */
+interface OnLock {
+  readonly name: string;
+  readonly ttl: number;
+  readonly waitMs: number;
+  readonly holdMs: number;
+}
+
+type Action =
+  | (OnKey & { readonly type: 'get' | 'put' | 'swap' })
+  | (OnKey & { readonly type: 'put-ttl' | 'register'; readonly ttl: number })
+  | (OnKey & { readonly type: 'move-ttl'; readonly ttl: number })
+  /** Registers a key, and then writes it without a lease. */
+  | (OnKey & { readonly type: 'register-update'; readonly ttl: number })
+  | { readonly type: 'watch' }
+  | (OnLock & { readonly type: 'lock' | 'elect'; readonly id: string; readonly permits: number })
+  /** Takes a lock once for each of `ids`, with a pause after each release. */
+  | (OnLock & {
+      readonly type: 'lock-often';
+      readonly ids: readonly string[];
+      readonly permits: number;
+      readonly pauseMs: number;
+    })
+  /** If `throws`, its task fails. */
+  | (OnLock & { readonly type: 'run-once'; readonly id: string; readonly keep: number; readonly throws: boolean })
+  /** Somebody else writes or deletes a contender's key, or revokes its lease. */
+  | { readonly type: (typeof intrusions)[number]; readonly name: string; readonly which: number }
+  /** A fault of the client's process or network, which heals after `forMs`. */
+  | { readonly type: (typeof troubles)[number]; readonly ms: number; readonly forMs: number };
+
+/** What a client does. `client` is the index of a remote one; a fraction selects the embedded client of a running server. */
+export type KvOperation = Action & { readonly client: number };
+
+export function isRemote(client: KvOperation['client']): boolean {
+  return Number.isInteger(client);
+}
+
+// An item that is listed twice is drawn twice as often.
 const ttls = [2, 3, 5, longTtl, longTtl];
 const troubles = ['cut', 'cut', 'delay', 'delay', 'repeat', 'repeat', 'stall', 'reset', 'crash'] as const;
 const intrusions = ['rewrite', 'rewrite', 'delete', 'revoke'] as const;
@@ -47,37 +69,58 @@ export const operationTypes: readonly KvOperation['type'][] = [
   ...new Set([...intrusions, ...troubles]),
 ];
 
+/** Draws the parts of operations. The order of the draws decides which schedule a seed stands for. */
+class Dice {
+  readonly random: Random;
+  #lastId: number;
+
+  constructor(random: Random, lastId: number) {
+    this.random = random;
+    this.#lastId = lastId;
+  }
+
+  oneOf<const T>(items: readonly T[]): T {
+    return items[drawIndex(this.random, items.length)]!;
+  }
+
+  /** A duration between zero and one of these. */
+  upTo(limitsMs: readonly number[]): number {
+    return this.oneOf(limitsMs) * this.random();
+  }
+
+  momentOf(operations: readonly Timed<KvOperation>[]): number {
+    return operations[drawIndex(this.random, operations.length)]?.at ?? 0;
+  }
+
+  client(): number {
+    const isEmbedded = this.random() < 0.25;
+    return isEmbedded ? 0.01 + 0.98 * this.random() : drawIndex(this.random, remoteClients);
+  }
+
+  nextId(): string {
+    this.#lastId++;
+    return `v${this.#lastId}`;
+  }
+}
+
 export function drawOperations({ random, scaled, moment }: OperationDraw): Timed<KvOperation>[] {
-  const oneOf = <T>(...items: readonly T[]): T => items[drawIndex(random, items.length)]!;
-  let count = 0;
-  const many = (times: number, draw: (client: number, id: string) => KvOperation): Timed<KvOperation>[] =>
+  const dice = new Dice(random, 0);
+  const many = (times: number, draw: (id: string) => Action): Timed<KvOperation>[] =>
     Array.from({ length: scaled(times) }, () => {
-      const client = drawClient(random);
-      return { at: moment(), ...draw(client, `v${++count}`) };
+      const client = dice.client();
+      const at = moment();
+      const action = draw(dice.nextId());
+      return { at, client, ...action };
     });
-  const ttl = (): number => oneOf(...ttls);
   return [
-    ...many(146, (client, id) => ({
-      client,
-      id,
-      type: oneOf('get', 'get', 'put', 'swap'),
-      key: `data/${oneOf(1, 2, 3, 4)}`,
-    })),
-    ...many(12, (client, id) => ({ client, id, type: 'put-ttl', key: `ttl/${oneOf(1, 2, 3)}`, ttl: ttl() })),
-    ...many(4, (client, id) => ({ client, id, type: 'move-ttl', key: `ttl/${id}`, ttl: ttl() })),
-    ...many(2, (client, id) => ({ client, id, type: 'register', key: `service/${id}`, ttl: ttl() })),
-    ...many(4, (client) => ({ client, type: 'watch' })),
-    ...many(30, (client, id) => {
-      const [type, name] = [oneOf('lock', 'lock', 'lock', 'elect'), oneOf(...lockNames)] as const;
-      const permits = type === 'lock' && name === lockNames[0] ? oneOf(0, 0, 1, 2, 3) : 1;
-      const [waitMs, holdMs] = [oneOf(-1, -1, 0, 3, 500, 5_000), oneOf(0, 0, 50, 300, 3_000) * random()];
-      return { client, id, type, name, permits, waitMs, holdMs, ttl: ttl() };
-    }),
-    ...many(6, (client) => ({ client, type: oneOf(...intrusions), name: oneOf(...lockNames), which: random() })),
-    ...many(drawIndex(random, 20), () => {
-      const [ms, forMs] = [10 ** (1.5 + 2 * random()), 10 ** (2 + 2.2 * random())];
-      return { client: drawIndex(random, remoteClients), type: oneOf(...troubles), ms, forMs };
-    }),
+    ...many(146, (id) => drawAccess(dice, id)),
+    ...many(12, (id) => ({ id, type: 'put-ttl', key: `ttl/${dice.oneOf([1, 2, 3])}`, ttl: dice.oneOf(ttls) })),
+    ...many(4, (id) => ({ id, type: 'move-ttl', key: `ttl/${id}`, ttl: dice.oneOf(ttls) })),
+    ...many(2, (id) => ({ id, type: 'register', key: `service/${id}`, ttl: dice.oneOf(ttls) })),
+    ...many(4, () => ({ type: 'watch' })),
+    ...many(30, (id) => drawLock(dice, id)),
+    ...many(6, () => ({ type: dice.oneOf(intrusions), name: dice.oneOf(lockNames), which: random() })),
+    ...many(drawIndex(random, 20), () => drawTrouble(dice)),
   ];
 }
 
@@ -87,35 +130,12 @@ export function drawServices(
   scaled: OperationDraw['scaled'],
   others: readonly Timed<KvOperation>[],
 ): Timed<KvOperation>[] {
-  const oneOf = <T>(...items: readonly T[]): T => items[drawIndex(random, items.length)]!;
-  const moment = (): number => others[drawIndex(random, others.length)]?.at ?? 0;
-  let count = others.length;
-  // Three callers fire at the same time, as a scheduler's do. The name of each job begins with that of the last.
-  const job = (index: number): Timed<KvOperation>[] => {
-    const at = moment();
-    const name = `job${'/1'.repeat(index)}`;
-    const calls = Array.from({ length: 3 }, (): Timed<KvOperation> => {
-      const times = { waitMs: oneOf(-1, -1, -1, 0, 3_000), holdMs: oneOf(0, 300, 3_000) * random() };
-      const options = { ttl: oneOf(...ttls), keep: oneOf(0, recordTtl), throws: random() < 0.2 };
-      return { at, type: 'run-once', client: drawClient(random), id: `v${++count}`, name, ...times, ...options };
-    });
-    if (random() < 0.6) return calls;
-    const intrusion = { type: oneOf(...intrusions), name: oncePrefixes.lock + name, which: random() };
-    return [...calls, { at: at + 500 * random(), client: drawClient(random), ...intrusion }];
-  };
-  const update = (): Timed<KvOperation> => {
-    const id = `v${++count}`;
-    return {
-      at: moment(),
-      type: 'register-update',
-      client: drawClient(random),
-      id,
-      key: `service/${id}`,
-      ttl: oneOf(...ttls),
-    };
-  };
-  const jobs = Array.from({ length: scaled(4) }, (_, index) => job(index));
-  return [...jobs.flat(), ...Array.from({ length: scaled(1) }, update)];
+  const dice = new Dice(random, others.length);
+  // The name of each job begins with that of the last.
+  const names = Array.from({ length: scaled(4) }, (_, index) => `job${'/1'.repeat(index)}`);
+  const jobs = names.flatMap((name) => drawJob(dice, name, dice.momentOf(others)));
+  const updates = Array.from({ length: scaled(1) }, () => drawUpdate(dice, dice.momentOf(others)));
+  return [...jobs, ...updates];
 }
 
 /** Contenders that come at once and come back, so that queues grow long and clients have leases granted ahead. */
@@ -124,29 +144,71 @@ export function drawCrowds(
   scaled: OperationDraw['scaled'],
   others: readonly Timed<KvOperation>[],
 ): Timed<KvOperation>[] {
-  const oneOf = <T>(...items: readonly T[]): T => items[drawIndex(random, items.length)]!;
-  let count = others.length;
-  const crowd = (): Timed<KvOperation>[] => {
-    const at = others[drawIndex(random, others.length)]?.at ?? 0;
-    const name = oneOf(...lockNames);
-    const ttl = oneOf(...ttls);
-    const clients = [drawClient(random), drawClient(random), drawClient(random)];
-    const kinds = name === lockNames[0] ? oneOf([2], [3], [0, 0, 1], [0, 1, 2, 3]) : [1];
-    const contenders = Array.from({ length: 7 }, (): Timed<KvOperation> => {
-      const ids = Array.from({ length: oneOf(1, 2, 4) }, () => `v${++count}`);
-      const times = {
-        waitMs: oneOf(-1, -1, -1, 0, 200),
-        holdMs: oneOf(0, 20, 400) * random(),
-        pauseMs: oneOf(0, 0, 2_000) * random(),
-      };
-      return { at, type: 'lock-often', client: oneOf(...clients), name, ids, ttl, permits: oneOf(...kinds), ...times };
-    });
-    const intrusion = { type: oneOf(...intrusions), client: drawClient(random), name, which: random() };
-    return [...contenders, { at: at + 500 * random(), ...intrusion }];
-  };
-  return Array.from({ length: scaled(1) }, crowd).flat();
+  const dice = new Dice(random, others.length);
+  return Array.from({ length: scaled(1) }, () => drawCrowd(dice, dice.momentOf(others))).flat();
 }
 
-function drawClient(random: Random): number {
-  return random() < 0.25 ? 0.01 + 0.98 * random() : drawIndex(random, remoteClients);
+function drawAccess(dice: Dice, id: string): Action {
+  const type = dice.oneOf(['get', 'get', 'put', 'swap']);
+  const key = `data/${dice.oneOf([1, 2, 3, 4])}`;
+  return { id, type, key };
+}
+
+function drawLock(dice: Dice, id: string): Action {
+  const type = dice.oneOf(['lock', 'lock', 'lock', 'elect']);
+  const name = dice.oneOf(lockNames);
+  const mayShare = type === 'lock' && name === lockNames[0];
+  const permits = mayShare ? dice.oneOf([shared, shared, 1, 2, 3]) : 1;
+  const waitMs = dice.oneOf([noLimit, noLimit, 0, 3, 500, 5_000]);
+  const holdMs = dice.upTo([0, 0, 50, 300, 3_000]);
+  const ttl = dice.oneOf(ttls);
+  return { id, type, name, permits, waitMs, holdMs, ttl };
+}
+
+/** It draws its own client, which must be a remote one. An embedded client suffers the faults of its server. */
+function drawTrouble(dice: Dice): KvOperation {
+  const ms = 10 ** (1.5 + 2 * dice.random()); // about 30 ms to 3 s
+  const forMs = 10 ** (2 + 2.2 * dice.random()); // about 100 ms to 16 s
+  const client = drawIndex(dice.random, remoteClients);
+  const type = dice.oneOf(troubles);
+  return { client, type, ms, forMs };
+}
+
+/** Three callers fire at the same time, as a scheduler's do. Sometimes an intruder follows. */
+function drawJob(dice: Dice, name: string, at: number): Timed<KvOperation>[] {
+  const calls = Array.from({ length: 3 }, (): Timed<KvOperation> => {
+    const waitMs = dice.oneOf([noLimit, noLimit, noLimit, 0, 3_000]);
+    const holdMs = dice.upTo([0, 300, 3_000]);
+    const ttl = dice.oneOf(ttls);
+    const keep = dice.oneOf([forEver, recordTtl]);
+    const throws = dice.random() < 0.2;
+    return { at, type: 'run-once', client: dice.client(), id: dice.nextId(), name, waitMs, holdMs, ttl, keep, throws };
+  });
+  if (dice.random() < 0.6) return calls;
+  const intrusion = { type: dice.oneOf(intrusions), name: oncePrefixes.lock + name, which: dice.random() };
+  return [...calls, { at: at + 500 * dice.random(), client: dice.client(), ...intrusion }];
+}
+
+function drawUpdate(dice: Dice, at: number): Timed<KvOperation> {
+  const id = dice.nextId();
+  return { at, type: 'register-update', client: dice.client(), id, key: `service/${id}`, ttl: dice.oneOf(ttls) };
+}
+
+function drawCrowd(dice: Dice, at: number): Timed<KvOperation>[] {
+  const name = dice.oneOf(lockNames);
+  const ttl = dice.oneOf(ttls);
+  const clients = [dice.client(), dice.client(), dice.client()];
+  const mixes = [[2], [3], [shared, shared, 1], [shared, 1, 2, 3]];
+  const mixOfPermits = name === lockNames[0] ? dice.oneOf(mixes) : [1];
+  const contenders = Array.from({ length: 7 }, (): Timed<KvOperation> => {
+    const ids = Array.from({ length: dice.oneOf([1, 2, 4]) }, () => dice.nextId());
+    const waitMs = dice.oneOf([noLimit, noLimit, noLimit, 0, 200]);
+    const holdMs = dice.upTo([0, 20, 400]);
+    const pauseMs = dice.upTo([0, 0, 2_000]);
+    const client = dice.oneOf(clients);
+    const permits = dice.oneOf(mixOfPermits);
+    return { at, type: 'lock-often', client, name, ids, ttl, permits, waitMs, holdMs, pauseMs };
+  });
+  const intrusion = { type: dice.oneOf(intrusions), client: dice.client(), name, which: dice.random() };
+  return [...contenders, { at: at + 500 * dice.random(), ...intrusion }];
 }
