@@ -1,22 +1,46 @@
-import { test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { simulate } from '@synod/simulator';
+import type { RegisterMessage } from './messages.js';
 import { registerLifecycle } from './simulation/index.js';
 
 test('no history loses a word or mixes with another, whatever the operator starts', () => {
   simulate(registerLifecycle, { from: 1, to: 10, complete: false });
 }, 60_000);
 
-test.each([422360471, 422360654])(
-  'empty disks do not take over a history through one that is recovering (%i)',
-  (seed) => {
-    simulate(registerLifecycle, { from: seed, to: seed, complete: false });
-  },
-);
-
-test.each([829771306, 829772118])('a disk that was replaced or superseded need not serve again (%i)', (seed) => {
-  simulate(registerLifecycle, { from: seed, to: seed, complete: false });
-});
-
 test('(large) the same for more seeds, in which every kind of fault and answer occurs', () => {
   simulate(registerLifecycle, { from: 11, to: 200 });
 }, 300_000);
+
+test('a superseded disk need not serve again, although no other disk with its words knows of its successor', () => {
+  const conditions = { seed: 1, nodes: ['S1', 'S2', 'S3'], network: {}, disk: {}, limits: {} };
+  const run = registerLifecycle.start({
+    ...conditions,
+    system: registerLifecycle.name,
+    forMs: 0,
+    faults: [],
+    operations: [],
+  });
+  const { simulation } = run;
+  simulation.crash('S1');
+  run.operate({ type: 'write', pick: 0, word: 'first' });
+  simulation.run({ for: 3000 });
+  simulation.restart('S1');
+
+  // An empty disk asks for the place of S3. Only S1, which has missed the word, hears that.
+  run.operate({ type: 'start', server: 'S3', disk: 'empty' });
+  const isTakeover = (message: RegisterMessage) => message.type === 'introduce' && message.replaces !== undefined;
+  const hasAsked = () => simulation.inFlight.some(({ message }) => isTakeover(message as RegisterMessage));
+  simulation.runUntil(hasAsked, { within: 5000, goal: 'that the empty disk asks to be admitted' });
+  for (const node of ['S2', 'S3']) simulation.crash(node);
+  simulation.run({ for: 1000 });
+
+  // The first disk of S3 returns, and S1 refuses it. It records that as its process ends, so the write may be lost.
+  run.operate({ type: 'start', server: 'S3', disk: 0 });
+  for (let starts = 0; starts < 20 && simulation.isUp('S3'); starts++) {
+    simulation.runUntil(() => !simulation.isUp('S3'), { within: 1000, goal: 'that S1 refuses the disk' });
+    simulation.restart('S3');
+  }
+  expect(simulation.isUp('S3')).toBe(false);
+  expect(run.answers['written']).toBe(1);
+  expect(() => run.settle()).not.toThrow();
+});

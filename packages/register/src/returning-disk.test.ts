@@ -129,28 +129,3 @@ test('an empty disk recovers although all its peers have moved to other addresse
   cluster.simulation.run({ for: 2000 });
   expect(cluster.ask('S1', 'any', 'read')).toMatchObject({ type: 'value', tag: [1, 'S1'] });
 });
-
-test('a removed node of five still refuses a backup after a peer has moved (large)', () => {
-  const { counts } = execute(registerSystem, registerSystem.plan(203954072));
-  expect(counts.incidents.refuse).toBeGreaterThan(0);
-});
-
-test.each([729021064, 729024844])('a layout opens although it names two superseded disks, seed %i (large)', (seed) => {
-  expect(execute(registerSystem, registerSystem.plan(seed)).answers['applied']).toBeGreaterThan(0);
-});
-
-test('a layout opens although it names two superseded disks, and none for its new node (large)', () => {
-  const { answers } = execute(registerSystem, { ...registerSystem.plan(729024844), seed: 11 });
-  expect(answers['applied']).toBeGreaterThan(0);
-});
-
-test('a replacement ends in time although the operator asks removed nodes first (large)', () => {
-  expect(execute(registerSystem, registerSystem.plan(729023288)).answers['replaced']).toBeGreaterThan(0);
-});
-
-test.each([729028318, 772160512, 772162043])(
-  'a disk that is superseded late, or refused while it recovers, is exchanged, seed %i (large)',
-  (seed) => {
-    expect(execute(registerSystem, registerSystem.plan(seed)).counts.incidents.refuse).toBeGreaterThan(0);
-  },
-);

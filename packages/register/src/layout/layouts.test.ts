@@ -125,3 +125,34 @@ test('a longer prefix moves only its own keys, and inherits that their writer ha
   const later = successorOf(successorOf(before, after, 'second'), after, 'third');
   expect(later.registers.map(({ isHandedOver }) => isHandedOver)).toEqual([false, true, false]);
 });
+
+describe('a layout that names two superseded disks', () => {
+  const target = { ...placement('ABDE'), allowsMissing: true };
+
+  test.each([
+    ['opens', 'ABCDE'],
+    ['and none for a new node opens', 'ABCE'],
+  ])('%s, and their successors serve again', (_, group) => {
+    const nodes = new LayoutNodes(placement('ABC'));
+    const statusOf = (node: string) => nodes.ask(node, { type: 'status' }, '');
+    nodes.write('A', 'x', 'last', 'ABC');
+    // The command ends when only C has accepted its proposal. Then A and B lose their disks, and recover.
+    const accept = nodes.drive(nodes.command(target, 'next'), group, isAccept) as Poll;
+    nodes.poll(accept, 'C');
+    for (const node of 'AB') {
+      nodes.startEmpty(node);
+      nodes.run('ABC', 2000);
+    }
+
+    // The next command has to choose that proposal. E learns the old disks from it, and takes the new ones for lost.
+    const seal = nodes.drive(nodes.command(target, 'next'), nodes.all, isSeal) as Poll;
+    const named = seal.request.learn!.nodes.filter(({ disk }) => disk !== undefined);
+    expect(named.map(({ id }) => id)).toEqual([...group]);
+    nodes.poll(seal, 'ABCE');
+    nodes.run('ABCE');
+    for (const node of 'AB') expect(statusOf(node)).toMatchObject({ status: { standing: 'lost' } });
+
+    expect(nodes.drive(nodes.command(target, 'next'), nodes.all)).toMatchObject(applied('next'));
+    expect(nodes.read('D', 'x', 'ABD')).toBe('last');
+  });
+});
