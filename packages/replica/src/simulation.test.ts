@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { expect, test } from '@jest/globals';
 import { multiMessageCodec, multiMessageTypes, type Message } from '@synod/paxos/multi';
-import { execute, simulate, violationOf } from '@synod/simulator';
+import { execute, simulate } from '@synod/simulator';
 import { replicaSystem } from './simulation/index.js';
 
 /** `npm run soak` tries more: SEEDS seeds, from FROM. */
@@ -13,14 +13,6 @@ test(
   () => void simulate(replicaSystem, { from, to: from + seeds - 1 }),
   60_000 + seeds * 2000,
 );
-
-test.each([
-  [1338, 'a change of membership is relayed'],
-  [9959, 'a late request to join follows the removal of its sender'],
-  [6089, 'a joining server takes a replaced one for the leader'],
-])('seed %i is clean, in which %s', (seed) => {
-  expect(violationOf(replicaSystem, replicaSystem.plan(seed))).toBeUndefined();
-});
 
 test('every message that the servers send survives its encoding', () => {
   const seen = new Set<string>();

@@ -30,6 +30,13 @@ describe('a change', () => {
     expect(proposed(s)).toMatchObject([[{ id: 'S1' }, { id: 'S2' }, { id: 'S3' }]]);
   });
 
+  test("is relayed under the relay's own disk, which the leader may name in the next membership", () => {
+    const s = new LoneServer();
+    s.follow();
+    s.receive('S3', { type: 'change', origin: 'S3', id: 1, ballot: ballot(1), base: 0, change: remove('S3') });
+    expect(s.sent('change')).toMatchObject([{ to: 'S2', origin: 'S3', sender: { disk: s.context.identity.disk } }]);
+  });
+
   test('begins only when the one before it has settled', () => {
     const s = new LoneServer();
     s.learn({ members: s.membersWith('S4', { role: 'learner', since: 1 }) });
@@ -141,6 +148,21 @@ describe('a server that joins', () => {
     join(s, 'S4');
     expect([proposed(s), s.sent('members').map(({ to }) => to)]).toEqual([[], ['S3', 'S4']]);
   });
+});
+
+test('a server whose requests for blocks do not reach the leader finds another peer that has them', () => {
+  const s = new LoneServer();
+  const ahead = { height: 1, ballot: ballot(1) };
+  // It hears the leader S2, but its old membership sends its requests to the server that S2 has replaced.
+  for (let round = 1; round <= 20; round++) {
+    s.receive('S2', { type: 'heartbeat', ballot: ballot(1), round }, ahead);
+    s.tick();
+    if (s.sent('probe').length > 0) break;
+  }
+  expect(s.sent('fetch').length).toBeGreaterThan(1);
+  expect(s.sent('probe')).toContainEqual(expect.objectContaining({ to: 'S3', at: 0 }));
+  s.receive('S3', { type: 'stance', at: 0, willing: false, promised: ballot(1), leader: ballot(1) }, ahead);
+  expect(s.sent('fetch').at(-1)).toMatchObject({ to: 'S3', from: 1 });
 });
 
 describe('a removed server', () => {
