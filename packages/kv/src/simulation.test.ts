@@ -1,10 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { missing, noCoverage, simulateSeed, simulateSeedAsync, Tape } from '@synod/simulator';
 import { kvSystem } from './simulation/index.js';
+import { longTtl } from './simulation/operations.js';
 
-async function simulate(from: number, to: number, system = kvSystem) {
+async function simulate(from: number, to: number) {
   const coverage = noCoverage();
-  for (let seed = from; seed <= to; seed++) await simulateSeedAsync(system, seed, {}, coverage);
+  for (let seed = from; seed <= to; seed++) await simulateSeedAsync(kvSystem, seed, {}, coverage);
   return coverage;
 }
 
@@ -12,28 +13,39 @@ test('keys, locks, leases and watches keep their guarantees through the faults o
   expect((await simulate(1, 6)).answers['guarded']).toBeGreaterThan(0);
 }, 300_000);
 
-/** Keeps the schedules with which the seeds below have failed. */
-const withoutServices: typeof kvSystem = {
-  ...kvSystem,
-  plan(seed, options) {
-    const schedule = kvSystem.plan(seed, options);
-    const operations = schedule.operations.filter(
-      (each) => !/run-once|register-update|lock-often/.test(JSON.stringify(each)),
-    );
-    return { ...schedule, operations };
-  },
-};
-
-test.each([
-  ['a refused contender whose key was written without its lease has left the queue', 570132821],
-  ['the client in a server that has lost its disk leaves no registration behind', 570130308],
-])(
-  '%s',
-  async (_, seed) => {
-    expect((await simulate(seed, seed, withoutServices)).answers['held']).toBeGreaterThan(0);
-  },
-  60_000,
-);
+test('the client in a server that runs on an outdated disk leaves no registration behind', async () => {
+  const key = 'service/a';
+  const conditions = { nodes: ['S1', 'S2', 'S3'], network: {}, disk: {}, limits: {}, faults: [] };
+  // The fraction selects the client in S3.
+  const operations = [{ at: 2_000, type: 'register', client: 0.9, key, id: 'v1', ttl: longTtl }];
+  let isRegisteredAtS3 = false;
+  const system: typeof kvSystem = {
+    ...kvSystem,
+    start(schedule, probe) {
+      const run = kvSystem.start(schedule, probe);
+      const { simulation } = run;
+      // The disk counts as one that has lost writes. No peer has heard of those, so its server goes on.
+      simulation.crash('S3');
+      simulation.loseDisk('S3', { ...simulation.disk('S3').image(), cut: true });
+      simulation.restart('S3');
+      simulation.after(3_900, () => {
+        const stored = Buffer.concat([...simulation.durable('S3').values()]);
+        isRegisteredAtS3 = simulation.isUp('S3') && stored.includes(key);
+      });
+      return run;
+    },
+  };
+  const { violation } = await Tape.of(system, {
+    ...conditions,
+    system: system.name,
+    seed: 1,
+    operations,
+    forMs: 4_000,
+  });
+  expect(isRegisteredAtS3).toBe(true);
+  // The run ends by checking that no key is left over.
+  expect(violation).toBeUndefined();
+}, 60_000);
 
 test('a seed gives the same run each time, although its code awaits promises', async () => {
   const schedule = kvSystem.plan(7, { forMs: 3_000 });

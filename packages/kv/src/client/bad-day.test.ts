@@ -42,6 +42,23 @@ describe("a write to a contender's key", () => {
     expect([signal.aborted, (await kv.transaction({ if: [guard] })).succeeded]).toEqual([false, true]);
   });
 
+  test('that is then refused the lock does not keep it in the queue after the refusal', async () => {
+    const { store, kv, other } = await startStore();
+    const { guard } = await contend(other, 'x').begun;
+    const waiting = async () => (await other.list('x/')).filter(({ key }) => key !== guard.key);
+    kv.faults.delay(50);
+    const refusal = failureOf(kv.lock('x', () => {}, { timeoutMs: 0 }));
+    while ((await waiting()).length === 0) await store.advance(10);
+    const { key } = (await waiting())[0]!;
+    // It reads the queue a round trip later. The write comes after that, so that it does not notice and queue again.
+    await store.advance(120);
+    expect(await waiting()).toMatchObject([{ key }]);
+    // Without its lease, the key outlasts the revocation.
+    await other.put(key, '');
+    expect(await store.advanceUntil(refusal)).toMatchObject({ code: 'deadline', busy: true });
+    expect(await waiting()).toEqual([]);
+  });
+
   test('of a waiter sends it to the end of the queue', async () => {
     const { store, kv, other } = await startStore();
     const holder = contend(kv, 'x');
