@@ -25,6 +25,13 @@ const kvLoad = {
   expectWritten: async ({ call }, at, count) => expect(await call(at, 'version', 'load')).toBe(count),
 };
 
+/** The clients that write registers during one restart. */
+const writers = [];
+
+function closeWriters() {
+  for (const { client } of writers.splice(0)) client.close();
+}
+
 /** For each system: write number `n` at one server, and check at another that writes 1 to `count` happened once. */
 const loads = {
   ledger: {
@@ -42,11 +49,26 @@ const loads = {
     },
   },
   registers: {
-    // The client would choose the server, and a write in flight at the one that stops has an unknown outcome.
-    async write({ addressOf }, { at, n, checkout }) {
-      const { RegisterConnection } = await importFrom(checkout, 'transport/client');
-      const connection = new RegisterConnection(addressOf(at));
-      await connection.write('shared', Buffer.from(String(n))).finally(() => connection.close());
+    /** A client of the release and one of today. Both prefer the server that is about to stop, and so must fail over. */
+    async connect({ addressOf }, { stopping, checkout }) {
+      const servers = ids.map((id) => ({ id, address: addressOf(id) }));
+      for (const build of [checkout, repository]) {
+        const { connect } = await importFrom(build, 'client');
+        const client = connect({ servers, prefer: stopping, timeoutMs: 60_000 });
+        writers.push({ client, unknownOutcomes: 0 });
+        const { tag } = await client.register('shared').write('before the stop');
+        expect(tag[1]).toBe(stopping);
+      }
+    },
+    async write(_cluster, { n }) {
+      const writer = writers[n % writers.length];
+      try {
+        await writer.client.register('shared').write(String(n));
+      } catch (error) {
+        // Only a client's last write to the stopping server may fail, and its outcome is unknown.
+        writer.unknownOutcomes++;
+        if (error.definite !== false || writer.unknownOutcomes > 1) throw error;
+      }
     },
     async expectWritten({ client }, at, count) {
       const text = (cell) => cell?.value && Buffer.from(cell.value).toString();
@@ -74,6 +96,7 @@ const writesWhileDown = 100;
 
 let directory, cluster;
 afterEach(async () => {
+  closeWriters();
   await cluster?.kill();
   if (directory) rmSync(directory, { recursive: true });
   directory = cluster = undefined;
@@ -84,10 +107,10 @@ describe.each(releases)('from %s', (release) => {
   beforeAll(() => void (checkout = buildRelease(release)), 900_000);
 
   test.each(systemsOf(release))(
-    '%s: every write succeeds and happens once, and old and new servers catch up from each other',
+    '%s: writes go on and happen once, and old and new servers catch up from each other',
     async (system) => {
       const { files, write: fill, observe } = systems[system];
-      const { write, expectWritten } = loads[system];
+      const { connect, write, expectWritten } = loads[system];
       directory = mkdtempSync(join(tmpdir(), 'synod-rolling-'));
       cluster = await startCluster({ checkout, directory, system, files, separate: true });
       await fill(cluster, phases[0]);
@@ -95,11 +118,12 @@ describe.each(releases)('from %s', (release) => {
       let count = 0;
       async function restartUnderLoad(id, build) {
         const others = ids.filter((it) => it !== id);
+        await connect?.(cluster, { stopping: id, checkout });
         let isBack = false;
         async function load() {
           while (!isBack) {
             const [at, other] = count % 2 === 0 ? others : others.toReversed();
-            await write(cluster, { at, other, n: ++count, checkout });
+            await write(cluster, { at, other, n: ++count });
           }
         }
         const whileDown = () => {
@@ -107,8 +131,9 @@ describe.each(releases)('from %s', (release) => {
           return until(() => count > target, `${writesWhileDown} writes succeed without ${id}`);
         };
         await Promise.all([load(), cluster.restart(id, build, whileDown).finally(() => (isBack = true))]);
-        await write(cluster, { at: id, other: others[0], n: ++count, checkout });
+        await write(cluster, { at: id, other: others[0], n: ++count });
         for (const at of ids) await expectWritten(cluster, at, count);
+        closeWriters();
       }
 
       await restartUnderLoad('S1', repository); // a new server among old ones
