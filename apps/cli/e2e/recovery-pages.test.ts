@@ -21,7 +21,7 @@ afterEach(async () => {
 
 test('the commands of the pages on backups, a damaged store, a lost server and a lost majority work', async () => {
   const addresses = await freeAddresses(3);
-  const pages = ['backups', 'damaged-store', 'lost-server', 'lost-majority']
+  const pages = ['backups', 'replacing', 'lost-majority']
     .map((name) => readFileSync(join(root, `docs/operating/${name}.md`), 'utf8'))
     .join('')
     .replace(/127\.0\.0\.1:700(\d)/g, (_, n: string) => addresses[Number(n) - 1]!);
