@@ -1,48 +1,78 @@
 import { ByteReader, Effects, type Input, type MachineDefinition } from '@synod/kernel';
 import { drawIndex, drawSchedule, faultKinds, forgetfulFaults, simulate, Simulation } from '../src/index.js';
-import type { System } from '../src/index.js';
+import type { OperationDraw, System, Timed } from '../src/index.js';
 
 type Peaks = { command: number; result: 'kept'; message: { type: 'tell'; peak: number }; record: number };
+type Climb = { type: 'climb'; node: string; height: number };
 
 /** Every node keeps the highest number that it has seen, and sends those that it is given to the others. */
 const definePeaks = (nodes: readonly string[]): MachineDefinition<Peaks> => ({
-  codec: { encode: (_, peak, writer) => writer.number(peak), decode: (_, bytes) => new ByteReader(bytes).number() },
+  codec: {
+    encode: (_, peak, writer) => writer.number(peak),
+    decode: (_, bytes) => new ByteReader(bytes).number(),
+  },
   live: { from: 'peak', to: 'peak~' },
   recover() {
     let peak = 0;
-    const step = (input: Input<Peaks>) => {
+
+    function raise(height: number, effects: Effects<Peaks>): void {
+      if (height <= peak) return;
+      peak = height;
+      effects.put('peak', peak);
+    }
+
+    function step(input: Input<Peaks>): Effects<Peaks> {
       const effects = new Effects<Peaks>();
-      const height = input.kind === 'invoke' ? input.command : input.kind === 'deliver' ? input.message.peak : 0;
-      if (height > peak) effects.put('peak', (peak = height));
-      if (input.kind === 'invoke') effects.toAll(nodes, { type: 'tell', peak });
-      if (input.kind === 'invoke') effects.answer(input.id, 'kept');
+      if (input.kind === 'deliver') raise(input.message.peak, effects);
+      if (input.kind === 'invoke') {
+        raise(input.command, effects);
+        effects.toAll(nodes, { type: 'tell', peak });
+        effects.answer(input.id, 'kept');
+      }
       return effects;
+    }
+
+    return {
+      add(_key, stored) {
+        peak = stored;
+      },
+      build: () => ({ wakeAt: undefined, step }),
     };
-    return { add: (_, stored) => void (peak = stored), build: () => ({ wakeAt: undefined, step }) };
   },
 });
 
-export const peaks: System<{ type: 'climb'; node: string; height: number }> = {
+/** Climbs at random times and nodes. A later one goes higher. */
+function drawClimbs({ random, nodes, scaled, moment }: OperationDraw): Timed<Climb>[] {
+  const times = Array.from({ length: scaled(400) }, moment);
+  return times.map((at) => {
+    const node = nodes[drawIndex(random, nodes.length)]!;
+    return { at, type: 'climb', node, height: Math.ceil(at) };
+  });
+}
+
+export const peaks: System<Climb> = {
   name: 'peaks',
   survives: faultKinds.filter((kind) => !forgetfulFaults.includes(kind)), // its nodes keep what their disks keep
   operations: ['climb'],
   messages: ['tell'],
   answers: ['kept'],
   subjectOf: (message) => `peak ${(message as Peaks['message']).peak}`,
-  plan: (seed, options = {}) =>
-    drawSchedule(peaks, seed, options, {}, ({ random, nodes, scaled, moment }) =>
-      Array.from({ length: scaled(400) }, moment).map((at) => {
-        return { at, type: 'climb', node: nodes[drawIndex(random, nodes.length)]!, height: Math.ceil(at) };
-      }),
-    ),
+  plan: (seed, options = {}) => drawSchedule(peaks, seed, options, {}, drawClimbs),
   start({ seed, nodes, network, disk }, probe) {
     const answers = { kept: 0 };
     const promised = new Map<string, number>();
-    const peakOf = (node: string) => new ByteReader(simulation.durable(node).get('peak') ?? Uint8Array.of(0)).number();
-    const check = () => {
-      for (const [node, peak] of promised)
+
+    function peakOf(node: string): number {
+      const stored = simulation.durable(node).get('peak');
+      return stored ? new ByteReader(stored).number() : 0;
+    }
+
+    function check(): void {
+      for (const [node, peak] of promised) {
         if (peakOf(node) < peak) throw new Error(`${node} has lost its peak ${peak}`);
-    };
+      }
+    }
+
     const definition = () => definePeaks(nodes);
     const simulation = new Simulation<Peaks>({ seed, nodes, network, disk, probe, check, definition });
     simulation.start();
