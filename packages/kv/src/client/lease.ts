@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Lease } from '../api.js';
 import { after, type KvClock } from '../clock.js';
-import type { BackendOptions, pb } from '../protocol.js';
+import type { BackendOptions } from '../protocol.js';
 import type { ClientContext } from './context.js';
 import { msSince, now, requestGrant, type Grant, type Moment } from './grant.js';
 import { invalid } from './requests.js';
