@@ -238,7 +238,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       case 'write':
         return this.#replica.write(from, message, effects);
       case 'value':
-        // Requests are numbered anew at each start, so an answer to an earlier incarnation must not count.
+        // Request numbers begin again at each start, so an answer to an earlier incarnation must not count.
         if (message.incarnation !== this.#incarnation) return;
         this.#reader.values(from, message.items, effects, now);
         return this.#writer.values(from, message.items, effects, now);
