@@ -15,6 +15,8 @@ const restoreMs = 120_000;
 export class LayoutChanges {
   /** The number of the latest layout that a command has seen in force. */
   count = 0;
+  /** Whether `run` has completed a change. The one of `restore` comes after the clients have stopped. */
+  hasChangedUnderLoad = false;
   readonly #config: RegisterConfig;
   readonly #options: TortureOptions;
   readonly #random: Random;
@@ -31,6 +33,7 @@ export class LayoutChanges {
       const registers = this.#config.registers.map((pattern, i) => (i === 0 ? pattern : this.#moved(pattern)));
       const allowsMissing = this.#random() < 0.5;
       await this.#apply({ ...this.#config, registers }, timeoutMs, allowsMissing).catch(ignoreOutage);
+      this.hasChangedUnderLoad = this.count > 0;
       await pause(drawFrom(this.#random, [1_000, 6_000]), signal);
     }
   }

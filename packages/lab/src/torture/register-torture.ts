@@ -33,10 +33,16 @@ export const registerTorture: TortureSystem<OwnCluster> = {
     const layouts = new LayoutChanges(local.config, run.options);
     const options = { ...recordingOf(cluster, run, layouts), output: (await emptied(file)).createWriteStream() };
     const work = async (signal: AbortSignal): Promise<void> => void (await record({ ...options, signal }));
+    // Faults can defeat every attempt at a change in a short run, which then goes on until one succeeds.
+    const extension = run.extension(classes, () => !layouts.hasChangedUnderLoad);
     return {
       faulty,
-      work: () => runFor(seconds, run.signal, work, run.extension(classes)),
-      judge: async () => ({ ...(await judge(path, local.servers.length)), layouts: layouts.count }),
+      work: () => runFor(seconds, run.signal, work, extension),
+      judge: async () => ({
+        ...(await judge(path, local.servers.length)),
+        layouts: layouts.count,
+        missing: layouts.hasChangedUnderLoad ? [] : ['a change of layout'],
+      }),
     };
   },
 };
