@@ -1,7 +1,7 @@
 import { quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { paxosKeys } from '@synod/paxos';
 import type { BackupPage, ServerConnection, StoreDescription } from '@synod/transport/client';
-import { areOfOtherHistories } from '@synod/lab/internal/cluster';
+import { areOfOtherHistories } from '@synod/transport/internal/other-history';
 import { reachServer } from '../commands/target.js';
 import { writeBackup, type AddImage } from './backup-file.js';
 import { checkBackup, type BackupReport } from './verify.js';

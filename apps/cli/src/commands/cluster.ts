@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
 import { addressPattern, quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
-import { replaceServer } from '@synod/lab/internal/cluster';
-import type { ApplyProgress, LayoutPlan } from '@synod/lab/internal/layouts';
+import { replaceServer } from '@synod/transport/internal/replace-server';
+import type { ApplyProgress, LayoutPlan } from '@synod/transport/internal/apply-layout';
 import { renderMissing, renderPlan, renderProgress } from './answers/layout-answer.js';
 import { renderAdded, renderMembers } from './answers/member-answers.js';
 import { renderReplaced } from './answers/replace-answer.js';
@@ -160,7 +160,7 @@ function apply(file: string, choices: ApplyChoices, end: End): Promise<void> {
     async () => {
       const [{ loadRegisterConfig }, { applyLayout }] = await Promise.all([
         import('@synod/tokens'),
-        import('@synod/lab/internal/layouts'),
+        import('@synod/transport/internal/apply-layout'),
       ]);
       let plan: LayoutPlan | undefined;
       const confirm = async (found: LayoutPlan): Promise<boolean> => {

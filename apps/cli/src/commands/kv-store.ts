@@ -3,7 +3,7 @@ import { Option, type Command } from 'commander';
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
 import { openKv, type Kv, type RemoteOptions } from '@synod/kv';
-import { remoteTls, tlsOptionsOf } from '@synod/lab/internal/tls';
+import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import type { ExitCode } from '../exit-codes.js';
 import { wholeNumberFrom } from './arguments.js';
 import { request } from './request.js';

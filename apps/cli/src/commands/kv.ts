@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { RemoteOptions } from '@synod/kv';
 import { importStore, type Imported, type OnProgress } from '@synod/kv/internal/import';
-import { tlsOptionsOf, useTls } from '@synod/lab/internal/tls';
+import { tlsOptionsOf, useTls } from '@synod/transport/internal/client-tls';
 import { counted } from '@synod/server/internal/backup';
 import type { ExitCode } from '../exit-codes.js';
 import { addKeyCommands } from './kv-keys.js';

@@ -23,7 +23,7 @@ export function addTlsFlags(command: Command): void {
       const isRemote = !isLocal || command.getOptionValue('connect') !== undefined;
       const isCaGiven = command.getOptionValueSource('ca') === 'cli';
       const ca = (isRemote && !isCaGiven ? await caIn(text('config')) : undefined) ?? text('ca');
-      const { useTls } = await import('@synod/lab/internal/tls');
+      const { useTls } = await import('@synod/transport/internal/client-tls');
       useTls({ ca, cert: text('cert'), key: text(key.attributeName()) }, isRemote);
     });
 }

@@ -1,9 +1,7 @@
 export type { TransferDisposition } from '../check/ledger-dump.js';
 export { waitLimitMs } from '../cluster/ledger-cluster.js';
 export { missingBlocks } from '../cluster/missing-blocks.js';
-export { areOfOtherHistories } from '../cluster/other-history.js';
 export { naming, outOfReach } from '../cluster/out-of-reach.js';
-export { replaceServer, type ReplaceAnswer } from '../cluster/replace-server.js';
 export { StatusBoard } from '../cluster/status-board.js';
 export { homesIn, storedHomesIn } from '../local/homes-in.js';
 export { startKv, type LocalKv } from '../local/local-kv.js';

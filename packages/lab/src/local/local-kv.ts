@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { freePorts, type Cluster } from '@synod/cluster';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { openKv, type Kv } from '@synod/kv';
-import { useLocalTls, type TlsFiles } from '../cluster/client-tls.js';
+import type { TlsFiles } from '@synod/transport/internal/client-tls';
 import { keepConfig, type Place } from './start-servers.js';
 import { binOf } from './bin-of.js';
 import { LocalServers } from './local-servers.js';
+import { useLocalTls } from './local-tls.js';
 import { problemAt, refuseTaken } from './refuse-taken.js';
 
 const etcdPort = 2379;

@@ -7,7 +7,7 @@ import type { RegisterConfig } from '@synod/tokens';
 import { LocalCluster } from './local-cluster.js';
 import { LocalRegisters } from './local-registers.js';
 import { refuseTaken } from './refuse-taken.js';
-import { useLocalTls } from '../cluster/client-tls.js';
+import { useLocalTls } from './local-tls.js';
 
 /** Where servers are started. */
 export interface Place {

@@ -2,7 +2,7 @@ import { SynodError, type Random } from '@synod/kernel';
 import type { KeyPattern } from '@synod/register';
 import { drawFrom, seededRandom } from '@synod/simulator';
 import type { RegisterConfig } from '@synod/tokens';
-import { applyLayout } from '../cluster/apply-layout.js';
+import { applyLayout } from '@synod/transport/internal/apply-layout';
 import { drawOne } from '../nemesis/draw-fault.js';
 import { pause } from '../record/pause.js';
 import type { TortureOptions } from './report.js';

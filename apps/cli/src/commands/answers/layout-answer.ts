@@ -1,5 +1,5 @@
 import { escapeLine } from '@synod/kernel';
-import type { ApplyProgress, LayoutPlan } from '@synod/lab/internal/layouts';
+import type { ApplyProgress, LayoutPlan } from '@synod/transport/internal/apply-layout';
 import { shownName } from '@synod/lab/internal/text';
 
 type Move = LayoutPlan['moves'][number];

@@ -1,4 +1,4 @@
-import type { ReplaceAnswer } from '@synod/lab/internal/cluster';
+import type { ReplaceAnswer } from '@synod/transport/internal/replace-server';
 
 /**
  * `hasLedger`: the cluster serves a ledger, which can lose acknowledged transfers with a disk. Other replicated logs

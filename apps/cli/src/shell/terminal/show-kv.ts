@@ -3,7 +3,7 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import { openKv, type Kv } from '@synod/kv';
 import { runKvTui, type KeyRow, type KvOverview, type ReplicaUpdate } from '@synod/tui';
 import type { LocalKv } from '@synod/lab/internal/cluster';
-import { remoteTls, tlsOptionsOf } from '@synod/lab/internal/tls';
+import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import { KeyMirror, wholeValue } from '../../cluster/key-mirror.js';
 import type { RemoteKvServers, ServersOverview } from '../../cluster/remote-cluster/remote-kv-servers.js';
 import { RemoteReplicas } from '../../cluster/remote-cluster/remote-replicas.js';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { openKv } from '@synod/kv';
-import { remoteTls, tlsOptionsOf } from '../../cluster/client-tls.js';
+import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import type { BenchPlan } from '../plan.js';
 import { addressesFor, BenchServers } from './bench-servers.js';
 import { clientStage } from './register-stage.js';

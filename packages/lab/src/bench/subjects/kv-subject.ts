@@ -1,5 +1,5 @@
 import { openKv } from '@synod/kv';
-import { remoteTls, tlsOptionsOf } from '../../cluster/client-tls.js';
+import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import type { Subject } from '../subject.js';
 import { filled, RegisterSubject, type RegisterAccess, type RegisterTask } from './register-subject.js';
 

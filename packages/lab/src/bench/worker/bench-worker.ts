@@ -1,4 +1,4 @@
-import { useTls, type TlsFiles } from '../../cluster/client-tls.js';
+import { useTls, type TlsFiles } from '@synod/transport/internal/client-tls';
 import { Load } from '../load.js';
 import type { Subject } from '../subject.js';
 import { openSubject, type BenchAnswer, type BenchOrder } from './task.js';

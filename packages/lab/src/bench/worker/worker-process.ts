@@ -1,7 +1,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { SynodError } from '@synod/kernel';
-import { remoteTls } from '../../cluster/client-tls.js';
+import { remoteTls } from '@synod/transport/internal/client-tls';
 import type { BenchAnswer, BenchOrder, BenchTask } from './task.js';
 
 /** The compiled worker, even when the parent runs from source. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
 import { failpointNames } from '@synod/server';
 import { drawFrom, drawIndex, seededRandom } from '@synod/simulator';
-import { replaceServer } from '../../cluster/replace-server.js';
+import { replaceServer } from '@synod/transport/internal/replace-server';
 import { settleAll } from '../../settle-all.js';
 import { drawOne, shuffled } from '../../nemesis/draw-fault.js';
 import { FailpointHunt } from '../../nemesis/failpoint-hunt.js';

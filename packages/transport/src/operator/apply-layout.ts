@@ -7,6 +7,8 @@ import { registerFingerprint, type RegisterConfig } from '@synod/tokens';
 import { placementOf } from '@synod/tokens/internal/layouts';
 import { LayoutNodes, type ApplyProgress } from './layout-nodes.js';
 
+export type { ApplyProgress };
+
 /** What `synod cluster apply` will do, as `--json` prints it (docs/reference/formats.md). */
 export interface LayoutPlan {
   /** The number of the cluster's layout. */

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { historyRecord, SynodError, type ErrorCode, type NodeId } from '@synod/kernel';
 import { numberOf, stageOf } from '@synod/register/internal/layouts';
 import type { CopyProgress, LayoutNode, Poll, Polls } from '@synod/register/internal/layouts';
-import { ServerConnection } from '@synod/transport/client';
+import { ServerConnection } from '../client/index.js';
 
 type LayoutState = Awaited<ReturnType<ServerConnection['registers']['changeLayout']>>;
 

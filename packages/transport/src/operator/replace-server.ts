@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type ErrorCode } from '@synod/kernel';
-import { ServerConnection, type NodeDescription, type Replaced } from '@synod/transport/client';
+import { ServerConnection, type NodeDescription, type Replaced } from '../client/index.js';
 import { areOfOtherHistories } from './other-history.js';
 
 /** The result of `synod cluster replace`, as `--json` prints it (docs/reference/formats.md). */

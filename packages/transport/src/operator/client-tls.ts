@@ -1,9 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import type { Cluster } from '@synod/cluster';
-import { tlsFilesOf } from '@synod/cluster/vocabulary';
+import { readFileSync } from 'node:fs';
 import { SynodError } from '@synod/kernel';
-import { checkTls, setDefaultTls, type TlsOptions } from '@synod/transport/client';
+import { checkTls, setDefaultTls, type TlsOptions } from '../client/index.js';
 
 /** Paths of the PEM files with which `synod` connects. */
 export interface TlsFiles {
@@ -12,17 +9,12 @@ export interface TlsFiles {
   readonly key?: string | undefined;
 }
 
-export interface LocalTls {
-  readonly files: TlsFiles;
-  readonly options: TlsOptions;
-}
-
 let given: TlsFiles = {};
 let remote: TlsFiles | undefined;
 const local = new Map<string, TlsOptions>();
 
 /**
- * Sets the certificates of all connections of this process. With `isRemote` false they are only for `useLocalTls`.
+ * Sets the certificates of all connections of this process. With `isRemote` false they are only kept for `givenTls`.
  * Throws `SynodError` `config` or `invalid_argument`.
  */
 export function useTls(files: TlsFiles, isRemote: boolean): void {
@@ -38,21 +30,15 @@ export function remoteTls(): TlsFiles {
   return remote ?? {};
 }
 
-/**
- * Connects to servers that this process starts as their configuration demands. Without `--cert` it uses the client
- * `admin` beside the CA, as `synod init` writes it, or else a server's certificate. Returns the files and their
- * contents, or undefined without TLS. Throws as `useTls` does.
- */
-export function useLocalTls(cluster: Pick<Cluster, 'servers' | 'tls'>): LocalTls | undefined {
-  const own = tlsFilesOf(cluster, cluster.servers[0]!.id);
-  if (!own) return undefined;
-  const admin = { cert: join(dirname(own.ca), 'admin.pem'), key: join(dirname(own.ca), 'admin.key') };
-  const identity = (given.cert ?? given.key) !== undefined ? given : existsSync(admin.key) ? admin : own;
-  const files = { ...identity, ca: own.ca };
-  const options = tlsOptionsOf(files)!;
-  for (const { address } of cluster.servers) local.set(address, options);
+/** The files that `useTls` was given, whether or not they are for a running cluster. */
+export function givenTls(): TlsFiles {
+  return given;
+}
+
+/** Sets the certificates for servers that this process starts. From then on, it connects to any other without TLS. */
+export function useTlsAt(addresses: readonly string[], options: TlsOptions): void {
+  for (const address of addresses) local.set(address, options);
   setDefaultTls((address) => local.get(address));
-  return { files, options };
 }
 
 /** The files are read again for every new connection, so that a long session outlives a certificate. */

@@ -1,1 +1,0 @@
-export { remoteTls, tlsOptionsOf, useTls } from '../cluster/client-tls.js';
