@@ -1,6 +1,6 @@
 // The walls of the house (docs/concepts/architecture.md). Each package's build runs this in its own folder over `src`, `test` and `e2e`.
 // A package may import only the packages listed here; nothing below knows what is above.
-const { basename, join } = require('node:path');
+const { basename, dirname, join } = require('node:path');
 
 const may = {
   kernel: [],
@@ -40,9 +40,6 @@ const may = {
     'kv',
     'linearizability',
     'simulator',
-    'kv-server',
-    'paxos-server',
-    'register-server',
   ],
   cli: [
     'rpc',
@@ -95,6 +92,7 @@ for (const name of belowReplica) {
 
 const self = basename(process.cwd());
 if (!may[self]) throw new Error(`.dependency-cruiser.cjs does not say what ${self} may import`);
+const isApp = basename(dirname(process.cwd())) === 'apps';
 const { exports: published, dependencies = {}, devDependencies = {}, peerDependencies = {} } = require(
   join(process.cwd(), 'package.json'),
 );
@@ -120,6 +118,17 @@ const packagesOf = (declared) =>
 module.exports = {
   forbidden: [
     { name: 'imports-only-what-is-below', severity: 'error', from: sources, to: otherPackagesBut(may[self]) },
+    // This holds for tests too. The lab depends on the servers only to launch them, which needs no import.
+    ...(isApp
+      ? []
+      : [
+          {
+            name: 'no-package-imports-an-app',
+            severity: 'error',
+            from: { path: '^(src|test|e2e)/' },
+            to: { path: '^\\.\\./\\.\\./apps/' },
+          },
+        ]),
     {
       name: 'declared-in-package-json',
       severity: 'error',

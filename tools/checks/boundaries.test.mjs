@@ -23,6 +23,14 @@ const simulatedRegister = {
   'packages/register/src/simulation/index.ts': "export { simulator as simulated } from '@synod/simulator';\n",
 };
 
+/** A lab that depends on a server in order to launch it. */
+const launchingLab = {
+  'apps/paxos-server/package.json': manifest('paxos-server'),
+  'apps/paxos-server/src/index.ts': 'export const server = 1;\n',
+  'packages/lab/package.json': manifest('lab', { '@synod/paxos-server': '0' }),
+  'packages/lab/src/index.ts': "export const manifest = require.resolve('@synod/paxos-server/package.json');\n",
+};
+
 /** A small healthy workspace in which `changes` replace or add files. */
 const workspaceWith = (changes) =>
   makeWorkspace({
@@ -47,6 +55,7 @@ const healthy = [
   ...['kernel', 'paxos', 'storage', 'transport', 'simulator'].map((name) => ({ name, changes: {} })),
   // A simulation may import what whoever uses it brings along.
   { name: 'register', changes: simulatedRegister },
+  { name: 'lab', changes: launchingLab },
 ];
 
 const mistakes = [
@@ -182,6 +191,18 @@ const mistakes = [
       'packages/server/src/index.ts': "export * from '@synod/rpc/internal/host';\n",
     },
     violations: ['only-rpc-knows-its-libraries'],
+  },
+  {
+    mistake: 'the lab imports a server that it launches',
+    name: 'lab',
+    changes: { ...launchingLab, 'packages/lab/src/index.ts': "export * from '@synod/paxos-server';\n" },
+    violations: ['imports-only-what-is-below', 'no-package-imports-an-app'],
+  },
+  {
+    mistake: 'a test of the lab imports a server that it launches',
+    name: 'lab',
+    changes: { ...launchingLab, 'packages/lab/e2e/run.test.ts': "import '@synod/paxos-server';\n" },
+    violations: ['no-package-imports-an-app'],
   },
   {
     mistake: 'an import leads nowhere',

@@ -3,8 +3,8 @@
  *
  * @packageDocumentation
  */
+import { failpointTypes } from '@synod/ledger/internal/failpoint-types';
 import { failpointNames as namesOf } from '@synod/server';
-import { failpointTypes } from './failpoint-types.js';
 
 export { DataDirectoryError, exitCodeOf, exitCodes, type LogLevel } from '@synod/server';
 export type { PaxosServerOptions } from './options.js';

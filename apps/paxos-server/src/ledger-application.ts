@@ -1,9 +1,9 @@
 import { fingerprint } from '@synod/cluster';
 import { ledgerMachine, type LedgerProtocol } from '@synod/ledger';
+import { failpointTypes } from '@synod/ledger/internal/failpoint-types';
 import { defaultLimits, showBallot } from '@synod/paxos';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import { ledgerService, paxosMessageCodec } from '@synod/transport/server/ledger';
-import { failpointTypes } from './failpoint-types.js';
 import { LedgerHandler } from './ledger-handler.js';
 import { LedgerObserver } from './observation/ledger-observer.js';
 import type { PaxosServerOptions } from './options.js';

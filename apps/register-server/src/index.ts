@@ -3,8 +3,8 @@
  *
  * @packageDocumentation
  */
+import { failpointTypes } from '@synod/register/internal/failpoint-types';
 import { failpointNames as namesOf } from '@synod/server';
-import { failpointTypes } from './failpoint-types.js';
 
 export type { RegisterServerOptions } from './options.js';
 export { startRegisterServer, type RegisterServer } from './start.js';

@@ -1,5 +1,6 @@
 import { compareNatural, quorumSize, SynodError, type NodeId } from '@synod/kernel';
 import { registerMachine, subjectOf, type RegisterProtocol } from '@synod/register';
+import { failpointTypes } from '@synod/register/internal/failpoint-types';
 import { numberOf, stageOf, type Layout } from '@synod/register/internal/layouts';
 import { systemRandom, type Application, type Instruments, type Recovered } from '@synod/server';
 import {
@@ -20,7 +21,6 @@ import {
   registerService,
   tokenService,
 } from '@synod/transport/server/registers';
-import { failpointTypes } from './failpoint-types.js';
 import { writeInitial } from './initial-writes.js';
 import { LayoutFinisher } from './layout-finisher.js';
 import { LayoutFollower } from './layout-follower.js';

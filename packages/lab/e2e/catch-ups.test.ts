@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
-import { failpointNames } from '@synod/paxos-server';
 import { temporaryCluster } from '../src/local/temporary-cluster.js';
+import { ledgerFailpoints } from '../src/nemesis/failpoint-names.js';
 import { FaultyServers } from '../src/nemesis/faulty-servers.js';
 import { killDuringCatchUps } from '../src/torture/catch-ups.js';
 import { runFor } from '../src/torture/time-limit.js';
 import { TransferWorkload } from '../src/torture/transfer-workload.js';
 
 test('staged catch-ups hit all their failpoints under the light load of a torture run', async () => {
-  const names = failpointNames.filter((name) => /^(fetch|blocks|snapshot|backfill|history):/.test(name));
+  const names = ledgerFailpoints.filter((name) => /^(fetch|blocks|snapshot|backfill|history):/.test(name));
   const temporary = await temporaryCluster(3, { initial: 1000 }, { serverFlags: ['--snapshot-entries', '30'] });
   const { local } = temporary;
   const faulty = new FaultyServers({ local, lostDisk: 'stays out', seed: 1 });

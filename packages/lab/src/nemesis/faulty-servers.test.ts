@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
-import { exitCodes } from '@synod/paxos-server';
+import { exitCodes } from '@synod/server';
 import type { AdminConnection, Failpoint } from '@synod/transport/client';
 import { FaultyServers } from './faulty-servers.js';
 import type { LocalMachines } from './local-machines.js';

@@ -2,7 +2,7 @@ import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId, type Random } from '@synod/kernel';
-import { exitCodes } from '@synod/paxos-server';
+import { exitCodes } from '@synod/server';
 import { drawFrom, seededRandom } from '@synod/simulator';
 import type { AdminConnection } from '@synod/transport/client';
 import { settleAll } from '../settle-all.js';

@@ -1,10 +1,10 @@
 import { quorumSize } from '@synod/kernel';
-import { failpointNames } from '@synod/paxos-server';
 import { emptied } from '@synod/server/writable';
 import { drawIndex, seededRandom } from '@synod/simulator';
 import { temporaryCluster, type TemporaryCluster } from '../local/temporary-cluster.js';
 import { shuffled } from '../nemesis/draw-fault.js';
 import { FailpointHunt } from '../nemesis/failpoint-hunt.js';
+import { ledgerFailpoints } from '../nemesis/failpoint-names.js';
 import { FaultyServers } from '../nemesis/faulty-servers.js';
 import { Nemesis } from '../nemesis/nemesis.js';
 import { pause } from '../record/pause.js';
@@ -34,7 +34,7 @@ const restMs = 120_000;
 export const ledgerTorture: TortureSystem<TemporaryCluster> = {
   name: 'ledger',
   output: 'dump',
-  failpoints: failpointNames,
+  failpoints: ledgerFailpoints,
   start({ options: { servers, interrupted }, killAtFirstMeetings: before }) {
     const serverFlags = ['--snapshot-entries', String(snapshotEntries)];
     return temporaryCluster(servers, { initial }, { serverFlags, before, interrupted });

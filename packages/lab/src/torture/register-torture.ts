@@ -1,6 +1,6 @@
-import { failpointNames } from '@synod/register-server';
 import { emptied } from '@synod/server/writable';
 import { FailpointHunt } from '../nemesis/failpoint-hunt.js';
+import { registerFailpoints as failpointNames } from '../nemesis/failpoint-names.js';
 import { ownCluster, type OwnCluster } from '../record/recorded-cluster.js';
 import { record, type RecordingOptions } from '../record/recording.js';
 import { serverSubject } from '../record/server-subject.js';

@@ -1,4 +1,4 @@
-import type { RegisterProtocol } from '@synod/register';
+import type { RegisterProtocol } from '../protocol.js';
 
 /** Inputs that a failpoint can wait for: every message that arrives, and the commands that change or ask something. */
 export const failpointTypes = [

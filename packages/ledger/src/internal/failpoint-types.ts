@@ -1,5 +1,5 @@
-import type { LedgerProtocol } from '@synod/ledger';
 import { messageTypes } from '@synod/paxos';
+import type { LedgerProtocol } from '../protocol.js';
 
 /** Inputs that a failpoint can wait for: every message that arrives, and the commands that change something. */
 export const failpointTypes = [...messageTypes, 'transfer', 'attempt-queue'] as const satisfies readonly (
