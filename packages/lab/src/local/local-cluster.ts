@@ -6,40 +6,20 @@ import type { AdminConnection } from '@synod/transport/client';
 import { LedgerCluster, type InitialBalance } from '../cluster/ledger-cluster.js';
 import type { LocalMachines } from '../nemesis/local-machines.js';
 import { homesIn } from './homes-in.js';
-import { binOf } from './bin-of.js';
-import { LocalServers, type Ending } from './local-servers.js';
+import type { Ending, LocalServers } from './local-servers.js';
 import { askOfflineLedger } from './offline-ledger.js';
-
-/** How long processes may take to start on a busy machine. */
-const startTimeoutMs = 60_000;
+import { awaitStart, serverProcesses, startTimeoutMs, type StartOptions } from './server-processes.js';
 
 const require = createRequire(import.meta.url);
 
-export interface LocalClusterOptions {
+export interface LocalClusterOptions extends StartOptions {
   readonly cluster: Cluster;
-  /** `cluster.yaml` for the servers. */
-  readonly configFile: string;
-  /** Holds one data directory per server. */
-  readonly directory: string;
-  /** Flags for every server, as `synod-paxos-server --help` names them. Faults are always allowed. */
-  readonly serverFlags?: readonly string[];
-  /** Aborts the start when it rejects. */
-  readonly interrupted?: Promise<never>;
 }
 
 /** The processes of ledger servers, none of them started. */
-export function ledgerProcesses({
-  cluster,
-  configFile,
-  directory,
-  serverFlags = [],
-}: LocalClusterOptions): LocalServers {
-  return new LocalServers({
-    servers: cluster.servers,
-    module: binOf(require.resolve('@synod/paxos-server/package.json')),
-    args: (id, data) => ['--config', configFile, '--id', id, '--data', data, '--allow-faults', ...serverFlags],
-    directory,
-  });
+export function ledgerProcesses(options: LocalClusterOptions): LocalServers {
+  const manifest = require.resolve('@synod/paxos-server/package.json');
+  return serverProcesses(manifest, options.cluster.servers, options);
 }
 
 /** A ledger of real server processes on this machine. */
@@ -51,13 +31,8 @@ export class LocalCluster extends LedgerCluster implements LocalMachines {
   /** Starts all servers, and waits until they are linked and ready. */
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
     const local = new LocalCluster(options);
-    try {
-      await Promise.race([local.#startAll(), options.interrupted ?? new Promise<never>(() => {})]);
-      return local;
-    } catch (error) {
-      await local.stop();
-      throw error;
-    }
+    await awaitStart(local, local.#startAll(), options.interrupted);
+    return local;
   }
 
   private constructor(options: LocalClusterOptions) {

@@ -9,9 +9,9 @@ import { binOf } from './bin-of.js';
 import { LocalServers } from './local-servers.js';
 import { useLocalTls } from './local-tls.js';
 import { problemAt, refuseTaken } from './refuse-taken.js';
+import { startTimeoutMs } from './server-processes.js';
 
 const etcdPort = 2379;
-const startTimeoutMs = 60_000;
 
 const require = createRequire(import.meta.url);
 

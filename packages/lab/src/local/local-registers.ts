@@ -5,46 +5,25 @@ import type { RegisterConfig } from '@synod/tokens';
 import type { RegisterReport, ServerConnection } from '@synod/transport/client';
 import { RegisterCluster } from '../cluster/register-cluster.js';
 import type { LocalMachines } from '../nemesis/local-machines.js';
-import { binOf } from './bin-of.js';
-import { LocalServers, type Ending } from './local-servers.js';
+import type { Ending, LocalServers } from './local-servers.js';
 import { offlineCells } from './offline-registers.js';
+import { awaitStart, serverProcesses, startTimeoutMs, type StartOptions } from './server-processes.js';
 
-/** How long processes may take to start on a busy machine. */
-const startTimeoutMs = 60_000;
 /** How long a start waits for the tokens that the configuration gives a name and a domain. */
 const initialTimeoutMs = 10_000;
 
 const require = createRequire(import.meta.url);
 
-export interface LocalRegistersOptions {
-  /** Its servers' addresses must be on this machine. */
+export interface LocalRegistersOptions extends StartOptions {
+  /** What `configFile` holds. Its servers' addresses must be on this machine. */
   readonly config: RegisterConfig;
-  /** The `cluster.yaml` or replication scheme that `config` was read from. The servers read it too. */
-  readonly configFile: string;
-  /** Holds one data directory per server. */
-  readonly directory: string;
-  /** Flags for every server, as `synod-register-server --help` names them. Faults are always allowed. */
-  readonly serverFlags?: readonly string[];
-  /** Aborts the start when it rejects. */
-  readonly interrupted?: Promise<never>;
 }
 
 /** The processes of register servers, none of them started. */
-export function registerProcesses({
-  config,
-  configFile,
-  directory,
-  serverFlags = [],
-}: LocalRegistersOptions): LocalServers {
-  return new LocalServers({
-    servers: config.servers,
-    module: binOf(require.resolve('@synod/register-server/package.json')),
-    args: (id, data) => [
-      ...['--config', configFile, '--id', id, '--data', data, '--allow-faults', '--quiet'],
-      ...serverFlags,
-    ],
-    directory,
-  });
+export function registerProcesses(options: LocalRegistersOptions): LocalServers {
+  const { config, configFile, directory, serverFlags = [] } = options;
+  const manifest = require.resolve('@synod/register-server/package.json');
+  return serverProcesses(manifest, config.servers, { configFile, directory, serverFlags: ['--quiet', ...serverFlags] });
 }
 
 /** Registers and tokens on real server processes on this machine. */
@@ -58,13 +37,8 @@ export class LocalRegisters extends RegisterCluster implements LocalMachines {
   /** Starts all servers, and waits until they are ready. */
   static async start(options: LocalRegistersOptions): Promise<LocalRegisters> {
     const local = new LocalRegisters(options);
-    try {
-      await Promise.race([local.#startAll(), options.interrupted ?? new Promise<never>(() => {})]);
-      return local;
-    } catch (error) {
-      await local.stop();
-      throw error;
-    }
+    await awaitStart(local, local.#startAll(), options.interrupted);
+    return local;
   }
 
   private constructor(options: LocalRegistersOptions) {
