@@ -120,11 +120,14 @@ export class Replica<Command, Result> {
     const { clock } = this.#node;
     const deadline = clock.now() + timeoutMs;
     await this.#change({ type: 'add', id, address, learner }, options);
-    for (let seenAt = clock.now(); clock.now() < Math.min(deadline, seenAt + joining.absentMs);) {
+    let seenAt = clock.now();
+    while (clock.now() < deadline) {
       const { members, hasMajority } = this.status();
       const member = members.find((each) => each.id === id);
       if (member?.role !== 'joining' || !hasMajority || signal?.aborted) return;
+      // The link is looked at before the time, so that a pause of this process does not count as the server's absence.
       if (member.connected) seenAt = clock.now();
+      if (clock.now() - seenAt >= joining.absentMs) return;
       await sleep(clock, joining.pollMs);
     }
   }
