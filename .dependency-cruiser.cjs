@@ -162,6 +162,12 @@ module.exports = {
           { name: 'the-rest-needs-no-testing', severity: 'error', from: sources, to: { path: testingPath } },
         ]
       : []),
+    {
+      name: 'loads-no-testing-entry-point',
+      severity: 'error',
+      from: { path: '^src/', pathNot: [testPath, simulationPath, '/testing/'] },
+      to: { path: '^\\.\\./.*/src/testing/' },
+    },
     { name: 'the-rest-needs-no-simulation', severity: 'error', from: sources, to: { path: simulationPath } },
     {
       name: 'declared-for-tests-in-package-json',

@@ -47,6 +47,17 @@ test('stores in memory share nothing, and have locks and a quota', async () => {
   await expect(a.leave()).rejects.toMatchObject({ code: 'cancelled' });
 });
 
+test('a store in memory reports to its logger, and refuses one that lacks a level', async () => {
+  const log = jest.fn();
+  const kv = keep(await openKv({ memory: true, logger: { debug: log, info: log, warn: log, error: log } }));
+  expect(kv.replica.status()).toMatchObject({ leader: 'memory', members: [{ address: 'memory.invalid:1' }] });
+  expect(log).toHaveBeenCalledWith(expect.any(String), expect.objectContaining({ server: 'memory' }));
+  await expect(openKv({ memory: true, logger: {} as never })).rejects.toMatchObject({
+    code: 'config',
+    message: 'logger: must have the functions debug, info, warn, error, got {}',
+  });
+});
+
 test('a key in memory expires by real time (large)', async () => {
   const kv = keep(await openKv({ memory: true }));
   const fromRevision = (await kv.put('k', 'v', { ttl: 2 })) + 1;

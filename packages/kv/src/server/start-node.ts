@@ -4,6 +4,7 @@ import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import { startReplica, type InstanceOptions } from '@synod/replica';
 import { checkOptions, usableOptions } from '@synod/replica/internal/check-options';
+import { startMemoryReplica } from '@synod/replica/internal/memory';
 import { DataDirectoryError } from '@synod/server/embed';
 import { alone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
@@ -28,11 +29,15 @@ export interface StartedNode {
 }
 
 async function startInMemory(options: NodeOptions, sizes: typeof defaults): Promise<StartedNode> {
-  const { startTestCluster } = await import('@synod/replica/testing');
-  const [id, { logger }] = ['memory', options];
+  const id = 'memory';
   const node = new KvNode({ ...sizes, cluster: alone.cluster, id });
-  const settings = { servers: [id], codec: commandCodec, quorumTimeoutMs: 60_000, logger };
-  const replica = (await startTestCluster({ ...settings, machine: () => node })).replica(id);
+  const { apply, snapshot, restore } = node;
+  const replica: KvNode['replica'] = await startMemoryReplica({
+    id,
+    machine: { apply, snapshot, restore, codec: commandCodec },
+    quorumTimeoutMs: 60_000,
+    logger: options.logger,
+  });
   node.attach(replica);
   return { node, clientAddress: undefined, stop: () => replica.stop() };
 }

@@ -12,10 +12,11 @@ import {
   type OptionNames,
 } from '@synod/kernel';
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
+import { MemoryServer } from '../memory/memory-server.js';
+import { checkLogger, memoryAddress, reportTo, tuning } from '../memory/settings.js';
 import type { ReplicaOptions } from '../options.js';
 import type { Replica } from '../replica.js';
 import { sleep } from '../sleep.js';
-import { MemoryServer } from './memory-server.js';
 import {
   bound,
   createMachine,
@@ -26,8 +27,6 @@ import {
   type StateMachine,
 } from './state-machine.js';
 
-/** Short timeouts, and a short log behind a snapshot, so that a test soon needs `restore`. */
-const tuning = { heartbeatMs: 25, electionMs: 150, keptBlocks: 1 };
 const pollMs = 5;
 const warnOfUnknownOptions = unknownOptionCheck(process);
 const knownOptions: OptionNames<TestClusterOptions<StateMachine>> = {
@@ -123,9 +122,7 @@ export class TestCluster<M extends StateMachine> {
   private constructor(options: TestClusterOptions<M>) {
     const { quorumTimeoutMs = 3_000, logger, clock = systemClock } = options;
     demand(isCount(quorumTimeoutMs), 'quorumTimeoutMs', 'be a whole number of at least 1', quorumTimeoutMs);
-    const levels = ['debug', 'info', 'warn', 'error'] as const;
-    const isLogger = logger === undefined || levels.every((level) => typeof logger?.[level] === 'function');
-    demand(isLogger, 'logger', `have the functions ${levels.join(', ')}`, logger);
+    checkLogger(logger);
     const isClock = (['now', 'at', 'soon'] as const).every((name) => typeof clock?.[name] === 'function');
     demand(isClock, 'clock', 'have the functions now, at, soon', clock);
     const origin = Date.now() - clock.now();
@@ -277,7 +274,7 @@ export class TestCluster<M extends StateMachine> {
       clock: this.#clock,
       machine: { ...bound(machine), ...(snapshotEvery && { snapshotEvery }), ...(codec && { codec }) },
       quorumTimeoutMs: this.#timeoutMs,
-      report: (level, kind, message, fields) => logger?.[level](message, { server: id, kind, ...fields }),
+      report: reportTo(logger, id),
       network: this.#network,
       storage,
     });
@@ -303,9 +300,9 @@ export class TestCluster<M extends StateMachine> {
     throw new SynodError('unknown_server', `there is no server ${JSON.stringify(id)}, only ${this.ids.join(', ')}`);
   }
 
-  /** Members need distinct addresses, although nothing connects to them. */
   #newAddress(): string {
-    return `memory.invalid:${++this.#addresses}`;
+    this.#addresses++;
+    return memoryAddress(this.#addresses);
   }
 
   #refuseIfStopped(): void {

@@ -1,0 +1,29 @@
+// What the test cluster and a lone replica in memory have in common.
+import { inspect } from 'node:util';
+import { SynodError, type NodeId } from '@synod/kernel';
+import type { ReplicaOptions } from '../options.js';
+import type { MemoryServerOptions } from './memory-server.js';
+
+type GivenLogger = ReplicaOptions<never, never>['logger'];
+
+/** Short timeouts, because no network is waited for, and a short log behind a snapshot, so that a test soon needs `restore`. */
+export const tuning = { heartbeatMs: 25, electionMs: 150, keptBlocks: 1 } as const;
+
+const levels = ['debug', 'info', 'warn', 'error'] as const;
+
+/** Throws `SynodError` `config` if a logger is given and lacks a level. */
+export function checkLogger(logger: GivenLogger): void {
+  if (logger === undefined || levels.every((level) => typeof logger?.[level] === 'function')) return;
+  const given = inspect(logger, { breakLength: Infinity });
+  throw new SynodError('config', `logger: must have the functions ${levels.join(', ')}, got ${given}`);
+}
+
+/** Passes a server's events to the logger, if there is one. */
+export function reportTo(logger: GivenLogger, server: NodeId): MemoryServerOptions<never>['report'] {
+  return (level, kind, message, fields) => logger?.[level](message, { server, kind, ...fields });
+}
+
+/** Members need distinct addresses, although nothing connects to them. */
+export function memoryAddress(number: number): string {
+  return `memory.invalid:${number}`;
+}
