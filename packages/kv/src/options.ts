@@ -1,5 +1,6 @@
 import type { OptionNames } from '@synod/kernel';
 import type { InstanceOptions, Logger, ReplicaOptions } from '@synod/replica';
+import { serverOptionNames } from '@synod/replica/internal/option-names';
 
 /** A client's certificates, each as PEM and not as a path. */
 export interface ClientCertificates {
@@ -98,33 +99,9 @@ export const remoteOptionNames: OptionNames<RemoteOptions> = {
 };
 
 export const embeddedOptionNames: OptionNames<EmbeddedOptions & InstanceOptions & MemoryOptions & SharedOptions> = {
+  ...serverOptionNames,
   shared: true,
   memory: true,
-  cluster: true,
-  servers: true,
-  address: true,
-  join: true,
-  discover: true,
-  voters: true,
-  removeAfterMs: true,
-  found: true,
-  learner: true,
-  id: true,
-  snapshotEvery: true,
-  replacement: true,
-  quorumTimeoutMs: true,
-  dataDirectory: true,
-  listen: true,
-  admin: true,
-  access: true,
-  allowFaults: true,
-  logLevel: true,
-  logMaxBytes: true,
-  logFiles: true,
-  logger: true,
-  console: true,
-  diskIo: true,
-  tls: true,
   client: true,
   advertiseClient: true,
   clientCertificate: true,

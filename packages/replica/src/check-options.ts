@@ -6,6 +6,7 @@ import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@
 import type { MultiOptions } from '@synod/paxos/multi';
 import { runOptionNames, type RunOptions } from '@synod/server/embed';
 import { isAddress } from './discover.js';
+import { serverOptionNames } from './option-names.js';
 import type { Discover, ExactOptions, GivenReplicaOptions, InstanceOptions } from './options.js';
 
 type OfInstance = Partial<Omit<InstanceOptions, 'id' | 'address'>>;
@@ -18,27 +19,15 @@ const warnOfUnknownOptions = unknownOptionCheck(process);
 /** Those of `RunOptions` are passed on to the server. */
 const knownOptions: OptionNames<Options & RunOptions> = {
   ...runOptionNames,
-  cluster: true,
-  servers: true,
-  address: true,
-  join: true,
-  discover: true,
-  voters: true,
-  removeAfterMs: true,
-  found: true,
-  learner: true,
-  id: true,
+  ...serverOptionNames,
   apply: true,
   snapshot: true,
   restore: true,
-  snapshotEvery: true,
   codec: true,
   version: true,
   earlierVersions: true,
   after: true,
   acceptChangedOutcomes: true,
-  replacement: true,
-  quorumTimeoutMs: true,
   patienceMs: true,
 };
 

@@ -4,6 +4,7 @@ import { addressPattern } from '@synod/cluster/vocabulary';
 import { readOptions, SynodError, type GivenOptions, type NodeId, type OptionNames } from '@synod/kernel';
 import type { ServerTlsOptions } from '@synod/rpc/server';
 import { diskIoModes, type DiskIo } from '@synod/storage';
+import { commonRunOptionNames } from './internal/option-names.js';
 import { isLogLevel, loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
 
 /** The options that every kind of server has. */
@@ -62,20 +63,9 @@ export type GivenRunOptions<O extends RunOptions, Added extends keyof O = never>
 >;
 
 export const runOptionNames: OptionNames<RunOptions> = {
-  dataDirectory: true,
-  listen: true,
-  admin: true,
-  access: true,
-  allowFaults: true,
+  ...commonRunOptionNames,
   failpoints: true,
   links: true,
-  logLevel: true,
-  logMaxBytes: true,
-  logFiles: true,
-  logger: true,
-  console: true,
-  diskIo: true,
-  tls: true,
 };
 
 /**
