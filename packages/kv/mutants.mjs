@@ -783,8 +783,8 @@ export const mutants = [
     name: 'a client that forgets an unknown outcome',
     rule: 'unknown outcomes are said to be so',
     file: 'src/client/remote-call.ts',
-    find: 'message, { definite, cause',
-    replace: 'message, { definite: true, cause',
+    find: 'callFailed(this.#call.method, error, definite)',
+    replace: 'callFailed(this.#call.method, error, true)',
     killedBy: retries('has an unknown outcome'),
   },
   {

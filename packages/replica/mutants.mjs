@@ -415,8 +415,8 @@ export const mutants = [
     name: 'a command that has left and is called refused',
     rule: 'unknown outcomes are said to be so',
     file: 'src/calls.ts',
-    find: 'definite: !call.isSent,',
-    replace: 'definite: true,',
+    find: 'call.isSent ? outcomes.unknown : outcomes.nothingDone',
+    replace: 'outcomes.nothingDone',
     killedBy: leader('ends as unknown without a majority'),
   },
 

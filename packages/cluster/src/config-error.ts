@@ -1,4 +1,5 @@
 import { escapeLine, SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 
 /** Where in a configuration something stands: `['servers', 2, 'address']`. */
 export type FieldPath = readonly PropertyKey[];
@@ -9,7 +10,8 @@ export function configError(file: string, path: FieldPath, what: string): SynodE
     (text, key) => (typeof key === 'number' ? `${text}[${key}]` : text === '' ? String(key) : `${text}.${String(key)}`),
     '',
   );
-  return new SynodError('config', escapeLine(field === '' ? `${file}: ${what}` : `${file}: ${field}: ${what}`));
+  const message = escapeLine(field === '' ? `${file}: ${what}` : `${file}: ${field}: ${what}`);
+  return withFields(new SynodError('config', message), { path, problem: escapeLine(what) });
 }
 
 /** Text of a configuration, made safe for one line of a terminal. */

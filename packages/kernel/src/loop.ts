@@ -15,6 +15,7 @@ import type {
 } from './ports.js';
 import { SequenceMap } from './collections/sequence-map.js';
 import type { ChurnMap } from './collections/churn-map.js';
+import { diskCut } from './disk/disk-refusal.js';
 import { History } from './disk/history.js';
 import { PeerDisks } from './disk/peer-disks.js';
 import { fromNothing, Recovery } from './recovery.js';
@@ -165,7 +166,7 @@ export class NodeLoop<P extends Protocol> {
     this.#announcement = new Alarm(this.#clock, () => this.#transport.announce(this.#number));
     this.#number = this.#storage.lastNumber;
     this.#detector = new RollbackDetector(this.#storage.opening, this.#storage.get(rollbackDetectorKey));
-    if (this.#detector.cut !== undefined) throw new SynodError('disk_cut', this.#detector.cut);
+    if (this.#detector.cut !== undefined) throw diskCut(this.#detector.cut);
     this.#unwritten = recovery.unwritten;
     this.#machine = recovery.machine();
     const [detector, machine] = [this.#detector, this.#machine];
@@ -188,7 +189,7 @@ export class NodeLoop<P extends Protocol> {
       heard: (peer, number) => this.#peerDisks.heard(peer, number),
       refused: (reason) => {
         detector.condemn(reason);
-        this.#condemn(new SynodError('disk_cut', reason));
+        this.#condemn(diskCut(reason));
       },
       deliver: (from, message) => {
         if (this.#state !== 'running') return;

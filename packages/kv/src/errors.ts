@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
+import { outcomes, withFields } from '@synod/kernel/internal/error-fields';
 
 type Row = readonly [status: status, text: string, code: ErrorCode, advice?: string];
 
@@ -53,8 +54,8 @@ const rows = {
     'permission_denied',
     'the server requires a user and a password',
   ],
-  noLeader: [status.UNAVAILABLE, 'no leader', 'no_quorum', 'nothing was done'],
-  timedOut: [status.UNAVAILABLE, 'request timed out', 'unavailable', 'the outcome is unknown'],
+  noLeader: [status.UNAVAILABLE, 'no leader', 'no_quorum', outcomes.nothingDone],
+  timedOut: [status.UNAVAILABLE, 'request timed out', 'unavailable', outcomes.unknown],
 } as const satisfies Record<string, Row>;
 
 /** Why the store refuses a request. */
@@ -68,6 +69,8 @@ export class EtcdError extends SynodError {
     const [, text, code, advice]: Row = rows[refusal];
     super(code, `etcdserver: ${text}${advice ? `; ${advice}` : ''}`, { definite: refusal !== 'timedOut' });
     this.refusal = refusal;
+    const outcome = Object.values(outcomes).find((words) => words === advice);
+    if (outcome) withFields(this, { outcome, summary: `etcdserver: ${text}` });
   }
 }
 
@@ -104,13 +107,14 @@ export function statusOf(error: unknown): { code: status; details: string } {
   return { code, details: `etcdserver: ${text}` };
 }
 
-function refusalOf(error: SynodError): Refusal {
+/** The refusal of etcd's that a server sends for an error. */
+export function refusalOf(error: SynodError): Refusal {
   if (error instanceof EtcdError) return error.refusal;
   if (error.code === 'permission_denied') return 'permissionDenied';
   return error.definite ? 'noLeader' : 'timedOut';
 }
 
-/** The error that a server's text stands for, if it is one of etcd's. */
+/** The error that a server's text stands for, if it is one of etcd's. etcd's protocol tells them apart by text alone. */
 export function errorIn(details: string): EtcdError | undefined {
   const refusal = (Object.keys(rows) as Refusal[]).find((name) => details === `etcdserver: ${rows[name][1]}`);
   return refusal && new EtcdError(refusal);

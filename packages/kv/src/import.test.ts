@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, expect, test } from '@jest/globals';
+import { SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import { TestClock } from '@synod/kernel/testing';
 import { seededRandom } from '@synod/simulator';
 import { startTestCluster } from '@synod/replica/testing';
@@ -195,4 +197,12 @@ test('a copy above the quota is refused', async () => {
 
 test.each([1, 2])('a cluster with an old server refuses an import: level %i', async (level) => {
   await expect((await setUp((id) => (id === 'S3' ? { level } : {}))).run()).rejects.toThrow('upgrade');
+});
+
+test("a failed import is explained by the error's fields, whatever its wording", async () => {
+  const { run } = await setUp();
+  const unserved = withFields(new SynodError('refused', 'reworded'), { unservedService: 'kv' });
+  await expect(run(() => Promise.reject(unserved))).rejects.toThrow('the target takes no imports');
+  const down = withFields(new SynodError('unavailable', 'reworded'), { problem: 'it is down' });
+  await expect(run(() => Promise.reject(down))).rejects.toThrow(/^cannot write to the store: it is down$/);
 });

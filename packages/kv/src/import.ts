@@ -1,5 +1,6 @@
 // Copies an etcd into an empty store, for `synod kv import`. The store's part is in store/import-steps.ts.
 import { SynodError } from '@synod/kernel';
+import { fieldsOf, withoutOutcome } from '@synod/kernel/internal/error-fields';
 import { RemoteBackend } from './client/remote-backend.js';
 import { rangeOf } from './client/requests.js';
 import { realClock, sleep } from './clock.js';
@@ -145,7 +146,7 @@ export class Importer {
       if (refusal === 'tooLarge') {
         throw this.#failure(`the value of ${JSON.stringify(request.kvs[0]?.key.toString())} is too large`, cause);
       }
-      if (cause.message.includes('not the client port')) {
+      if (fieldsOf(cause).unservedService === 'kv') {
         throw this.#failure('the target takes no imports: name client ports of Synod, and upgrade all servers', cause);
       }
       const reason = `cannot write to the store: ${reasonOf(cause)}`;
@@ -165,8 +166,8 @@ export class Importer {
 }
 
 /** Leaves out what the error says about the outcome of its one call. */
-function reasonOf({ message }: Error): string {
-  return message.replace(/^\w+ failed: |; (nothing was done|the outcome is unknown)$/g, '');
+function reasonOf(error: Error): string {
+  return fieldsOf(error).problem ?? withoutOutcome(error);
 }
 
 function bytesOf({ key, value }: pb.KeyValue): number {

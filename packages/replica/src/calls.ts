@@ -1,4 +1,5 @@
 import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
+import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
 import type { Change } from '@synod/paxos/multi';
 import type { Encoded } from './commands.js';
 import type { CallOptions } from './options.js';
@@ -75,7 +76,7 @@ export class Calls {
       throw new SynodError('invalid_argument', 'signal: must be an AbortSignal');
     }
     if (this.#refusal) throw this.#refusal;
-    if (signal?.aborted) throw new SynodError('cancelled', 'cancelled; nothing was done', { cause: signal.reason });
+    if (signal?.aborted) throw nothingDone('cancelled', 'cancelled', { cause: signal.reason });
     const openedAt = this.#clock.now();
     const deadline = openedAt + (timeoutMs ?? this.#quorumTimeoutMs);
     const call: Call = {
@@ -182,8 +183,8 @@ export class Calls {
   }
 
   #giveUp(call: Call, code: SynodError['code'], reason: string, cause?: unknown): void {
-    const consequence = call.isSent ? 'the outcome is unknown' : 'nothing was done';
-    const error = new SynodError(code, `${reason}; ${consequence}`, { definite: !call.isSent, cause });
+    const outcome = call.isSent ? outcomes.unknown : outcomes.nothingDone;
+    const error = outcomeError(code, reason, outcome, { cause });
     this.settle(call, { threw: true, value: error });
     call.onGiveUp?.();
   }

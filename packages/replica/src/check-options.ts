@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import type { Cluster } from '@synod/cluster';
 import { checkCluster } from '@synod/cluster/check';
+import { checkServer } from '@synod/cluster/internal/check-server';
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@synod/kernel';
 import type { MultiOptions } from '@synod/paxos/multi';
@@ -179,11 +180,7 @@ function normaliseDiscover(discover: unknown, hasTls: boolean): Discover {
 }
 
 function alone({ cluster, id, address }: Place): CheckedOptions['cluster'] {
-  try {
-    return checkCluster({ cluster, servers: [{ id, address }] }, 'options of the replica');
-  } catch (cause) {
-    throw new SynodError('config', (cause as Error).message.replace('servers[0].', ''), { cause });
-  }
+  return checkServer({ cluster, id, address }, 'options of the replica', 'config');
 }
 
 function isAddressList(value: unknown): boolean {

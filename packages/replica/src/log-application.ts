@@ -1,4 +1,5 @@
 import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
 import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@synod/server/embed';
 import type { Application, Instruments } from '@synod/server/embed';
@@ -70,7 +71,7 @@ export function logApplication<Command, Result>(
   const door: ReplicaGate = new ReplicaGate(instruments, node);
   const started = (): Replica<Command, Result> => {
     const replica = owner.replica();
-    if (!replica) throw new SynodError('not_ready', `${self} is starting; nothing was done`);
+    if (!replica) throw nothingDone('not_ready', `${self} is starting`);
     return replica;
   };
   const ownVersion = version === undefined ? 'none' : JSON.stringify(String(version));

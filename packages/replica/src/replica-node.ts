@@ -1,4 +1,5 @@
 import { isText, SynodError, type Input, type MachineDefinition, type NodeId, type Output } from '@synod/kernel';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiPaxos } from '@synod/paxos/multi';
 import type { Change, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
 import type { Findings, LogState } from '@synod/server/internal/discovery/model';
@@ -275,7 +276,7 @@ export class ReplicaNode<Command, Result> {
   #endCalls(cause: Error | undefined): void {
     const { self } = this.#options.log;
     const why = cause ? ` (${cause.message})` : '';
-    this.close(new SynodError('unavailable', `${self} has ended${why}; nothing was done`, { cause }));
+    this.close(nothingDone('unavailable', `${self} has ended${why}`, { cause }));
     this.#calls.end(`${self} stopped before it answered${why}`, cause);
   }
 

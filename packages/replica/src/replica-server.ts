@@ -1,4 +1,5 @@
 import { SynodError, systemClock, type Storage } from '@synod/kernel';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import { startServer, type RunningServer, type StoreConfiguration } from '@synod/server/embed';
 import { backupSources } from '@synod/server/internal/backup';
@@ -62,7 +63,7 @@ export class ReplicaServer<Command, Result> implements ReplicaParts<Command, Res
     this.#running = server;
     this.node = node;
     // A stop that came during this start waits for it, and calls must stay refused meanwhile.
-    if (this.#isStopped) node.close(new SynodError('unavailable', `${options.id} is stopping; nothing was done`));
+    if (this.#isStopped) node.close(nothingDone('unavailable', `${options.id} is stopping`));
     if (previous) node.takeOver(previous);
     this.#offerBackups();
     const replayed = new Promise<undefined>((resolve) => {

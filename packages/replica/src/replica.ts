@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { EventEmitter } from 'node:events';
-import { checkCluster } from '@synod/cluster/check';
+import { checkServer } from '@synod/cluster/internal/check-server';
 import { SynodError, type EventLevel, type NodeId } from '@synod/kernel';
 import type { Change } from '@synod/paxos/multi';
 import type { CallOptions, SubmitOptions } from './options.js';
@@ -235,9 +235,6 @@ function checkNewServer(server: NewServer): NewServer {
   if (learner !== undefined && typeof learner !== 'boolean') {
     throw new SynodError('invalid_argument', `learner: must be true or false, got ${JSON.stringify(learner)}`);
   }
-  try {
-    return { ...checkCluster({ cluster: 'any', servers: [{ id, address }] }, 'addServer').servers[0]!, learner };
-  } catch (cause) {
-    throw new SynodError('invalid_argument', (cause as Error).message.replace('servers[0].', ''), { cause });
-  }
+  const { servers } = checkServer({ cluster: 'any', id, address }, 'addServer', 'invalid_argument');
+  return { ...servers[0]!, learner };
 }

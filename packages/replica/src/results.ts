@@ -1,6 +1,7 @@
 import { isNativeError } from 'node:util/types';
 import { DefaultDeserializer, DefaultSerializer, deserialize, serialize } from 'node:v8';
 import { Fifo, SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import type { Decoded, VersionTag } from './commands.js';
 import type { ExactOptions, FullPosition } from './options.js';
 import { isPromise } from './snapshot-writer.js';
@@ -63,7 +64,8 @@ export class Results {
     if (kind === 's') return { threw: false, value: rest };
     if (kind === '?') {
       const message = 'the command was applied, but its result is not known on this server';
-      return { threw: true, value: new SynodError('unavailable', message, { definite: false }) };
+      const error = new SynodError('unavailable', message, { definite: false });
+      return { threw: true, value: withFields(error, { wasApplied: true }) };
     }
     const value: unknown = deserialize(Buffer.from(rest, 'latin1'));
     return { threw: kind !== 'v', value: kind === 'e' ? Object.assign(new Error(), value) : value };

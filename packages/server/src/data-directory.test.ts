@@ -1,8 +1,10 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { SynodError } from '@synod/kernel';
+import { withFields, type ErrorFields } from '@synod/kernel/internal/error-fields';
 import { LevelStorage } from '@synod/storage';
-import { DataDirectoryError } from './data-directory.js';
+import { DataDirectoryError, explainDamage, storeIn, type StoreConfiguration } from './data-directory.js';
 import type { ServerOptions } from './options.js';
 import { exitCodeOf } from './process/exit-codes.js';
 import { Counters } from './testing/counters.js';
@@ -106,4 +108,15 @@ test('a refused directory holds what it held', async () => {
   expect(await readFile(join(directory, 'server.log'), 'utf8')).toBe(log);
   expect(await readdir(directory)).toEqual(['server.log', 'store']);
   await counters.start('S1');
+});
+
+test.each<['disk_cut' | 'corrupt', string, ErrorFields, string]>([
+  ['disk_cut', 'reworded', { supersededAccordingTo: 'S2' }, `the store in ${storeIn('data')} is out of date: `],
+  ['disk_cut', 'superseded', {}, `the store in ${storeIn('data')} was cut short: `],
+  ['corrupt', 'reworded', { store: storeIn('data') }, ''],
+  ['corrupt', storeIn('data'), {}, `the store in ${storeIn('data')} is damaged: `],
+])('%s with the text %j is explained by its fields %j', (code, text, fields, beginning) => {
+  const error = withFields(new SynodError(code, text), fields);
+  const explained = explainDamage(error, 'data', { whenDamaged: 'Restore it.' } as StoreConfiguration);
+  expect(explained.message).toBe(`${beginning}${text}. Restore it.`);
 });

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type Storage } from '@synod/kernel';
+import { fieldsOf, withFields } from '@synod/kernel/internal/error-fields';
 import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
 import { ensureWritable } from './writable.js';
 
@@ -112,13 +113,14 @@ export function explainDamage<E>(error: E, directory: string, { whenDamaged }: S
   if (!(error instanceof SynodError)) return error;
   const location = storeIn(directory);
   if (error.code === 'disk_cut') {
-    const what = error.message.includes('superseded') ? 'is out of date' : 'was cut short';
+    const what = fieldsOf(error).supersededAccordingTo === undefined ? 'was cut short' : 'is out of date';
     const message = `the store in ${location} ${what}: ${error.message}. ${whenDamaged}`;
     return new SynodError(error.code, message, { cause: error });
   }
   if (error.code !== 'corrupt') return error;
-  const what = error.message.includes(location) ? '' : `the store in ${location} is damaged: `;
-  return new DataDirectoryError('corrupt', `${what}${error.message}. ${whenDamaged}`, { cause: error });
+  const what = fieldsOf(error).store === undefined ? `the store in ${location} is damaged: ` : '';
+  const explained = new DataDirectoryError('corrupt', `${what}${error.message}. ${whenDamaged}`, { cause: error });
+  return withFields(explained, { store: location });
 }
 
 async function requireConfiguration(
@@ -129,7 +131,10 @@ async function requireConfiguration(
 ): Promise<void> {
   const before = storage.get(configurationKey);
   if (before === undefined) {
-    if (storage.lastNumber > 0) throw new SynodError('corrupt', `the store in ${location} has lost its configuration`);
+    if (storage.lastNumber > 0) {
+      const error = new SynodError('corrupt', `the store in ${location} has lost its configuration`);
+      throw withFields(error, { store: location });
+    }
     return write(storage, configurationKey, new TextEncoder().encode(configuration));
   }
   const difference = differenceFrom(new TextDecoder().decode(before), location);

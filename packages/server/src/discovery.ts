@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { NodeConnection } from '@synod/rpc/client';
 import type { NodeDescription, PeerLinks, ServerTls } from '@synod/rpc/server';
 import type { Reply } from './internal/discovery/model.js';
@@ -130,9 +131,8 @@ export async function askAt<T>(
   try {
     return await ask(connection, { timeoutMs: askTimeoutMs, signal });
   } catch (error) {
-    const isAboutTls = error instanceof SynodError && /\bTLS\b|certificate/.test(error.message);
-    const isDenied = error instanceof SynodError && error.code === 'permission_denied';
-    if (isAboutTls || isDenied) return { type: 'refusal', reason: error.message };
+    const isRefusal = error instanceof SynodError && (fieldsOf(error).isAboutTls || error.code === 'permission_denied');
+    if (isRefusal) return { type: 'refusal', reason: error.message };
     return { type: 'silence', reason: 'no Synod server answers there' };
   } finally {
     connection.close();

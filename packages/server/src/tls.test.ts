@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { checkCluster } from '@synod/cluster';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { NodeConnection, type TlsOptions } from '@synod/rpc/client';
 import { PeerLinks } from '@synod/rpc/server';
 import { cleanup, TestCa, type TestCertificates } from '@synod/rpc/testing';
@@ -57,6 +58,7 @@ describe('clients', () => {
       const refusal = { code: 'refused', definite: true, message: expect.stringMatching(reason) };
       await expect(ask(server.address, tls)).rejects.toMatchObject(refusal);
     }
+    expect(await ask(server.address, tls).catch(fieldsOf)).toMatchObject({ isAboutTls: true });
     await logged('tls-refused');
     expect(await ask(server.address, ca.client('alice'))).toBe('S1');
     expect(lines('tls-refused')).toEqual([expect.stringMatching(onServer)]);

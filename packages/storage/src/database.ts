@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { SynodError, type ErrorCode } from '@synod/kernel';
 import { ClassicLevel } from 'classic-level';
 import { checkFiles } from './files/check-files.js';
+import { corruptStore } from './files/damage.js';
 import { lockDirectory } from './lock.js';
 
 /** Errors of the operating system that say nothing of who asks, or for what. */
@@ -66,7 +67,7 @@ export function openError(directory: string, error: unknown): SynodError {
   const cause = rootOf(error);
   if (cause.code === 'LEVEL_LOCKED') return locked(directory, cause);
   if (cause.code === 'LEVEL_CORRUPTION') {
-    return new SynodError('corrupt', `the store in ${directory} is damaged: ${cause.message}`, { cause });
+    return corruptStore(directory, `is damaged: ${cause.message}`, { cause });
   }
   const code: ErrorCode = cause.syscall === undefined || ofTheDisk.has(cause.code) ? 'storage_failed' : 'config';
   return new SynodError(code, `cannot open the store in ${directory}: ${cause.message}`, { cause });

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { readFile, readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { ClassicLevel } from 'classic-level';
 import type { Database } from './database.js';
 import { Inspection } from './inspection.js';
@@ -58,9 +59,8 @@ test('of a damaged store is refused, naming where it is, and leaves nothing behi
   const database: Database = new ClassicLevel(directory, { valueEncoding: 'view' });
   await database.del(CHECKPOINT_KEY);
   await database.close();
-  await expect(Inspection.open(directory, temporary)).rejects.toMatchObject({
-    code: 'corrupt',
-    message: `the store in ${directory} has lost its checkpoint`,
-  });
+  const error = await Inspection.open(directory, temporary).catch((reason: unknown) => reason);
+  expect(error).toMatchObject({ code: 'corrupt', message: `the store in ${directory} has lost its checkpoint` });
+  expect(fieldsOf(error)).toEqual({ store: directory });
   expect(await readdir(temporary)).toEqual([basename(directory)]);
 });

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import { apply, type Changes } from './changes.js';
 import { prepareCheckpoint, sealCheckpoint, unsealCheckpoint } from './checkpoint.js';
 import { openError, readError, type Database } from './database.js';
-import { Damage, damagedStore } from './files/damage.js';
+import { corruptStore, Damage, damagedStore } from './files/damage.js';
 import { requireIdentity, sealIdentity, unsealIdentity, type ClaimedIdentity, type StoreIdentity } from './identity.js';
 import { JOURNAL_START } from './journal/entry.js';
 import { Journal, type OpenFile } from './journal/journal.js';
@@ -40,7 +41,7 @@ export async function recover(
   if (first === undefined) return make(database, wanted, open);
   const sealed = await database.get(IDENTITY_KEY);
   if (sealed === undefined) {
-    throw new SynodError('corrupt', `the store in ${directory} has lost its identity but holds ${first}`);
+    throw corruptStore(directory, `has lost its identity but holds ${first}`);
   }
   const identity = unsealIdentity(directory, sealed);
   requireIdentity(
@@ -73,7 +74,7 @@ async function make(database: Database, wanted: StoreIdentity, open?: OpenFile):
 export async function replay(database: Database, directory: string, open?: OpenFile): Promise<Journal> {
   return opening(directory, async () => {
     const checkpoint = await database.get(CHECKPOINT_KEY);
-    if (checkpoint === undefined) throw new SynodError('corrupt', `the store in ${directory} has lost its checkpoint`);
+    if (checkpoint === undefined) throw corruptStore(directory, `has lost its checkpoint`);
     const covered = unsealCheckpoint(checkpoint);
     const journal = Journal.open(database.location, open);
     try {
@@ -95,8 +96,8 @@ async function opening<T>(directory: string, attempt: () => Promise<T>): Promise
     return await attempt();
   } catch (error) {
     if (error instanceof Damage) throw damagedStore(directory, error);
-    throw (error as NodeJS.ErrnoException).syscall === undefined
-      ? readError(`the journal in ${directory}`, error)
-      : openError(directory, error);
+    if ((error as NodeJS.ErrnoException).syscall !== undefined) throw openError(directory, error);
+    if (error instanceof SynodError) throw error;
+    throw withFields(readError(`the journal in ${directory}`, error), { store: directory });
   }
 }

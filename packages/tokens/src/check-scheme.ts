@@ -1,5 +1,6 @@
 import { addressPattern, quote, type FieldPath } from '@synod/cluster';
 import { compareNatural, SynodError, type NodeId } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { parseDomain, type Domain } from './domain.js';
 import type { TokenConfig } from './scheme.js';
 import { checkId, checkName } from './token.js';
@@ -150,6 +151,6 @@ function asConfig<T>(path: FieldPath, refuse: Refuse, read: () => T): T {
     return read();
   } catch (error) {
     if (!(error instanceof SynodError)) throw error;
-    throw refuse(path, error.message.replace(/^(?:id|name|domain): /, ''));
+    throw refuse(path, fieldsOf(error).problem ?? error.message);
   }
 }

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { invalidField } from './invalid-field.js';
 import { checkUint64, parseUint64 } from './uint64.js';
 
 /** The numbers a token searches: partial over [low, mid), final over [low, high). low <= mid < high, uint64. */
@@ -13,9 +14,8 @@ export function checkDomain({ low, mid, high }: Domain): void {
   checkUint64(low, 'low');
   checkUint64(mid, 'mid');
   checkUint64(high, 'high');
-  if (low > mid) throw new SynodError('invalid_argument', `domain: low > mid (${low} > ${mid}): low <= mid < high`);
-  if (mid >= high)
-    throw new SynodError('invalid_argument', `domain: mid >= high (${mid} >= ${high}): low <= mid < high`);
+  if (low > mid) throw invalidField('domain', `low > mid (${low} > ${mid}): low <= mid < high`);
+  if (mid >= high) throw invalidField('domain', `mid >= high (${mid} >= ${high}): low <= mid < high`);
 }
 
 /** Reads three decimal texts as a domain. Throws `invalid_argument` that names what is wrong first. */

@@ -1,6 +1,7 @@
 import { isText, SynodError } from '@synod/kernel';
 import type { Hashed } from './arg-min.js';
 import type { Domain } from './domain.js';
+import { invalidField } from './invalid-field.js';
 
 /** A token as it is read. */
 export interface Token {
@@ -21,12 +22,11 @@ const maxNameBytes = 1024;
  * Slashes, `..` and `__proto__` are ids like any other: no path and no property is ever named after one.
  */
 export function checkId(id: string): void {
-  if (id === '') throw new SynodError('invalid_argument', 'id: is empty');
+  if (id === '') throw invalidField('id', 'is empty');
   checkText(id, 'id', maxIdBytes);
-  if (/\p{Cc}/u.test(id)) throw new SynodError('invalid_argument', 'id: contains a control character');
+  if (/\p{Cc}/u.test(id)) throw invalidField('id', 'contains a control character');
   // No register has such a key.
-  if (!isText(id))
-    throw new SynodError('invalid_argument', 'id: contains U+FFFD, the replacement character for invalid text');
+  if (!isText(id)) throw invalidField('id', 'contains U+FFFD, the replacement character for invalid text');
 }
 
 /** Throws `invalid_argument` unless the name is text of at most 1024 bytes in UTF-8. Any character may stand in it. */
@@ -34,9 +34,8 @@ export function checkName(name: string): void {
   checkText(name, 'name', maxNameBytes);
 }
 
-function checkText(text: string, field: string, maxBytes: number): void {
+function checkText(text: string, field: 'id' | 'name', maxBytes: number): void {
   const bytes = Buffer.byteLength(text);
-  if (bytes > maxBytes)
-    throw new SynodError('invalid_argument', `${field}: has ${bytes} bytes: the limit is ${maxBytes}`);
-  if (/\p{Surrogate}/u.test(text)) throw new SynodError('invalid_argument', `${field}: is not well-formed Unicode`);
+  if (bytes > maxBytes) throw invalidField(field, `has ${bytes} bytes: the limit is ${maxBytes}`);
+  if (/\p{Surrogate}/u.test(text)) throw invalidField(field, 'is not well-formed Unicode');
 }

@@ -57,6 +57,7 @@ class Copier {
         if (!this.#copied.has(server)) await this.#copy(calls, add);
       }).catch((error: unknown) => {
         if (!(error instanceof SynodError) || this.#isCopying) throw error;
+        // A server's own text may name its address already, and no field says so.
         const message = error.message.includes(address) ? error.message : `${address}: ${error.message}`;
         this.#failures.push(new SynodError(error.code, message));
       });

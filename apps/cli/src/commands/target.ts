@@ -54,5 +54,6 @@ function withAddress(error: SynodError, address: string, timeoutMs: number): Syn
   const { code, message, definite } = error;
   const again = (words: string) => new SynodError(code, words, { definite, cause: error });
   if (code === 'deadline') return again(`${address} did not respond within ${timeoutMs / 1000} s`);
+  // The text of gRPC or of the server may name the address already, and no field says so.
   return code === 'unavailable' && !message.includes(address) ? again(`${address}: ${message}`) : error;
 }

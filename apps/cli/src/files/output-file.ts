@@ -109,6 +109,7 @@ export function followLinks(path: string): string {
 /** A path that cannot be opened is a mistake in the command, which must not be taken for damaged data. */
 export function refusePath(verb: string, path: string): (cause: unknown) => never {
   return (cause) => {
+    // Node's message continues with the system call and the path, and no field holds the part before them.
     throw new SynodError('config', `cannot ${verb} ${path}: ${(cause as Error).message.split(',')[0]}`, { cause });
   };
 }

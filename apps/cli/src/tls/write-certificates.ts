@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { checkCluster, quote } from '@synod/cluster';
 import { SynodError } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { followLinks, replaceFile } from '../files/output-file.js';
 import { makeDirectory, remove, undoOnFailure } from '../files/undo.js';
 import { Authority, newCa, newKey, readIssued, type Subject } from './authority.js';
@@ -121,7 +122,7 @@ function checkSubjects(subjects: readonly Subject[]): void {
     try {
       checkCluster({ cluster: 'any', servers: [{ id: name, address: 'localhost:1' }] }, 'names');
     } catch (cause) {
-      throw new SynodError('invalid_argument', (cause as Error).message.replace(/^.*?\.id: /, ''), { cause });
+      throw new SynodError('invalid_argument', fieldsOf(cause).problem ?? (cause as Error).message, { cause });
     }
     // Some file systems ignore case, and so do DNS names.
     const folded = name.toLowerCase();

@@ -1,6 +1,7 @@
 import { Alarm } from '../alarm.js';
 import type { Machine, NodeId, Protocol, Time } from '../machine.js';
 import type { Clock, StorageWrite } from '../ports.js';
+import { supersededReason } from './disk-refusal.js';
 import type { DiskState } from './disk-state.js';
 import type { History } from './history.js';
 import { rollbackDetectorKey, type RollbackDetector } from './rollback-detector.js';
@@ -42,7 +43,7 @@ export class PeerDisks {
     const { admission } = standing;
     const isAdmitted = admission?.by.includes(self);
     if (admission && isAdmitted && machine.isSuperseded?.(peer, admission.identity)) {
-      return `${self} remembers that another disk of ${peer} has superseded this one (${admission.identity})`;
+      return supersededReason(self, peer, admission.identity);
     }
     const remembered = detector.greet(peer, standing);
     if (remembered !== undefined) return `${self} remembers ${remembered}`;

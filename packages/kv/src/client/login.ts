@@ -1,12 +1,13 @@
 import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
+import { restate } from '@synod/kernel/internal/error-fields';
 import type { Connection } from '@synod/rpc/client';
 import { after, realClock } from '../clock.js';
 import { pb } from '../protocol.js';
 import { follow } from './signals.js';
 
 const timeoutMs = 5_000;
-/** etcd refuses a request with these texts before it has any effect. */
+/** etcd refuses a request with these texts before it has any effect. Here and below, only its texts tell its errors apart. */
 const staleToken =
   /etcdserver: (invalid auth token|user name is empty|revision of auth store is old)|auth: revision in header is old/;
 
@@ -80,7 +81,7 @@ export class Login {
       if (code === status.UNIMPLEMENTED || details === 'etcdserver: authentication is not enabled')
         return (this.#token = '');
       // The request that waits for the token has not been sent, whatever became of the login.
-      throw code === status.UNAVAILABLE ? new SynodError('unavailable', error.message, { definite: true }) : error;
+      throw code === status.UNAVAILABLE ? restate(error, 'unavailable', { definite: true }) : error;
     }
   }
 }

@@ -1,5 +1,6 @@
 // One call of `runOnce`: it looks for the record, takes the lock, looks again, runs the task, and writes the record.
 import { isText, SynodError } from '@synod/kernel';
+import { restate, withoutNothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
 import type { Holding, RunOnceOptions, RunOnceResult, Value } from '../api.js';
 import { hasCode, isTransient } from '../errors.js';
@@ -165,9 +166,9 @@ export class OnceCall<T> {
       return keyValuesOf(responses.at(-1)!)[0];
     } catch (cause) {
       if (isTransient(cause)) throw cause;
-      const { code, message } = cause as SynodError;
+      const error = cause as SynodError;
       // The store may have refused only a second copy. A definite error would revoke the lease, and the record with it.
-      throw new SynodError(code, message, { definite: false, cause });
+      throw restate(error, error.code, { definite: false, cause });
     }
   }
 
@@ -217,7 +218,7 @@ export class OnceCall<T> {
 
   #unconfirmed(cause: unknown): unknown {
     if (!(cause instanceof SynodError)) return cause;
-    const reason = cause.message.replace(/; nothing was done$/, '');
+    const reason = withoutNothingDone(cause);
     const message = `the task ${this.#name} has run, but its record is not confirmed, so it may run again: ${reason}`;
     return new SynodError(cause.code, message, { definite: false, cause });
   }

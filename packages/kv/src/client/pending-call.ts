@@ -1,5 +1,6 @@
 // One attempt of a call at one endpoint, and the timer that ends such attempts.
 import { SynodError } from '@synod/kernel';
+import { restate } from '@synod/kernel/internal/error-fields';
 import type { KvClock } from '../clock.js';
 import { isRead, type Method, type Request, type Response } from '../protocol.js';
 import { wireOf } from '../wire.js';
@@ -59,8 +60,7 @@ export class PendingCall {
   fail(error: SynodError): void {
     const definite = error.definite || this.readOnly || this.state === 'waiting';
     if (!this.#end()) return;
-    const { code, message } = error;
-    this.#outcome.reject(definite === error.definite ? error : new SynodError(code, message, { cause: error }));
+    this.#outcome.reject(definite === error.definite ? error : restate(error, error.code, { cause: error }));
   }
 
   /** Sends the request by etcd's own method. */

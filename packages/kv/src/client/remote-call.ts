@@ -2,6 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { after, every, type KvClock } from '../clock.js';
 import { EtcdError, hasCode, isTransient } from '../errors.js';
 import { isLocal, isRead, type BackendOptions, type Method, type Request, type Response } from '../protocol.js';
+import { callFailed } from './call-failed.js';
 import { Refusals, type Endpoints, type Link } from './endpoints.js';
 import type { Attempt } from './pending-call.js';
 import { follow } from './signals.js';
@@ -161,10 +162,8 @@ export class RemoteCall<M extends Method> {
   #giveUp(last: SynodError): void {
     const error = (last.code !== 'cancelled' && this.#definite && this.#refusals?.last) || last;
     const definite = this.#readOnly || (this.#definite && this.#open.size === 0);
-    const reason = error.message.replace(/; (nothing was done|the outcome is unknown)$/, '');
-    const message = `${this.#call.method} failed: ${reason}; ${definite ? 'nothing was done' : 'the outcome is unknown'}`;
     const isAsGiven = error.code === 'cancelled' && error.definite === definite;
-    this.#fail(isAsGiven ? error : new SynodError(error.code, message, { definite, cause: error }));
+    this.#fail(isAsGiven ? error : callFailed(this.#call.method, error, definite));
   }
 
   #fail(error: unknown): void {

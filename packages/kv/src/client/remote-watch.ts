@@ -237,6 +237,7 @@ export class RemoteWatch implements WatchFeed {
 
   /** The watcher itself is refused, so no other endpoint is asked. */
   #cancelled(reason: string): void {
+    // etcd gives the reason only as text, which may begin with the gRPC status.
     const error = errorIn(reason.replace(/^.*desc = /, '')) ?? new SynodError('refused', reason);
     if (isTransient(error)) throw error;
     this.#failure ??= { error };

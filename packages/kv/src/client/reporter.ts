@@ -1,4 +1,5 @@
 // Where a client's warnings go, and what they advise.
+import { fieldsOf, withoutNothingDone } from '@synod/kernel/internal/error-fields';
 import type { Logger, Replica } from '@synod/replica';
 import type { RemoteOptions } from '../options.js';
 
@@ -40,8 +41,8 @@ export function sharedReporter(dataDirectory: string, problem: () => string | un
 }
 
 /** Leaves out what concerns only the read, which the program has not asked for. */
-function reasonOf({ message }: Error): string {
-  return message.replace(/^range failed: |; nothing was done$/g, '');
+function reasonOf(failure: Error): string {
+  return fieldsOf(failure).problem ?? withoutNothingDone(failure);
 }
 
 /** If there is no logger, or it throws or rejects, the process gets the warning. */

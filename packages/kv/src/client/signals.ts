@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
 import { after, type KvClock } from '../clock.js';
 import { invalid } from './requests.js';
@@ -69,9 +70,8 @@ export async function waitWithin(
   const isLimited = typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs < 2 ** 31;
   let [cancelTimer, unfollow] = [(): void => {}, (): void => {}];
   await new Promise<void>((resolve, reject) => {
-    const cancel = (cause: unknown): void =>
-      reject(new SynodError('cancelled', 'cancelled; nothing was done', { cause }));
-    const expire = (): void => reject(new SynodError('deadline', `no answer within ${timeoutMs} ms; nothing was done`));
+    const cancel = (cause: unknown): void => reject(nothingDone('cancelled', 'cancelled', { cause }));
+    const expire = (): void => reject(nothingDone('deadline', `no answer within ${timeoutMs} ms`));
     unfollow = follow({ abort: cancel }, signal);
     if (isLimited) cancelTimer = after(clock, timeoutMs, expire);
     void ready.then(resolve);

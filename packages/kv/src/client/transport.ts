@@ -1,5 +1,6 @@
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
+import { restate, withFields } from '@synod/kernel/internal/error-fields';
 import { Connection, fromServiceError } from '@synod/rpc/client';
 import { wireOf } from '../wire.js';
 import { realClock } from '../clock.js';
@@ -157,12 +158,12 @@ function translated(error: SynodError): SynodError {
   // gRPC's libraries report this, and the reset below, as RESOURCE_EXHAUSTED. Only their texts distinguish the cases.
   if (/received message larger than max.* vs\.? 2097152/i.test(details)) return new EtcdError('tooLarge');
   if (code === status.UNIMPLEMENTED) {
-    return new SynodError('refused', `this is not the client port of a key-value server: ${details}`, { cause: error });
+    const message = `this is not the client port of a key-value server: ${details}`;
+    return withFields(new SynodError('refused', message, { cause: error }), { unservedService: 'kv' });
   }
   // A reset stream, a proposal that etcd has dropped and a response that could not be sent have no status of their own.
   const isLost = error.code === 'internal' || (error.code === 'resource_exhausted' && !error.definite);
   const isReset = isLost || details.startsWith('Bandwidth exhausted');
-  const unavailable =
-    isReset && new SynodError('unavailable', error.message, { definite: error.definite, cause: error });
+  const unavailable = isReset && restate(error, 'unavailable', { definite: error.definite, cause: error });
   return errorIn(details) ?? (unavailable || error);
 }

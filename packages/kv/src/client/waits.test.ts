@@ -1,9 +1,11 @@
 import { expect, jest, test } from '@jest/globals';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { Logger } from '@synod/replica';
 import { startCluster } from '../../test/cluster.js';
 import { contend } from '../../test/store.js';
 import type { FullKv } from '../api.js';
 import { runOnce } from '../run-once.js';
+import { callFailed } from './call-failed.js';
 import { KvClient } from './kv-client.js';
 import { embeddedReporter, remoteReporter } from './reporter.js';
 
@@ -46,7 +48,7 @@ test('waits are silent on a healthy store, and share one warning a minute in a l
 });
 
 test("a warning names a remote client's endpoints, and an instance's problem", () => {
-  const failure = new Error('range failed: no leader; nothing was done');
+  const failure = callFailed('range', nothingDone('no_quorum', 'no leader'), true);
   expect(remoteReporter({ endpoints: ['a:1', 'b:1'] }).explain(failure)).toMatch(/^no leader\. Check .*a:1,b:1/);
   expect(embeddedReporter({ status: () => ({ problem: 'it sees 2' }) as never }).explain(failure)).toMatch(
     /^it sees 2/,

@@ -1,11 +1,11 @@
 // What a server answers when it cannot serve. Go's client resumes a stream after `UNAVAILABLE`, except for `no leader`.
 import { status } from '@grpc/grpc-js';
-import { EtcdError, StatusError, statusOf, stopped } from '../errors.js';
+import { SynodError } from '@synod/kernel';
+import { EtcdError, refusalOf, StatusError, statusOf, stopped } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { Port } from './serve-request.js';
 
 const catchingUp = new StatusError(status.UNAVAILABLE, 'this server has not caught up with the cluster yet');
-const noLeader = statusOf(new EtcdError('noLeader'));
 
 /** Why clients must not see the node's state yet, if so. */
 export function whyClosed(node: KvNode): Error | undefined {
@@ -16,7 +16,8 @@ export function whyClosed(node: KvNode): Error | undefined {
 /** The status that ends a stream or a wait. Only a running member that has lost its majority says `no leader`. */
 export function endStatus({ node, hadMajority }: Port, error: unknown): ReturnType<typeof statusOf> {
   const end = statusOf(error);
-  if (end.details !== noLeader.details) return end;
+  const isNoLeader = error instanceof SynodError && refusalOf(error) === 'noLeader';
+  if (!isNoLeader) return end;
   if (!hadMajority) return statusOf(catchingUp);
   const { replica } = node;
   const { id, members } = replica.status();

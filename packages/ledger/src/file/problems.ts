@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 
 const listedAtMost = 20;
 
@@ -24,9 +25,12 @@ export class Problems {
   throwIfAny(): void {
     const count = this.#count;
     if (count === 0) return;
-    const lines = this.#first().map(({ line, what }) => `line ${line}: ${what}`);
+    const listed = this.#first();
+    const lines = listed.map(({ line, what }) => `line ${line}: ${what}`);
     if (count > listedAtMost) lines.push(`and ${count - listedAtMost} more`);
-    throw refusal(lines);
+    // Decoding has put U+FFFD in the place of bytes that are not UTF-8, and a problem quotes the text that it is about.
+    const garbled = listed.find(({ what }) => what.includes('\uFFFD'));
+    throw withFields(refusal(lines), garbled ? { garbledLine: garbled.line } : {});
   }
 }
 

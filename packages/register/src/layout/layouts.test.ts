@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { LayoutNodes, placement } from '../../test/layout-nodes.js';
 import { movesBetween, successorOf } from './layout.js';
 import type { Poll } from './polls.js';
@@ -81,9 +82,14 @@ describe('the choice of a layout', () => {
     const slow = nodes.command(placement('ABD'), 'slow');
     const accept = nodes.drive(slow, 'ABCD', isAccept) as Poll;
     nodes.drive(nodes.command(placement('ABE'), 'quick'), nodes.all, isSeal);
-    expect(() => nodes.drive(slow, nodes.all, undefined, nodes.poll(accept, nodes.all))).toThrow(
-      'another change became layout 1',
-    );
+    let refusal: unknown;
+    try {
+      nodes.drive(slow, nodes.all, undefined, nodes.poll(accept, nodes.all));
+    } catch (error) {
+      refusal = error;
+    }
+    expect(refusal).toMatchObject({ message: expect.stringContaining('another change became layout 1') });
+    expect(fieldsOf(refusal)).toEqual({ lostLayout: 1 });
   });
 
   test('is finished by the next command, even if no node has learned it', () => {

@@ -1,4 +1,5 @@
 import { invariant, SynodError, type NodeId, type Random } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { drawIndex, type Simulation } from '@synod/simulator';
 import { changeLayout, latestLayout, type Target } from '../layout/change-layout.js';
 import { stepAfterSeal } from '../layout/finish-layout.js';
@@ -170,7 +171,7 @@ export class LayoutOperator {
     try {
       return polls.next(reports);
     } catch (error) {
-      if (!(error instanceof SynodError) || !error.message.startsWith('another change')) throw error;
+      if (fieldsOf(error).lostLayout === undefined) throw error;
       this.#around.count('outvoted');
       return undefined;
     }

@@ -1,4 +1,5 @@
 import { invariant, quorumSize, SynodError, type NodeId, type Observer, type Random } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { seededRandom, Simulation, type SimulationOptions } from '@synod/simulator';
 import { numberOf, stageOf, type Layout, type LayoutNode } from '../layout/layout.js';
 import { registerMachine } from '../machine.js';
@@ -97,9 +98,8 @@ export class RegisterCluster {
         if (!(error instanceof SynodError)) return false;
         if (error.code === 'replaced') return this.#moves.isFormer(place);
         // A backup may remember this disk as superseded, from before it recovered.
-        const isByBackup = this.nodes.some(
-          (node) => error.message.startsWith(`${node} remembers that`) && this.simulation.disk(node).cut,
-        );
+        const { supersededAccordingTo } = fieldsOf(error);
+        const isByBackup = this.nodes.some((node) => node === supersededAccordingTo && this.simulation.disk(node).cut);
         if (isByBackup) this.#disks.supersede(place);
         if (error.code !== 'disk_cut') return false;
         return this.#disks.giveUp(place);

@@ -1,4 +1,5 @@
 import { MemoryStorage, NodeLoop, SynodError, type MemoryNetwork } from '@synod/kernel';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { MultiOptions, MultiProtocol } from '@synod/paxos/multi';
 import { ReplicaNode, type ReplicaNodeOptions } from '../replica-node.js';
 import { restoreFrom } from '../restore-from.js';
@@ -103,7 +104,7 @@ export class MemoryServer<Command, Result> {
 
   async #stop(): Promise<void> {
     if (!this.isRunning) return;
-    this.#node.close(new SynodError('unavailable', `${this.replica.id} is stopping; nothing was done`));
+    this.#node.close(nothingDone('unavailable', `${this.replica.id} is stopping`));
     await this.#briefly(() => this.#node.inFlight === 0);
     let hasRetired = false;
     this.#node.retire(() => (hasRetired = true));

@@ -5,7 +5,9 @@ import { MemoryServer, type MemoryServerOptions } from './memory-server.js';
 import { checkLogger, memoryAddress, reportTo, tuning } from './settings.js';
 
 export interface MemoryReplicaOptions<Command>
-  extends Pick<MemoryServerOptions<Command>, 'machine' | 'quorumTimeoutMs'>, Pick<ReplicaOptions<never, never>, 'logger'> {
+  extends
+    Pick<MemoryServerOptions<Command>, 'machine' | 'quorumTimeoutMs'>,
+    Pick<ReplicaOptions<never, never>, 'logger'> {
   readonly id: NodeId;
 }
 

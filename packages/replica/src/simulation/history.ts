@@ -1,4 +1,5 @@
 import { invariant, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import type { StateMachine } from '../applier.js';
 import type { Position } from '../options.js';
 import type { ReplicaNode } from '../replica-node.js';
@@ -85,7 +86,7 @@ export class History {
       if (!(error instanceof SynodError) || error.code === 'config') throw error;
       if (error.definite && id === undefined) this.#refused.add(word);
       invariant(!(this.#refused.has(word) && this.#applied.has(word)), `${word} was refused, and is not applied`);
-      invariant(!error.message.includes('was applied') || this.#applied.has(word), `${word} was applied, as is said`);
+      invariant(!fieldsOf(error).wasApplied || this.#applied.has(word), `${word} was applied, as is said`);
       this.count(error.definite ? 'refused' : 'unknown');
       done(false);
     };

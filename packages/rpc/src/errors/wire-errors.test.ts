@@ -1,6 +1,7 @@
 import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { describe, expect, test } from '@jest/globals';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
+import { fieldsOf, withFields, type ErrorFields } from '@synod/kernel/internal/error-fields';
 import { fromServiceError, toStatus } from './wire-errors.js';
 
 const change = { readOnly: false, cancelled: false };
@@ -111,4 +112,25 @@ test('an unforeseen error is answered as internal and indefinite, a broken invar
     definite: false,
   });
   expect(() => toStatus(new InvariantError('broken'))).toThrow(InvariantError);
+});
+
+describe('the fields of an error', () => {
+  test('say across the wire that it is about TLS, whatever its wording', () => {
+    const sent = withFields(new SynodError('refused', 'reworded'), { isAboutTls: true });
+    expect(fieldsOf(fromServiceError(overTheWire(sent), change))).toEqual({ isAboutTls: true });
+  });
+
+  test.each<[status, string, ErrorFields]>([
+    [status.UNAUTHENTICATED, 'the server requires TLS, but the connection is in plain text', { isAboutTls: true }],
+    [status.UNAUTHENTICATED, 'the server requires a client certificate, but got none', { isAboutTls: true }],
+    [
+      status.UNIMPLEMENTED,
+      'The server does not implement the method /synod.ledger.v1.LedgerService/Open',
+      { unservedService: 'ledger' },
+    ],
+    [status.RESOURCE_EXHAUSTED, 'too many; nothing was done', { summary: 'too many', outcome: 'nothing was done' }],
+    [status.UNIMPLEMENTED, 'words', {}],
+  ])('are read from a server that sends only status %d and the text %j', (code, details, fields) => {
+    expect(fieldsOf(fromServiceError(Object.assign(plain(code), { details }), change))).toEqual(fields);
+  });
 });

@@ -1,9 +1,12 @@
 import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
+import { fieldsOf, outcomes, withFields, type ErrorFields } from '@synod/kernel/internal/error-fields';
 
 /** Trailing metadata that carries a `SynodError` unchanged beside the gRPC status. */
 const codeKey = 'synod-code';
 const definiteKey = 'synod-definite';
+/** Present if the error has the field `isAboutTls`. It is for Synod's own clients, and no part of the public protocol. */
+const tlsKey = 'synod-tls';
 
 /** What a client that knows only gRPC sees of each error. */
 const statusOf: Readonly<Record<ErrorCode, status>> = {
@@ -77,6 +80,7 @@ export function toStatus(error: unknown): StatusWithMetadata {
   const metadata = new Metadata();
   metadata.set(codeKey, code);
   metadata.set(definiteKey, String(definite));
+  if (fieldsOf(error).isAboutTls) metadata.set(tlsKey, 'true');
   // gRPC libraries retry `UNAVAILABLE` automatically, which could apply an operation with an unknown outcome twice.
   const mayRepeat = definite || statusOf[code] !== status.UNAVAILABLE;
   return { code: mayRepeat ? statusOf[code] : status.DEADLINE_EXCEEDED, details: message, metadata };
@@ -96,13 +100,22 @@ export interface Failed {
 }
 
 /** The error of a call that was sent. */
-export function fromServiceError(error: ServiceError, { readOnly, cancelled }: Failed): SynodError {
+export function fromServiceError(error: ServiceError, failed: Failed): SynodError {
+  const converted = convert(error, failed);
+  const service = unservedService(error);
+  if (service !== undefined) withFields(converted, { unservedService: service });
+  if (isAboutTls(error)) withFields(converted, { isAboutTls: true });
+  return withFields(converted, outcomeIn(converted.message));
+}
+
+function convert(error: ServiceError, { readOnly, cancelled }: Failed): SynodError {
   const code = codeIn(error.metadata);
   if (code !== undefined) {
     const definite = error.metadata.get(definiteKey)[0] === 'true';
     return new SynodError(code, error.details, { definite: definite || readOnly, cause: error });
   }
   // gRPC reports a stream that either side reset as cancelled, and one whose server died as an internal error.
+  // Only the text tells the latter from other internal errors.
   const wasReset = error.code === status.CANCELLED && !cancelled;
   const justEnded = error.code === status.INTERNAL && error.details.endsWith('(Call ended without gRPC status)');
   const meaning = wasReset || justEnded ? 'unavailable' : (codeOf[error.code] ?? 'internal');
@@ -113,10 +126,29 @@ export function fromServiceError(error: ServiceError, { readOnly, cancelled }: F
 }
 
 /** Explains the error when a client calls a service that this kind of server lacks, such as registers on a ledger. */
-function notServed({ code, details }: ServiceError): string | undefined {
-  const [, service] = /method \/synod\.(ledger|register|token)\./.exec(details) ?? [];
-  if (code !== status.UNIMPLEMENTED || service === undefined) return undefined;
-  return `this server does not serve ${service === 'ledger' ? service : `${service}s`}: ${details}`;
+function notServed(error: ServiceError): string | undefined {
+  const service = unservedService(error);
+  if (service === undefined) return undefined;
+  return `this server does not serve ${service === 'ledger' ? service : `${service}s`}: ${error.details}`;
+}
+
+/** The server's gRPC library refuses an unknown method, and names it only in its text. */
+function unservedService({ code, details }: ServiceError): ErrorFields['unservedService'] {
+  if (code !== status.UNIMPLEMENTED) return undefined;
+  return /method \/synod\.(ledger|register|token)\./.exec(details)?.[1] as ErrorFields['unservedService'];
+}
+
+function isAboutTls({ metadata, details }: ServiceError): boolean {
+  if (metadata.get(tlsKey).length > 0) return true;
+  // Releases up to 0.3.0, and proxies, say so only in their text.
+  return /\bTLS\b|certificate/.test(details);
+}
+
+/** A status has one text, in which every released server includes the outcome. */
+function outcomeIn(message: string): ErrorFields {
+  const outcome = Object.values(outcomes).find((words) => message.endsWith(`; ${words}`));
+  if (outcome === undefined) return {};
+  return { outcome, summary: message.slice(0, -`; ${outcome}`.length) };
 }
 
 function isCode(code: string): code is ErrorCode {

@@ -12,6 +12,7 @@ export function bind(server: Server, address: string, isSocket: boolean): Promis
   return new Promise((resolve, reject) => {
     server.bindAsync(targetOf(address, isSocket), ServerCredentials.createInsecure(), (error, port) => {
       if (!error) return resolve(port);
+      // grpc-js passes on the system's error only as text.
       const problem = error.message.includes('EADDRINUSE') ? 'is already in use' : `cannot be bound: ${error.message}`;
       reject(new SynodError('config', `address ${address} ${problem}`, { cause: error }));
     });

@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { SynodError, cachedNow, type CallObserver, type NodeId } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import { clusterKey, readOther, serverKey } from '../connection/meant.js';
 import { NodeServiceService } from '../gen/synod/node/v1/node_service.js';
 import type { CallWatch, CallWatcher } from './call-watch.js';
@@ -40,9 +41,11 @@ export function widenWindows(services: readonly GrpcService[]): CallWatcher {
 
 /** Refuses calls on a connection that was accepted between the bind and the start of TLS. */
 export const refusePlainText: CallWatcher = (_, call) =>
-  streamOf(call).session?.encrypted
-    ? undefined
-    : { arrived: () => new SynodError('unavailable', 'the server is starting, and requires TLS') };
+  streamOf(call).session?.encrypted ? undefined : { arrived: startingWithTls };
+
+function startingWithTls(): SynodError {
+  return withFields(new SynodError('unavailable', 'the server is starting, and requires TLS'), { isAboutTls: true });
+}
 
 /** Refuses calls whose metadata names something other than `name`. Calls that name nothing are accepted. */
 function refuseOthers(key: string, name: string, refusal: (other: string) => SynodError): CallWatch {

@@ -286,7 +286,7 @@ export class Dialer {
   }
 }
 
-/** The usual failures of a dial in a few words, and any other in those of gRPC. */
+/** The usual failures of a dial in a few words, and any other in those of gRPC, which names the cause only in its text. */
 function failureReason(code: status, details: string): string {
   // The dialer cancels an attempt that takes too long.
   if (details === 'Cancelled on client' || details.includes('ETIMEDOUT')) return 'timed out';

@@ -7,7 +7,10 @@ import type { LinkLog } from './link-log.js';
 const reportedMs = 5_000;
 const maxReported = 1_000;
 
-/** How a refusal because of a peer's history begins, or ends if the peer lacks the backup of a restored cluster. */
+/**
+ * How a refusal because of a peer's history begins, or ends if the peer lacks the backup of a restored cluster. Released
+ * peers send a refusal only as text, so the wording is part of the link protocol.
+ */
 const refusalPattern = /^another (history|generation) of the cluster: | starts on an empty disk, but /;
 
 type Accepts = (peer: NodeId, founding: readonly string[]) => boolean;

@@ -3,6 +3,7 @@ import type { Server as Listener, Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import { toStatus } from '../errors/wire-errors.js';
 import { addressOf } from '../host/caller.js';
 import type { FaultBarrier } from '../host/fault-barrier.js';
@@ -142,12 +143,13 @@ export class TlsAcceptor {
       const head = 'HTTP/1.1 401 Unauthorized\r\nContent-Type: application/json\r\nConnection: close';
       return void socket.once('data', () => socket.end(`${head}\r\n\r\n${body}`));
     }
+    const refusal = withFields(new SynodError('refused', reason), { isAboutTls: true });
     const headers = {
       ':status': 200,
       'content-type': 'application/grpc',
       'grpc-status': status.UNAUTHENTICATED,
       'grpc-message': encodeURI(Buffer.from(reason).toString()),
-      ...toStatus(new SynodError('refused', reason)).metadata.toHttp2Headers(),
+      ...toStatus(refusal).metadata.toHttp2Headers(),
     };
     this.#barrier
       .guardServer(createHttp2Server({ maxSessionMemory: 1, settings: { maxConcurrentStreams: 100 } }))

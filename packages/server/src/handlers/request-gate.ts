@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { invariant, SynodError, type NodeLoop } from '@synod/kernel';
+import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { ReportChange } from '@synod/rpc/server';
 import type { Instruments } from '../observation/instruments.js';
 import { Listeners } from '../observation/listeners.js';
@@ -27,7 +28,7 @@ export class RequestGate<P extends ServedProtocol> {
 
   constructor(instruments: Instruments) {
     this.instruments = instruments;
-    this.#closed = new SynodError('not_ready', `${instruments.server} is starting; nothing was done`);
+    this.#closed = nothingDone('not_ready', `${instruments.server} is starting`);
   }
 
   open(loop: NodeLoop<P>): void {
@@ -38,7 +39,7 @@ export class RequestGate<P extends ServedProtocol> {
   /** Refuses all further requests. `cause` is the failure that ends the server, if any. */
   close(cause?: Error): void {
     const why = cause ? `has ended (${cause.message})` : 'is stopping';
-    this.#closed = new SynodError('unavailable', `${this.instruments.server} ${why}; nothing was done`, { cause });
+    this.#closed = nothingDone('unavailable', `${this.instruments.server} ${why}`, { cause });
   }
 
   /** The error that a request would get now; undefined while the gate is open. */

@@ -1,4 +1,5 @@
 import { quorumSize, type NodeId } from '@synod/kernel';
+import { withoutNothingDone } from '@synod/kernel/internal/error-fields';
 import type { NodeStatus, PeerLinks } from '@synod/rpc/server';
 import type { Application, Progress } from '../application.js';
 import type { RequestGate } from '../handlers/request-gate.js';
@@ -76,8 +77,8 @@ export class Monitor {
         problem: (application.dynamic?.instances && progress.problem) ?? problem,
       };
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      return { hasMajority: false, problem: reason.replace(/; nothing was done$/, '') };
+      const problem = error instanceof Error ? withoutNothingDone(error) : String(error);
+      return { hasMajority: false, problem };
     }
   }
 }

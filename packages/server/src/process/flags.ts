@@ -51,6 +51,7 @@ export function parseFlags<Own>(argv: readonly string[], command: ServerCommand)
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) return undefined;
+    // Commander has no form of its message without this prefix.
     throw new SynodError('config', error.message.replace(/^error: /, ''), { cause: error });
   }
 }

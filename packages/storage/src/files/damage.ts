@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 
 /** What is wrong with the files of a database, in words. */
 export class Damage extends Error {
@@ -16,5 +17,10 @@ export function inFile<T>(file: string, use: () => T): T {
 
 /** What it means for the store that it is in. */
 export function damagedStore(directory: string, { message }: Damage): SynodError {
-  return new SynodError('corrupt', `the store in ${directory} is damaged: ${message}`);
+  return corruptStore(directory, `is damaged: ${message}`);
+}
+
+/** A `corrupt` error that names its store. `what` completes `the store in …`. */
+export function corruptStore(directory: string, what: string, options?: ErrorOptions): SynodError {
+  return withFields(new SynodError('corrupt', `the store in ${directory} ${what}`, options), { store: directory });
 }

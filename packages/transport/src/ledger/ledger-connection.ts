@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import type {
   AccountBalance,
   AccountId,
@@ -208,7 +209,7 @@ function needsUpgrade(what: string): SynodError {
 
 /** Rewords the error of a server that does not know a method which was added after `release`. */
 function explainOldServer(error: unknown, release = '0.2.0'): never {
-  if (!(error instanceof SynodError) || !error.message.startsWith('this server does not serve ledger')) throw error;
+  if (fieldsOf(error).unservedService !== 'ledger') throw error;
   const message = `this call needs ledger servers of a release after ${release}: upgrade all of them; nothing was done`;
   throw new SynodError('refused', message, { cause: error });
 }

@@ -1,0 +1,16 @@
+import { expect, test } from '@jest/globals';
+import { SynodError } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
+import { askAt } from './discovery.js';
+
+/** The question fails before it uses the connection, so nothing is dialled. */
+function replyAfter(error: SynodError): Promise<unknown> {
+  return askAt('127.0.0.1:1', undefined, new AbortController().signal, () => Promise.reject(error));
+}
+
+test('a refusal because of TLS is told from silence by its field', async () => {
+  const reworded = withFields(new SynodError('refused', 'reworded'), { isAboutTls: true });
+  expect(await replyAfter(reworded)).toEqual({ type: 'refusal', reason: 'reworded' });
+  const unreachable = new SynodError('unavailable', 'certificate.example:7001 cannot be reached');
+  expect(await replyAfter(unreachable)).toMatchObject({ type: 'silence' });
+});
