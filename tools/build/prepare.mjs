@@ -44,7 +44,7 @@ function removeLinkToClone() {
 }
 
 function build() {
-  const tsc = join(repository, 'node_modules', 'typescript', 'bin', 'tsc');
+  const tsc = join(repository, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
   if (!existsSync(tsc)) run('npm', ['ci', '--include=dev', '--include=optional', '--prefer-offline']);
   run('npm', ['run', 'codegen', '--workspaces', '--if-present']);
   run(process.execPath, [tsc, '-b', '--noCheck']);
