@@ -4,8 +4,14 @@ const config = fileURLToPath(new URL('./jest.config.mjs', import.meta.url));
 
 export const jest = fileURLToPath(import.meta.resolve('jest/bin/jest'));
 
-/** What Node needs for tests that are ES modules. */
-export const nodeFlags = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning'];
+export const nodeFlags = [
+  // Tests are ES modules.
+  '--experimental-vm-modules',
+  '--disable-warning=ExperimentalWarning',
+  // Simulations make much short-lived garbage, and a larger young generation collects it less often.
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=64',
+];
 
 /** The arguments with which Jest runs over one package folder. */
 export function jestArguments(rootDir) {

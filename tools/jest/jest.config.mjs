@@ -7,7 +7,7 @@ const swc = (parser) => [
   {
     jsc: { target: 'es2023', parser, transform: { react: { runtime: 'automatic' } } },
     module: { type: 'es6' },
-    sourceMaps: 'inline',
+    sourceMaps: true, // inline maps would be parsed again for every test file
   },
 ];
 
