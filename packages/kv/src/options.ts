@@ -1,6 +1,6 @@
+import { memberOptionNames } from '@synod/cluster/internal/option-names';
 import type { OptionNames } from '@synod/kernel';
 import type { InstanceOptions, Logger, ReplicaOptions } from '@synod/replica';
-import { serverOptionNames } from '@synod/replica/internal/option-names';
 
 /** A client's certificates, each as PEM and not as a path. */
 export interface ClientCertificates {
@@ -99,7 +99,7 @@ export const remoteOptionNames: OptionNames<RemoteOptions> = {
 };
 
 export const embeddedOptionNames: OptionNames<EmbeddedOptions & InstanceOptions & MemoryOptions & SharedOptions> = {
-  ...serverOptionNames,
+  ...memberOptionNames,
   shared: true,
   memory: true,
   client: true,

@@ -3,11 +3,11 @@ import type { Cluster } from '@synod/cluster';
 import { checkCluster } from '@synod/cluster/check';
 import { checkServer } from '@synod/cluster/internal/check-server';
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
+import { memberOptionNames } from '@synod/cluster/internal/option-names';
 import { readOptions, SynodError, unknownOptionCheck, type OptionNames } from '@synod/kernel';
 import type { MultiOptions } from '@synod/paxos/multi';
 import { runOptionNames, type RunOptions } from '@synod/server/embed';
 import { isAddress } from './discover.js';
-import { serverOptionNames } from './option-names.js';
 import type { Discover, ExactOptions, GivenReplicaOptions, InstanceOptions } from './options.js';
 
 type OfInstance = Partial<Omit<InstanceOptions, 'id' | 'address'>>;
@@ -20,7 +20,7 @@ const warnOfUnknownOptions = unknownOptionCheck(process);
 /** Those of `RunOptions` are passed on to the server. */
 const knownOptions: OptionNames<Options & RunOptions> = {
   ...runOptionNames,
-  ...serverOptionNames,
+  ...memberOptionNames,
   apply: true,
   snapshot: true,
   restore: true,

@@ -1,10 +1,10 @@
 import { inspect } from 'node:util';
 import type { AccessConfig, Cluster, ClusterServer } from '@synod/cluster';
+import { commonRunOptionNames } from '@synod/cluster/internal/option-names';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { readOptions, SynodError, type GivenOptions, type NodeId, type OptionNames } from '@synod/kernel';
 import type { ServerTlsOptions } from '@synod/rpc/server';
 import { diskIoModes, type DiskIo } from '@synod/storage';
-import { commonRunOptionNames } from './internal/option-names.js';
 import { isLogLevel, loggerMethods, logLevels, type Logger, type LogLevel } from './observation/log.js';
 
 /** The options that every kind of server has. */
