@@ -1,4 +1,4 @@
-import { SynodError, systemClock, type Storage } from '@synod/kernel';
+import { systemClock, type Storage } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import { startServer, type RunningServer, type StoreConfiguration } from '@synod/server/embed';

@@ -1,4 +1,3 @@
-import { SynodError } from '@synod/kernel';
 import { invalidField } from './invalid-field.js';
 import { checkUint64, parseUint64 } from './uint64.js';
 

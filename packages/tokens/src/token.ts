@@ -1,4 +1,4 @@
-import { isText, SynodError } from '@synod/kernel';
+import { isText } from '@synod/kernel';
 import type { Hashed } from './arg-min.js';
 import type { Domain } from './domain.js';
 import { invalidField } from './invalid-field.js';

@@ -1,4 +1,3 @@
-import { SynodError } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
 import { after, type KvClock } from '../clock.js';

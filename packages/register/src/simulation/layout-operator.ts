@@ -1,4 +1,4 @@
-import { invariant, SynodError, type NodeId, type Random } from '@synod/kernel';
+import { invariant, type NodeId, type Random } from '@synod/kernel';
 import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { drawIndex, type Simulation } from '@synod/simulator';
 import { changeLayout, latestLayout, type Target } from '../layout/change-layout.js';

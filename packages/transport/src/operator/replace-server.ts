@@ -162,6 +162,7 @@ async function within<T>(address: string, make: (calls: ServerConnection) => Pro
   try {
     return await make(calls);
   } catch (error) {
+    // The text of gRPC or of the server may name the address already, and no field says so.
     if (!(error instanceof SynodError) || error.message.includes(address)) throw error;
     throw new SynodError(error.code, `${address}: ${error.message}`, { definite: error.definite, cause: error });
   } finally {

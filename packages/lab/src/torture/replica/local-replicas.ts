@@ -9,6 +9,7 @@ import { pause } from '../../record/pause.js';
 /** How long a server may take for any step when no fault is in its way, on a busy machine. */
 export const stepTimeoutMs = 60_000;
 const pollMs = 100;
+/** A server's process says why it has ended only in the last line that it prints. */
 const removedWords = /^removed: | (was removed from|is not a member of) the cluster/;
 
 export interface Member {
