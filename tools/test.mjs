@@ -4,7 +4,8 @@
 //   node tools/test.mjs --long [suite...]   `npm run test:long`: the whole long tier, or the named suites of any tier
 // A passed test is one that Jest counted. Everything else that fails or did not run (a build, a lint, a type check,
 // a suite that does not load, a test task without results) counts as one failure each.
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { resultsFile, resultsFolder, resultsOptions } from './jest/results.mjs';
@@ -16,14 +17,15 @@ const [tier, ...names] = process.argv.slice(2);
 const totals = { passed: 0, skipped: [], failures: [] };
 
 if (tier === '--long') {
-  runSuites(names.length > 0 ? names : tiers.long);
+  await runSuites(names.length > 0 ? names : tiers.long);
 } else if (tier === '--ci') {
   Object.assign(totals, readJson(totalsFile) ?? { failures: ['npm test left no totals'] });
-  runTargets(['eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'], ['--excludeTaskDependencies']);
-  runSuites(tiers.ci);
+  // The suites often wait for their servers, so one static check at a time runs beside them.
+  const staticChecks = ['eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
+  await Promise.all([runTargets(staticChecks, ['--excludeTaskDependencies', '--parallel=1']), runSuites(tiers.ci)]);
 } else {
   for (const path of [totalsFile, resultsFolder]) rmSync(path, { recursive: true, force: true });
-  runTargets(['compile', 'longest-test', 'test'], process.argv.slice(2));
+  await runTargets(['compile', 'longest-test', 'test'], process.argv.slice(2));
   writeFileSync(totalsFile, JSON.stringify(totals));
 }
 
@@ -34,19 +36,20 @@ console.log(`${passed} passed, ${failures.length} failed`);
 process.exit(failures.length === 0 ? 0 : 1);
 
 /** Runs Nx tasks, which are cached and run side by side. */
-function runTargets(targets, options = []) {
-  const failedBefore = totals.failures.length;
-  const [planFile, runFile] = [`${root}.nx/plan.json`, `${root}.nx/cache/run.json`];
-  const nx = (option, output) =>
-    spawnSync(process.execPath, ['node_modules/nx/dist/bin/nx.js', 'run-many', '-t', ...targets, ...options, option], {
-      cwd: root,
-      stdio: ['ignore', output, 'inherit'],
-    }).status;
+async function runTargets(targets, options = []) {
+  const planFile = `${root}.nx/plan.json`;
+  const runFile = `${root}.nx/cache/run.json`;
+  const runMany = ['node_modules/nx/dist/bin/nx.js', 'run-many', '-t', ...targets, ...options];
 
   for (const path of [planFile, runFile]) rmSync(path, { force: true });
-  nx(`--graph=${planFile}`, 'ignore');
-  const exitCode = nx('--outputStyle=static-failures-only', 'inherit');
+  await runNode([...runMany, `--graph=${planFile}`], root, ['ignore', 'ignore', 'inherit']);
+  const exitCode = await runNode([...runMany, '--outputStyle=static-failures-only'], root, [
+    'ignore',
+    'inherit',
+    'inherit',
+  ]);
 
+  const failedBefore = totals.failures.length;
   const tasks = Object.values(readJson(planFile)?.tasks.tasks ?? {});
   const statuses = new Map((readJson(runFile)?.tasks ?? []).map(({ taskId, status }) => [taskId, status]));
   // The plan lists dependencies even if they are excluded, and `longest-test` does nothing.
@@ -64,14 +67,15 @@ function runTargets(targets, options = []) {
 }
 
 /** Runs suites on the existing build. One project runs at a time, because its servers fill two cores. */
-function runSuites(suites) {
+async function runSuites(suites) {
   const known = Object.values(tiers).flat();
   const unknown = suites.find((suite) => !known.includes(suite));
   if (unknown !== undefined) {
     console.error(`there is no suite "${unknown}"; the suites are ${known.join(', ')}`);
     process.exit(2);
   }
-  const times = suites.map((suite) => {
+  const times = [];
+  for (const suite of suites) {
     const start = performance.now();
     const folders = projects.filter((project) => filesOf(suite, project).length > 0);
     if (folders.length === 0) totals.failures.push(`the suite ${suite} has no tests`);
@@ -84,10 +88,10 @@ function runSuites(suites) {
         '--verbose=false',
         ...resultsOptions(project, suite),
       ];
-      count(project, suite, spawnSync(process.execPath, args, { cwd: root + project, stdio: 'inherit' }).status);
+      count(project, suite, await runNode(args, root + project, 'inherit'));
     }
-    return `${suite} ${Math.round((performance.now() - start) / 1000)} s`;
-  });
+    times.push(`${suite} ${Math.round((performance.now() - start) / 1000)} s`);
+  }
   console.log(`\n${times.join(', ')}`);
 }
 
@@ -107,6 +111,12 @@ function count(project, suite, exitCode) {
   if (exitCode !== 0 && failures.length === 0) failures.push(`${project}:${suite} failed`);
   else if (!results) failures.push(`${project}:${suite} left no results`);
   totals.failures.push(...failures);
+}
+
+/** Resolves to the exit code, or to null after a signal. */
+async function runNode(args, cwd, stdio) {
+  const [exitCode] = await once(spawn(process.execPath, args, { cwd, stdio }), 'exit');
+  return exitCode;
 }
 
 function readJson(file) {

@@ -1,11 +1,11 @@
 // Nx is how many begin: on a fresh checkout its usual targets work by themselves, in any order and for any project.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from '@jest/globals';
-import { filesOf, namesOf, projects, suiteOf, tiers } from '../jest/suites.mjs';
+import { filesOf, namesOf, projects, slowFiles, suiteOf, tiers } from '../jest/suites.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -41,10 +41,15 @@ test('every test file is run by exactly one tier, and every suite has files', ()
   expect(run.toSorted()).toEqual(all.toSorted());
 });
 
+test('every file that is listed as slow exists', () => {
+  expect(slowFiles.filter((file) => !existsSync(join(root, file)))).toEqual([]);
+});
+
 test.each([
   ['packages/kv/src/e2e/pack.test.ts', 'test'],
   ['apps/cli/e2e/smoke/run.test.ts', 'test'],
-  ['apps/cli/e2e/torture.test.ts', 'e2e'],
+  ['apps/cli/e2e/torture.test.ts', 'torture'],
+  ['packages/kv/src/simulation.test.ts', 'slow'],
   ['apps/kv-server/e2e/etcdctl.test.ts', 'e2e'],
   ['apps/cli/e2e/bench.test.ts', 'benchmarks'],
   ['packages/kv/mutants.test.mjs', 'mutants'],

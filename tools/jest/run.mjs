@@ -15,8 +15,8 @@ const { NX_TASK_TARGET_PROJECT: project, NX_TASK_TARGET_TARGET: target } = proce
 const isTask = project !== undefined && target === suite;
 
 const options = jestArguments(process.cwd());
-// These tests mostly wait for other processes.
-if (['compatibility', 'e2e', 'processes'].includes(suite)) options.push('--maxWorkers=3');
+// These tests spend much of their time waiting for servers.
+if (['compatibility', 'slow', 'e2e', 'processes'].includes(suite)) options.push('--maxWorkers=3');
 if (isTask) options.push(...resultsOptions(project, suite));
 if (named || isTask || args.length === 0) {
   const folder = relative(repository, process.cwd()).replaceAll(sep, '/');

@@ -1,4 +1,4 @@
-// The test suites, and the tier that runs each. A test file's path decides its suite.
+// The test suites, and the tier that runs each. A test file's path decides its suite, unless slow.txt lists the file.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from '../build/shipped.mjs';
@@ -23,8 +23,8 @@ const toolSuites = [
 /** The suites of `npm test`, of `.ci/run` after that, and of `npm run test:long`, in the order in which they run. */
 export const tiers = {
   quick: ['test'],
-  ci: ['compatibility', 'e2e'],
-  long: ['large', 'processes', 'tooling', 'mutants', 'benchmarks', ...toolSuites],
+  ci: ['compatibility', 'slow', 'e2e'],
+  long: ['large', 'processes', 'torture', 'tooling', 'mutants', 'benchmarks', ...toolSuites],
 };
 
 /** Patterns for paths relative to the repository. The first match wins, and the last one matches every path. */
@@ -36,13 +36,18 @@ const rules = [
   ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/${suite}/`) })),
   { suite: 'benchmarks', path: /\/e2e\/(bench|versus)\./ },
   { suite: 'test', path: /\/e2e\/smoke\// },
-  { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/(torture|apply)\.)/ },
+  { suite: 'torture', path: /^apps\/cli\/e2e\/torture\./ },
+  { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/apply\.)/ },
   { suite: 'e2e', path: /^tools\/e2e\/readme\./ },
   { suite: 'processes', path: /^(tools|\w+\/[^/]+)\/e2e\// },
+  { suite: 'processes', path: /^tools\/docs\/tutorial\./ },
   { suite: 'tooling', path: /^tools\/\w+\/(boundaries|check-types|mutation|purity)\./ },
   { suite: 'tooling', path: /^packages\/lab\/src\/(bench|nemesis|record)\// },
   { suite: 'test', path: /^/ },
 ];
+
+/** The files of the suite `slow`, relative to the repository. */
+export const slowFiles = readFileSync(new URL('./slow.txt', import.meta.url), 'utf8').match(/^[^#\s]+/gm) ?? [];
 
 /** A test with this in its name, or in that of its `describe`, moves from the first two tiers to the suite `large`. */
 const largeTag = '(large)';
@@ -55,6 +60,7 @@ const timed = [...tiers.quick, ...tiers.ci];
  * @returns {string | undefined}
  */
 export function suiteOf(file) {
+  if (slowFiles.some((slow) => slow === file)) return 'slow';
   return rules.find(({ path }) => path.test(file))?.suite;
 }
 
