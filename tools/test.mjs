@@ -15,20 +15,27 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const totalsFile = `${root}.nx/totals.json`;
 const [tier, ...names] = process.argv.slice(2);
 const totals = { passed: 0, skipped: [], failures: [] };
+/** How many seconds each suite has taken, summed over its projects. */
+const secondsBySuite = new Map();
 
 if (tier === '--long') {
-  await runSuites(names.length > 0 ? names : tiers.long);
+  // One project runs at a time, because its servers fill two cores.
+  await runQueue(queueOf(names.length > 0 ? names : tiers.long));
 } else if (tier === '--ci') {
   Object.assign(totals, readJson(totalsFile) ?? { failures: ['npm test left no totals'] });
-  // The suites often wait for their servers, so one static check at a time runs beside them.
+  // These suites often wait for their servers, so there are two lanes. One of them begins with the static checks.
   const staticChecks = ['eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
-  await Promise.all([runTargets(staticChecks, ['--excludeTaskDependencies', '--parallel=1']), runSuites(tiers.ci)]);
+  const queue = queueOf(tiers.ci);
+  const checked = runTargets(staticChecks, ['--excludeTaskDependencies', '--parallel=1']);
+  await Promise.all([checked.then(() => runQueue(queue)), runQueue(queue)]);
 } else {
   for (const path of [totalsFile, resultsFolder]) rmSync(path, { recursive: true, force: true });
   await runTargets(['compile', 'longest-test', 'test'], process.argv.slice(2));
   writeFileSync(totalsFile, JSON.stringify(totals));
 }
 
+const times = [...secondsBySuite].map(([suite, seconds]) => `${suite} ${Math.round(seconds)} s`);
+if (times.length > 0) console.log(`\n${times.join(', ')}`);
 const { passed, skipped, failures } = totals;
 for (const name of skipped) console.log(`skipped: ${name}`);
 for (const failure of failures) console.log(`✗ ${failure}`);
@@ -66,33 +73,34 @@ async function runTargets(targets, options = []) {
   else if (exitCode !== 0 && totals.failures.length === failedBefore) totals.failures.push('nx failed');
 }
 
-/** Runs suites on the existing build. One project runs at a time, because its servers fill two cores. */
-async function runSuites(suites) {
+/** The runs of Jest that these suites need: one for each project that has files of a suite. */
+function queueOf(suites) {
   const known = Object.values(tiers).flat();
   const unknown = suites.find((suite) => !known.includes(suite));
   if (unknown !== undefined) {
     console.error(`there is no suite "${unknown}"; the suites are ${known.join(', ')}`);
     process.exit(2);
   }
-  const times = [];
-  for (const suite of suites) {
-    const start = performance.now();
+  return suites.flatMap((suite) => {
     const folders = projects.filter((project) => filesOf(suite, project).length > 0);
     if (folders.length === 0) totals.failures.push(`the suite ${suite} has no tests`);
-    for (const project of folders) {
-      console.log(`\n> ${suite}: ${project}`);
-      rmSync(resultsFile(project, suite), { force: true });
-      const args = [
-        `${root}tools/jest/run.mjs`,
-        `--suite=${suite}`,
-        '--verbose=false',
-        ...resultsOptions(project, suite),
-      ];
-      count(project, suite, await runNode(args, root + project, 'inherit'));
-    }
-    times.push(`${suite} ${Math.round((performance.now() - start) / 1000)} s`);
+    return folders.map((project) => ({ suite, project }));
+  });
+}
+
+/** Takes runs of Jest from the queue until it is empty, and carries them out on the existing build. */
+async function runQueue(queue) {
+  while (queue.length > 0) {
+    const { suite, project } = queue.shift();
+    const start = performance.now();
+    console.log(`\n> ${suite}: ${project}`);
+    rmSync(resultsFile(project, suite), { force: true });
+    const options = [`--suite=${suite}`, '--verbose=false', ...resultsOptions(project, suite)];
+    const exitCode = await runNode([`${root}tools/jest/run.mjs`, ...options], root + project, 'inherit');
+    count(project, suite, exitCode);
+    const seconds = (performance.now() - start) / 1000;
+    secondsBySuite.set(suite, (secondsBySuite.get(suite) ?? 0) + seconds);
   }
-  console.log(`\n${times.join(', ')}`);
 }
 
 /** Adds one run of Jest to the totals: a line for each failed or skipped test, and for each file that failed as a whole. */

@@ -25,7 +25,7 @@ test('the root package has the commands and exactly the third-party dependencies
   expect(Object.keys(root.bin).sort()).toEqual(commands.toSorted());
 });
 
-describe('installed from the tarball', () => {
+describe('installed from the tarball (large)', () => {
   let project;
   beforeAll(async () => {
     project = await npmInstall([await packRoot()]);

@@ -37,6 +37,7 @@ const rules = [
   { suite: 'benchmarks', path: /\/e2e\/(bench|versus)\./ },
   { suite: 'test', path: /\/e2e\/smoke\// },
   { suite: 'torture', path: /^apps\/cli\/e2e\/torture\./ },
+  { suite: 'processes', path: /^apps\/kv-server\/e2e\/(examples|operating)\./ },
   { suite: 'e2e', path: /^apps\/(kv-server\/e2e\/|cli\/e2e\/apply\.)/ },
   { suite: 'e2e', path: /^tools\/e2e\/readme\./ },
   { suite: 'processes', path: /^(tools|\w+\/[^/]+)\/e2e\// },
