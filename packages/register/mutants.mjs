@@ -37,7 +37,8 @@ export const mutants = [
     file: 'src/coordinator/reader.ts',
     find: 'if (highest && !round.isUnanimous) this.impose',
     replace: 'if (highest && !highest) this.impose',
-    killedBy: { file: simulation, test: '3 nodes' },
+    // About one seed in ten finds it with five nodes, and one in fifty with three.
+    killedBy: { file: simulation, test: '5 nodes' },
   },
   {
     name: 'a write-back left out when this node itself holds the value',
@@ -678,7 +679,7 @@ export const mutants = [
     file: 'src/layout/finish-layout.ts',
     find: '=> hasCopied && isSame(',
     replace: '=> (hasCopied || true) && isSame(',
-    killedBy: { file: layouts, test: 'are copied from a majority of the old set' },
+    killedBy: { file: layouts, test: 'stay sealed until they are copied' },
   },
   {
     name: 'keys that are served while they are sealed',

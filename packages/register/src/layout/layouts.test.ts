@@ -19,6 +19,17 @@ describe('keys that move', () => {
     expect(nodes.read('D', 'x', 'DE')).toBe('last');
   });
 
+  test('stay sealed until they are copied, although a majority of every new set answers', () => {
+    const nodes = new LayoutNodes(placement('BCD'));
+    nodes.write('B', 'x', 'last', 'BCD');
+    const command = nodes.command(placement('ADE'), 'next');
+    const seal = nodes.drive(command, nodes.all, isSeal) as Poll;
+    // Of the old set only B answers, so nobody can copy.
+    const problem = nodes.drive(command, 'ABE', undefined, nodes.poll(seal, 'ABE'));
+    expect(problem).toMatch(/^no majority of A, D, E, the replicas of "x", has copied its keys/);
+    expect(nodes.read('A', 'x', 'AE')).toBe('not_ready');
+  });
+
   test('pause while they are sealed, and the others do not', () => {
     const nodes = new LayoutNodes(placement('ABC'));
     nodes.write('A', 'x', 'last', 'ABC');
