@@ -4,7 +4,7 @@ import { SynodError } from '@synod/kernel';
 import { gate, startCluster } from '../test/cluster.js';
 import { contend, startStore } from '../test/store.js';
 import type { FullKv, Holding, RunOnceOptions } from './api.js';
-import { KvClient } from './client/kv-client.js';
+import { KvClient, partsOf } from './client/kv-client.js';
 import type { Backend } from './protocol.js';
 import { runOnce } from './run-once.js';
 
@@ -154,6 +154,37 @@ test('a close with a grace period cancels waiters at once, renews the lock, and 
   runner.finish();
   await closed;
   expect([await runner.result, await clock.advanceUntil(runOnce(b, 'job', work))]).toEqual([ran, skipped]);
+});
+
+test.each(['runOnce', 'lock'])('the caller of %s has its result before a graceful close resolves', async (method) => {
+  const { store, kv: remote } = await startStore(1);
+  const { backend, clock } = partsOf(remote).context;
+  // A real connection closes without a turn of the event loop.
+  const closesAtOnce: Backend = {
+    call: (...args) => backend.call(...args),
+    watch: (...args) => backend.watch(...args),
+    close: async () => {},
+  };
+  const kv = new KvClient(closesAtOnce, undefined, clock);
+  const begun = gate();
+  const done = gate<string>();
+  const task = () => {
+    begun.open();
+    return done;
+  };
+  const order: string[] = [];
+  async function caller() {
+    await (method === 'lock' ? kv.lock('job', task) : runOnce(kv, 'job', task));
+    // A program's own layers of async functions.
+    for (let layer = 0; layer < 100; layer++) await Promise.resolve();
+    order.push('result');
+  }
+  const called = caller();
+  await store.advanceUntil(begun);
+  const closed = kv.close({ graceMs: Infinity }).then(() => order.push('closed'));
+  done.open('done');
+  await store.advanceUntil(Promise.all([called, closed]));
+  expect(order).toEqual(['result', 'closed']);
 });
 
 test('an endless grace period does not wait for ever for a store that is gone', async () => {

@@ -1,7 +1,7 @@
 import { SynodError, type Random } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
-import { realClock, type KvClock } from '../clock.js';
+import { nextTurn, realClock, type KvClock } from '../clock.js';
 import { ignoring } from '../errors.js';
 import { pb, type Backend, type BackendOptions, type Method, type Request, type Response } from '../protocol.js';
 import { WriteOrder, type Place } from '../write-order.js';
@@ -357,6 +357,8 @@ export class KvClient implements api.FullKv {
     // A task that is still running keeps others out until its lease expires.
     cleanups.stop();
     await this.#backend.close();
+    // The callers of the last tasks get their results first, because a program may exit as soon as this resolves.
+    if (graceMs > 0) await nextTurn(this.#context.clock);
   }
 
   /** The write takes its place before the grant of its lease, so that later writes do not overtake it. */
