@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -181,6 +183,28 @@ test('a replacement whose first attempt may have succeeded has an unknown outcom
   }
 });
 
+test('a new server that does not answer at first is asked again', async () => {
+  const address = await freeAddress();
+  const servers = [{ id: 'S1', address }];
+  const description = { cluster: 'words', server: 'S1', servers, services: [], disk: 'a'.repeat(16), waits: false };
+  const replace: AdminBackend['replace'] = async () => ({ type: 'block', height: 2, sequence: 0 });
+  const services = [
+    nodeService({ description: { ...description, since: 1 } } as unknown as NodeBackend),
+    adminService({ replace } as AdminBackend, { allowFaults: false }),
+  ];
+  const notYet = createServer((socket) => socket.destroy()).listen(Number(address.split(':')[1]), '127.0.0.1');
+  await once(notYet, 'listening');
+  const replaced = runMain('cluster', 'replace', 'S1', address, '--connect', address);
+  await once(notYet, 'connection');
+  await once(notYet.close(), 'close');
+  const host = await GrpcHost.listen({ address, services });
+  try {
+    expect(await replaced).toMatchObject({ code: exitCodes.done, stderr: '' });
+  } finally {
+    await host.close(0);
+  }
+});
+
 test('what is no address is refused before anybody is asked', async () => {
   expect(await runMain('cluster', 'replace', 'S3', 'nowhere')).toEqual({
     code: exitCodes.usage,
@@ -190,7 +214,7 @@ test('what is no address is refused before anybody is asked', async () => {
 });
 
 test('if the new server does not run, that is said', async () => {
-  const { code, stderr } = await runMain('cluster', 'replace', 'S3', await freeAddress());
+  const { code, stderr } = await runMain('cluster', 'replace', 'S3', await freeAddress(), '--timeout', '1');
   expect(code).toBe(exitCodes.unreachable);
   expect(stderr).toMatch(/^synod: .*\n$/);
 });

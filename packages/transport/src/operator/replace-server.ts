@@ -20,6 +20,8 @@ export interface ReplaceAnswer {
 const pauseMs = 500;
 /** A server that does not describe itself in this time counts as down. */
 const waitLimitMs = 2_000;
+/** How long the new server may take to listen. It is short, because a mistyped address looks the same. */
+const startLimitMs = 5_000;
 
 export interface ReplaceOrder {
   readonly server: string;
@@ -44,7 +46,7 @@ export interface ReplaceOutcome {
 export async function replaceServer({ server, address, ask, timeoutMs }: ReplaceOrder): Promise<ReplaceOutcome> {
   const end = performance.now() + timeoutMs;
   const left = (): number => Math.max(1, end - performance.now());
-  const next = await describe(address, left());
+  const next = await describeOnceStarted(address, left);
   const status = await statusOf(address);
   refuseOther(next, server, address, status.founding !== undefined);
   const others = next.servers.filter((other) => other.id !== server && other.address !== address);
@@ -66,6 +68,21 @@ export async function replaceServer({ server, address, ask, timeoutMs }: Replace
   const takesPart = await untilReady(address, left);
   const hasLedger = next.services.includes('synod.ledger.v1.LedgerService');
   return { answer: { server, address, disk: next.disk, by, takesPart }, hasLedger };
+}
+
+/** A script starts the new server and the command together, so the server may not listen yet. */
+async function describeOnceStarted(address: string, left: () => number): Promise<NodeDescription> {
+  const giveUpAt = performance.now() + startLimitMs;
+  for (;;) {
+    try {
+      return await describe(address, left());
+    } catch (error) {
+      const isAbsent = error instanceof SynodError && error.code === 'unavailable';
+      const hasTime = performance.now() < giveUpAt && left() > 2 * pauseMs;
+      if (!isAbsent || !hasTime) throw error;
+    }
+    await sleep(pauseMs);
+  }
 }
 
 function describe(address: string, timeoutMs: number): Promise<NodeDescription> {
