@@ -5,8 +5,9 @@ import { FaultyServers } from '../src/nemesis/faulty-servers.js';
 import { killDuringCatchUps } from '../src/torture/catch-ups.js';
 import { runFor } from '../src/torture/time-limit.js';
 import { TransferWorkload } from '../src/torture/transfer-workload.js';
+import { auditAtRest } from '../test/audit-cluster.js';
 
-test('staged catch-ups hit all their failpoints under the light load of a torture run', async () => {
+test('staged catch-ups hit all their failpoints under the light load of a torture run, and leave the ledger sound', async () => {
   const names = ledgerFailpoints.filter((name) => /^(fetch|blocks|snapshot|backfill|history):/.test(name));
   const temporary = await temporaryCluster(3, { initial: 1000 }, { serverFlags: ['--snapshot-entries', '30'] });
   const { local } = temporary;
@@ -19,6 +20,10 @@ test('staged catch-ups hit all their failpoints under the light load of a tortur
     );
     expect(names).toHaveLength(15);
     expect(names.filter((name) => !faulty.failpoints.hits.has(name))).toEqual([]);
+    await workload.stop();
+    await faulty.settled();
+    expect(await auditAtRest(local, workload)).toEqual([]);
+    expect(workload.contradictions).toEqual([]);
   } finally {
     workload.close();
     faulty.failpoints.close();

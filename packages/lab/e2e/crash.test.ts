@@ -4,7 +4,7 @@ import { SynodError, type NodeId } from '@synod/kernel';
 import type { AdminConnection } from '@synod/transport/client';
 import { seededRandom } from '@synod/simulator';
 import { LocalCluster } from '../src/local/local-cluster.js';
-import { auditCluster } from '../test/audit-cluster.js';
+import { auditAtRest, auditCluster } from '../test/audit-cluster.js';
 import { temporaryCluster, temporaryFolder, type TemporaryCluster } from '../src/local/temporary-cluster.js';
 import { TransferWorkload } from '../src/torture/transfer-workload.js';
 
@@ -19,6 +19,9 @@ const isSoak = process.env['npm_lifecycle_event'] === 'soak';
 const firstMeetings = ['introduce', 'acquainted'].flatMap((type) =>
   ['before-write', 'after-write', 'after-release'].map((point) => `${type}:${point}`),
 );
+
+/** Random trouble reaches these only by luck. catch-ups.test.ts stages every one of them. */
+const ofSnapshots = /^(snapshot|backfill|history):/;
 
 test.each(firstMeetings)('a new cluster whose servers are killed at %s starts from what they left', async (name) => {
   const { options, remove } = await temporaryFolder(3, {});
@@ -63,16 +66,7 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
     await workload.stop();
     for (const server of cluster.servers) await ifAlive(server, (admin) => admin.setLinks(undefined));
     await restart(cluster.servers.filter((server) => !cluster.isRunning(server)));
-    await cluster.settle(cluster.servers);
-    await workload.askAgain();
-    await cluster.board.until(
-      cluster.servers,
-      ({ status }) => !status.round && status.undecided === 0,
-      'come to rest',
-      20_000,
-    );
-    await cluster.settle(cluster.servers);
-    expect(await auditCluster(cluster, workload)).toEqual([]);
+    expect(await auditAtRest(cluster, workload)).toEqual([]);
     expect(workload.contradictions).toEqual([]);
   }
 
@@ -127,7 +121,7 @@ describe(`servers that are killed while clients transfer (SEED=${seed})`, () => 
   test('at failpoints of every message of a cluster that runs', async () => {
     const all = (await cluster.admin('S1').failpoints()).map(({ name }) => name);
     expect(all).toEqual(expect.arrayContaining([...firstMeetings]));
-    const names = all.filter((name) => !firstMeetings.includes(name));
+    const names = all.filter((name) => !firstMeetings.includes(name) && !ofSnapshots.test(name));
     const types = [...new Set(names.map((name) => name.split(':')[0]!))];
     expect(names).toHaveLength(3 * types.length);
     const open = types.flatMap((type, turn) => {

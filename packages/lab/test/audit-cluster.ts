@@ -10,6 +10,7 @@ import {
 } from '@synod/ledger';
 import type { LocalCluster } from '../src/local/local-cluster.js';
 import { coveredHeads } from '../src/torture/covered-heads.js';
+import type { TransferWorkload } from '../src/torture/transfer-workload.js';
 
 /** The outcomes that clients received. */
 export interface ClientOutcomes {
@@ -50,6 +51,20 @@ export async function auditCluster(
   for (const transfer of refused) audit.refused(transfer);
   audit.ended(holdings);
   return [...audit.problems, ...more];
+}
+
+/** Lets a healed cluster come to rest after its workload has stopped, settles the unknown outcomes, and audits it. */
+export async function auditAtRest(cluster: LocalCluster, workload: TransferWorkload): Promise<readonly string[]> {
+  await cluster.settle(cluster.servers);
+  await workload.askAgain();
+  await cluster.board.until(
+    cluster.servers,
+    ({ status }) => !status.round && status.undecided === 0,
+    'come to rest',
+    20_000,
+  );
+  await cluster.settle(cluster.servers);
+  return auditCluster(cluster, workload);
 }
 
 /**
