@@ -8,7 +8,7 @@ function replyAfter(error: SynodError): Promise<unknown> {
   return askAt('127.0.0.1:1', undefined, new AbortController().signal, () => Promise.reject(error));
 }
 
-test('a refusal because of TLS is told from silence by its field', async () => {
+test('a field distinguishes a TLS refusal from a server that does not answer', async () => {
   const reworded = withFields(new SynodError('refused', 'reworded'), { isAboutTls: true });
   expect(await replyAfter(reworded)).toEqual({ type: 'refusal', reason: 'reworded' });
   const unreachable = new SynodError('unavailable', 'certificate.example:7001 cannot be reached');

@@ -143,8 +143,8 @@ describe('a server of the ledger', () => {
   });
 });
 
-test('a server of a replicated log has no transfers: nothing that it answered is lost', async () => {
-  const address = await freeAddress();
+/** A mock of the replica S1, which is ready and accepts its own replacement in block 2. */
+function startAcceptingServer(address: string): Promise<GrpcHost> {
   const servers = [{ id: 'S1', address }];
   const description = { cluster: 'words', server: 'S1', servers, services: [], disk: 'a'.repeat(16), waits: false };
   const replace: AdminBackend['replace'] = async () => ({ type: 'block', height: 2, sequence: 0 });
@@ -152,7 +152,12 @@ test('a server of a replicated log has no transfers: nothing that it answered is
     nodeService({ description: { ...description, since: 1 } } as unknown as NodeBackend),
     adminService({ replace } as AdminBackend, { allowFaults: false }),
   ];
-  const host = await GrpcHost.listen({ address, services });
+  return GrpcHost.listen({ address, services });
+}
+
+test('a server of a replicated log has no transfers: nothing that it answered is lost', async () => {
+  const address = await freeAddress();
+  const host = await startAcceptingServer(address);
   try {
     const { stdout } = await runMain('cluster', 'replace', 'S1', address, '--connect', address);
     expect(stdout.split('\n')).toEqual([
@@ -185,19 +190,12 @@ test('a replacement whose first attempt may have succeeded has an unknown outcom
 
 test('a new server that does not answer at first is asked again', async () => {
   const address = await freeAddress();
-  const servers = [{ id: 'S1', address }];
-  const description = { cluster: 'words', server: 'S1', servers, services: [], disk: 'a'.repeat(16), waits: false };
-  const replace: AdminBackend['replace'] = async () => ({ type: 'block', height: 2, sequence: 0 });
-  const services = [
-    nodeService({ description: { ...description, since: 1 } } as unknown as NodeBackend),
-    adminService({ replace } as AdminBackend, { allowFaults: false }),
-  ];
   const notYet = createServer((socket) => socket.destroy()).listen(Number(address.split(':')[1]), '127.0.0.1');
   await once(notYet, 'listening');
   const replaced = runMain('cluster', 'replace', 'S1', address, '--connect', address);
   await once(notYet, 'connection');
   await once(notYet.close(), 'close');
-  const host = await GrpcHost.listen({ address, services });
+  const host = await startAcceptingServer(address);
   try {
     expect(await replaced).toMatchObject({ code: exitCodes.done, stderr: '' });
   } finally {

@@ -24,7 +24,7 @@ describe('keys that move', () => {
     nodes.write('B', 'x', 'last', 'BCD');
     const command = nodes.command(placement('ADE'), 'next');
     const seal = nodes.drive(command, nodes.all, isSeal) as Poll;
-    // Of the old set only B answers, so nobody can copy.
+    // B is the only node of the old set that answers, so no node can copy.
     const problem = nodes.drive(command, 'ABE', undefined, nodes.poll(seal, 'ABE'));
     expect(problem).toMatch(/^no majority of A, D, E, the replicas of "x", has copied its keys/);
     expect(nodes.read('A', 'x', 'AE')).toBe('not_ready');
