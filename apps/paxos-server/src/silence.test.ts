@@ -19,10 +19,12 @@ test('a silent server answers no transfer and no question, but goes on executing
   await silence('S1');
   const transfer = { id: 'one', from: 'S1', to: 'S2', amount: 30n };
   const command = { type: 'transfer', transfer, short: 'queue', durability: 'local', gather: undefined } as const;
-  const deadline = { code: 'deadline' };
-  await expect(workspace.ledger('S1').transfer(command, briefly)).rejects.toMatchObject(deadline);
-  await expect(workspace.ledger('S1').balanceMap(briefly)).rejects.toMatchObject(deadline);
+  const caller = new AbortController();
+  const unanswered = workspace.ledger('S1').transfer(command, { signal: caller.signal });
   await workspace.until('S1', ({ own }) => own[0]!.spendable === 70n);
+  await expect(workspace.ledger('S1').balanceMap(briefly)).rejects.toMatchObject({ code: 'deadline' });
+  caller.abort();
+  await expect(unanswered).rejects.toMatchObject({ code: 'cancelled' });
   await workspace.admin('S1').unsilence({});
   expect(brief(await workspace.ledger('S1').transfer(command))).toBe('one local 1');
 });

@@ -60,10 +60,13 @@ test('about one register of a pattern: its peers hear nothing of it, and of the 
   const { registers } = workspace.at('S1');
   await registers.write('config/colour', bytes('blue')); // from now on it asks nobody before it writes
   await silence('S1', { key: 'config/colour' });
-  await expect(registers.write('config/colour', bytes('red'), briefly)).rejects.toMatchObject(nothing);
+  const caller = new AbortController();
+  const unanswered = registers.write('config/colour', bytes('red'), { signal: caller.signal });
   await registers.write('config/size', bytes('10'));
   expect((await workspace.at('S2').registers.read('config/size')).value).toEqual(bytes('10'));
   await expect(registers.inspect('config/colour', briefly)).rejects.toMatchObject(nothing);
+  caller.abort();
+  await expect(unanswered).rejects.toMatchObject({ code: 'cancelled' });
   expect(await workspace.at('S2').registers.inspect('config/colour')).toMatchObject({ counter: 1 });
   expect((await workspace.at('S2').registers.read('config/colour')).value).toEqual(bytes('blue'));
   await workspace.at('S1').admin.unsilence({});

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
 import type { Bank } from '@synod/transport/testing';
@@ -56,10 +56,13 @@ describe('a session that is cut', () => {
     const { banks, stop, client } = await cluster(2);
     const ledger = await ready(client());
     banks[0]!.hold();
+    // Time stands still until the session is cut, so that the deadline cannot come first.
+    const clock = jest.spyOn(performance, 'now').mockReturnValue(performance.now());
     const answer = ledger.transfer(transfer, { timeoutMs: 400 });
     const unknown = expect(answer).rejects.toMatchObject({ code: 'deadline', definite: false });
     await arrived(banks[0]!, 1);
     await stop(0);
+    clock.mockRestore();
     await unknown;
   });
 

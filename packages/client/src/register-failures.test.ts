@@ -1,5 +1,5 @@
 import { createServer, type AddressInfo } from 'node:net';
-import { afterEach, describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { SynodError } from '@synod/kernel';
 import { until } from '@synod/kernel/testing';
 import type { TestNode } from '@synod/transport/testing';
@@ -146,8 +146,13 @@ describe('no majority', () => {
     await register.write('before', { timeoutMs: 5_000 });
     for (let i = 0; i < 3; i++) await register.read({ timeoutMs: 5_000 });
     for (const id of three) it.isolate(id, true);
+    // Time stands still until the write has arrived, so that the deadline cannot come first.
+    const clock = jest.spyOn(performance, 'now').mockReturnValue(performance.now());
     const read = expect(register.read()).rejects.toMatchObject({ code: 'deadline', definite: true });
-    await expect(register.write('during')).rejects.toMatchObject({
+    const write = register.write('during');
+    await until(() => asked(node('S1'), 'write') === 2);
+    clock.mockRestore();
+    await expect(write).rejects.toMatchObject({
       code: 'deadline',
       definite: false,
       message: 'the write of register "one/a" was not answered in 400 ms, its outcome is unknown',

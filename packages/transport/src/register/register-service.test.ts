@@ -5,6 +5,7 @@ import { until } from '@synod/kernel/testing';
 import type { RegisterResult } from '@synod/register';
 import { RegisterServiceService as methods } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
+import { expireOnArrival } from '@synod/rpc/internal/testing/deadline';
 import { RegisterTestCluster, type TestNode } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import { RegisterConnection } from './register-connection.js';
@@ -147,11 +148,16 @@ describe('giving up', () => {
     const [s1, calls] = [testCluster.node('S1'), connect('S1')];
     await calls.layout(); // connects
     s1.hold();
-    await expect(calls.write('owned', bytes('v'), { timeoutMs: 50 })).rejects.toMatchObject({
-      code: 'deadline',
-      definite: false,
-    });
-    await expect(calls.read('owned', { timeoutMs: 50 })).rejects.toMatchObject({ code: 'deadline', definite: true });
+    const write = expireOnArrival(
+      (options) => calls.write('owned', bytes('v'), options),
+      () => s1.commands.length === 1,
+    );
+    await expect(write).rejects.toMatchObject({ code: 'deadline', definite: false });
+    const read = expireOnArrival(
+      (options) => calls.read('owned', options),
+      () => s1.commands.length === 2,
+    );
+    await expect(read).rejects.toMatchObject({ code: 'deadline', definite: true });
     expect(s1.commands).toHaveLength(2);
   });
 

@@ -4,6 +4,7 @@ import { until } from '@synod/kernel/testing';
 import { RegisterServiceService as registerMethods } from '@synod/rpc/internal/gen/synod/register/v1/register_service';
 import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
+import { expireOnArrival } from '@synod/rpc/internal/testing/deadline';
 import { ServerConnection } from '../client/server-connection.js';
 import { ledgerService } from '../ledger/ledger-service.js';
 import { Bank, RegisterTestCluster, type TestNode } from '../testing/index.js';
@@ -37,13 +38,21 @@ beforeEach(async () => {
   await server.registers.write('x', value);
 });
 
+/** Makes a call whose deadline comes once the machine has its command. */
+function executed<T>(call: (options: { timeoutMs: number }) => Promise<T>): Promise<T> {
+  const before = node.commands.length;
+  return expireOnArrival(call, () => node.commands.length > before);
+}
+
 describe('of a register that the server is silent about', () => {
   test('no call is answered, though it is done; those about others are', async () => {
     silent.about('x');
     const calls = server.registers;
-    await expect(calls.read('x', soon)).rejects.toMatchObject({ ...silence, definite: true });
-    await expect(calls.write('x', value, soon)).rejects.toMatchObject({ ...silence, definite: false });
-    await expect(calls.delete('x', soon)).rejects.toMatchObject({ ...silence, definite: false });
+    const unknown = { ...silence, definite: false };
+    const definite = { ...silence, definite: true };
+    await expect(executed((options) => calls.read('x', options))).rejects.toMatchObject(definite);
+    await expect(executed((options) => calls.write('x', value, options))).rejects.toMatchObject(unknown);
+    await expect(executed((options) => calls.delete('x', options))).rejects.toMatchObject(unknown);
     await expect(calls.inspect('x', soon)).rejects.toMatchObject(silence);
     expect(await calls.write('y', value)).toEqual([1, 'S1']);
     expect(await calls.layout()).toMatchObject({ registers });
@@ -107,7 +116,11 @@ describe('of a register that the server is silent about', () => {
     silent.about('x');
     const seen: unknown[] = [];
     const watching = [begun, server.registers.watch('x')].map((watch) => watch.next().then((next) => seen.push(next)));
-    await expect(server.registers.write('x', Buffer.from('w'), soon)).rejects.toMatchObject(silence);
+    const write = expireOnArrival(
+      (options) => server.registers.write('x', Buffer.from('w'), options),
+      () => node.commands.filter(({ type }) => type === 'write').length === 2,
+    );
+    await expect(write).rejects.toMatchObject(silence);
     const other = server.registers.watch('y');
     await other.next();
     await server.registers.write('y', value);

@@ -8,6 +8,7 @@ import {
 } from '@synod/rpc/internal/gen/synod/token/v1/token_service';
 import { GrpcHost } from '@synod/rpc/internal/host/grpc-host';
 import { cleanup } from '@synod/rpc/internal/testing/cleanup';
+import { expireOnArrival } from '@synod/rpc/internal/testing/deadline';
 import { RegisterTestCluster } from '../testing/index.js';
 import { RawCalls } from '../testing/raw-calls.js';
 import type { TokenOperation, TokenOutcome } from './operation.js';
@@ -144,7 +145,11 @@ describe('nobody waits any more, and the search stops:', () => {
 
   test('of a call whose deadline has come', async () => {
     await calls.list(); // connects
-    await expect(calls.read('a', { timeoutMs: 50 })).rejects.toMatchObject({ code: 'deadline', definite: true });
+    const call = expireOnArrival(
+      (options) => calls.read('a', options),
+      () => backend.signals.has('a'),
+    );
+    await expect(call).rejects.toMatchObject({ code: 'deadline', definite: true });
     await until(() => backend.givenUp.length === 1);
   });
 
