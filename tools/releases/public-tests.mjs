@@ -1,10 +1,16 @@
 // Finds the tests of a release that use only its public API, and points their imports at the packages' entry points.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 
 /** Modules in these folders support tests. All others are the product. */
 const helperPath = /\/(test|testing|e2e)\//;
+
+/** The tests of a0db18cf start their servers with this private module. They get the release's own copy of it. */
+const subprocessModule = {
+  specifier: '@synod/server/internal/subprocess',
+  file: 'packages/server/src/internal/subprocess.js',
+};
 
 /**
  * A test qualifies if each name that it or one of its helpers imports from the product is exported by an entry point of
@@ -77,6 +83,11 @@ export function extractPublicTests(root, projects) {
       if (!ts.isImportDeclaration(statement) && !ts.isExportDeclaration(statement)) continue;
       const from = statement.moduleSpecifier;
       if (!from || !ts.isStringLiteral(from) || entries.has(from.text) || !/^(\.|@synod\/)/.test(from.text)) continue;
+      if (from.text === subprocessModule.specifier) {
+        const ownCopy = relative(dirname(source.fileName), join(root, subprocessModule.file));
+        text = `${text.slice(0, from.getStart())}'${ownCopy}'${text.slice(from.end)}`;
+        continue;
+      }
       const replacement = fromEntryPoints(statement);
       if (replacement === undefined) {
         const target = checker.getSymbolAtLocation(from)?.declarations?.find(ts.isSourceFile);
