@@ -2,7 +2,7 @@
 // `node tools/versus/publish.mjs` writes the tables again from the kept reports.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { format, resolveConfig } from 'prettier';
+import { format } from 'oxfmt';
 import { markdownTable } from './summary.mjs';
 
 const root = new URL('../../', import.meta.url);
@@ -27,16 +27,19 @@ export async function pageWith(report, table = 'versus') {
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from < 0 || to < from) throw new Error(`${page} has no part between ${begin} and ${end}`);
   const parts = report ? [provenance(report), markdownTable(report.results).join('\n')] : ['No run is published yet.'];
-  return formatted([text.slice(0, from + begin.length), ...parts, text.slice(to)].join('\n\n'), page, 'markdown');
+  return formatted([text.slice(0, from + begin.length), ...parts, text.slice(to)].join('\n\n'), page);
 }
 
-async function formatted(text, file, parser) {
-  return format(text, { ...(await resolveConfig(file)), parser });
+async function formatted(text, file) {
+  const options = JSON.parse(readFileSync(path('.oxfmtrc.json'), 'utf8'));
+  const { code, errors } = await format(file, text, options);
+  if (errors.length > 0) throw new Error(`${file} cannot be formatted: ${errors[0]?.message}`);
+  return code;
 }
 
 /** Keeps the report and writes its table. */
 export async function publish(report, table) {
-  if (report) writeFileSync(kept(table), await formatted(JSON.stringify(withoutNotes(report)), kept(table), 'json'));
+  if (report) writeFileSync(kept(table), await formatted(JSON.stringify(withoutNotes(report)), kept(table)));
   writeFileSync(page, await pageWith(report, table));
 }
 

@@ -23,7 +23,12 @@ export class RandomRequests {
   }
 
   below(bound: number): number {
-    return createHash('sha256').update(`${this.#seed}/${this.#draws++}`).digest().readUInt32BE() % bound;
+    return (
+      createHash('sha256')
+        .update(`${this.#seed}/${this.#draws++}`)
+        .digest()
+        .readUInt32BE() % bound
+    );
   }
 
   chance(percent: number): boolean {

@@ -16,7 +16,10 @@ import type {
 
 type TlsMayBeOff<O extends { readonly tls?: unknown }> = GivenOptions<O, never>;
 type ServerOptions =
-  TlsMayBeOff<EmbeddedOptions> | TlsMayBeOff<KvInstanceOptions> | TlsMayBeOff<AloneOptions> | MemoryOptions;
+  | TlsMayBeOff<EmbeddedOptions>
+  | TlsMayBeOff<KvInstanceOptions>
+  | TlsMayBeOff<AloneOptions>
+  | MemoryOptions;
 type MayBeShared = { readonly shared?: unknown };
 
 /**

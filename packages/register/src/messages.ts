@@ -10,7 +10,15 @@ export type { ConfigurationMessage };
  * and 4.7: READ, VALUE, WRITE, ACK). The others detect and heal a lost disk, or replace a node's disk permanently.
  */
 export type RegisterMessage =
-  ReadMessage | ValueMessage | WriteMessage | AckMessage | Introduce | Acquainted | Copy | Page | ConfigurationMessage;
+  | ReadMessage
+  | ValueMessage
+  | WriteMessage
+  | AckMessage
+  | Introduce
+  | Acquainted
+  | Copy
+  | Page
+  | ConfigurationMessage;
 
 /**
  * Names one phase of one round, or one question: a reply counts only while that very phase runs. The incarnation makes

@@ -19,7 +19,15 @@ export type IncidentKind =
   | 'tail-lost';
 
 export type TraceKind =
-  IncidentKind | Input<Protocol>['kind'] | 'start' | 'send' | 'write' | 'answer' | 'fatal' | 'fault' | 'fault-end';
+  | IncidentKind
+  | Input<Protocol>['kind']
+  | 'start'
+  | 'send'
+  | 'write'
+  | 'answer'
+  | 'fatal'
+  | 'fault'
+  | 'fault-end';
 
 export interface TraceEvent {
   readonly time: Time;

@@ -5,7 +5,8 @@ import type { Token } from './token.js';
 
 /** What the register of a token holds: that it was created anew, or what was written last. */
 export type TokenValue =
-  { readonly kind: 'created' } | ({ readonly kind: 'written' } & Pick<Token, 'name' | 'domain' | 'partial'>);
+  | { readonly kind: 'created' }
+  | ({ readonly kind: 'written' } & Pick<Token, 'name' | 'domain' | 'partial'>);
 
 /** First byte of the stored form, to tell later forms from this one. */
 const version = 1;

@@ -8,7 +8,15 @@ export interface Editor {
 export const emptyEditor: Editor = { text: '', cursor: 0 };
 
 export type Edit =
-  'left' | 'right' | 'start' | 'end' | 'backspace' | 'delete' | 'cut-word' | 'cut-to-start' | 'cut-to-end';
+  | 'left'
+  | 'right'
+  | 'start'
+  | 'end'
+  | 'backspace'
+  | 'delete'
+  | 'cut-word'
+  | 'cut-to-start'
+  | 'cut-to-end';
 
 const graphemes = new Intl.Segmenter();
 

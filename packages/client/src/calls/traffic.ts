@@ -29,7 +29,8 @@ export interface Traffic<Command, Outcome> {
   describe(command: Command): string;
   /** A read that needs no server to ask the others; undefined: there is no such way. */
   readonly readByQuorum:
-    ((call: Circumstances<Command, Outcome>, command: Command, number: number) => Running) | undefined;
+    | ((call: Circumstances<Command, Outcome>, command: Command, number: number) => Running)
+    | undefined;
   /** Each of its reads is answered soon: one that is not may as well be asked anew. */
   readonly isBrief: boolean;
 }

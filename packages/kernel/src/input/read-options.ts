@@ -3,7 +3,8 @@
  * `Added`. The first release did not know those, so a program may have settings of its own under their names.
  */
 export type GivenOptions<O extends { readonly tls?: unknown }, Added extends keyof O> =
-  (Omit<O, 'tls'> & { readonly tls?: O['tls'] | false }) | Omit<O, Added>;
+  | (Omit<O, 'tls'> & { readonly tls?: O['tls'] | false })
+  | Omit<O, Added>;
 
 /**
  * Copies options into a plain object, which is safe to spread. A spread alone would lose getters and inherited members.

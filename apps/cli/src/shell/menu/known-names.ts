@@ -4,7 +4,13 @@ import type { AccountId } from '@synod/ledger';
 
 /** The type of an argument: the name of something that exists, or free text. */
 export type ArgumentKind =
-  'account' | 'server' | 'ledger server' | 'register server' | 'server or account' | 'token' | 'text';
+  | 'account'
+  | 'server'
+  | 'ledger server'
+  | 'register server'
+  | 'server or account'
+  | 'token'
+  | 'text';
 
 /** A system that a command may need. */
 export type System = 'ledger' | 'registers';

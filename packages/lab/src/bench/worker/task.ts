@@ -11,7 +11,14 @@ import type { Subject, Verification } from '../subject.js';
 
 /** The job of a worker process. */
 export type BenchTask =
-  RegisterTask | EmbeddedTask | LedgerTask | LogTask | LinksTask | StorageTask | KvTask | ReplicaTask;
+  | RegisterTask
+  | EmbeddedTask
+  | LedgerTask
+  | LogTask
+  | LinksTask
+  | StorageTask
+  | KvTask
+  | ReplicaTask;
 
 /** A message from the parent to a worker. */
 export type BenchOrder =
