@@ -107,8 +107,11 @@ export function readTypes(files) {
     return from([root], [], isInput);
   }
 
+  /** Thousands of paths pass the same types. @type {Map<ts.Type, [string, ts.Type[]][]>} */
+  const knownSteps = new Map();
+
   /**
-   * Whether `path` leads on from `types`, whichever types it passes today.
+   * Whether `path` leads on from one of `types`, whichever types it passes today.
    *
    * @param {ts.Type[]} types
    * @param {string} path
@@ -116,7 +119,11 @@ export function readTypes(files) {
    */
   function has(types, path) {
     if (path === '') return true;
-    return [...steps(types)].some(([step, behind]) => path.startsWith(step) && has(behind, path.slice(step.length)));
+    return types.some((type) => {
+      const found = knownSteps.get(type) ?? [...steps([type])];
+      knownSteps.set(type, found);
+      return found.some(([step, behind]) => path.startsWith(step) && has(behind, path.slice(step.length)));
+    });
   }
 
   return { exports, paths, has };
