@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { publint } from 'publint';
@@ -25,6 +25,7 @@ const readJson = (file) => JSON.parse(readFileSync(file, 'utf8'));
 const packages = ['packages', 'apps'].flatMap((parent) =>
   readdirSync(join(repository, parent)).map((folder) => ({
     name: `@synod/${folder}`,
+    directory: join(repository, parent, folder),
     manifest: readJson(join(repository, parent, folder, 'package.json')),
     file: `${folder}.ts`,
     example: exampleIn(join(repository, parent, folder, 'README.md')),
@@ -88,13 +89,11 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(consumer, { recursive: true, force: true }));
 
-describe.each(packages)('$name', ({ name, manifest }) => {
+describe.each(packages)('$name', ({ name, directory, manifest }) => {
   test('holds its build, its sources and its licence, and neither tests nor compiler state', () => {
     const { files } = packed.get(name);
-    const targets = Object.values(manifest.exports).flatMap((entry) =>
-      typeof entry === 'string' ? [entry] : Object.values(entry),
-    );
-    const paths = targets.map((target) => target.replace('./', '').replace('*', 'index'));
+    const targets = Object.values(manifest.exports).flatMap((entry) => targetsOf(entry, directory));
+    const paths = targets.map((target) => target.replace('./', ''));
     expect(files).toEqual(expect.arrayContaining([...paths, 'LICENSE', 'README.md']));
     const unwanted = manifest.exports['./testing'] ? /\.test\.|tsbuildinfo/ : /\.test\.|tsbuildinfo|\/testing\//;
     expect(files.filter((file) => unwanted.test(file))).toEqual([]);
@@ -135,6 +134,17 @@ test('the declarations of every entry point compile together, and every entry po
 test.each(commands)('the installed command %s answers', (command) => {
   expect(run(join(consumer, 'node_modules', '.bin', command), ['--help'], consumer)).toContain('Usage');
 });
+
+/** The files that an entry of `exports` leads to. A pattern leads to each module in its folder of sources. */
+function targetsOf(entry, directory) {
+  if (typeof entry === 'string') return [entry];
+  const targets = Object.values(entry);
+  if (!targets.some((target) => target.includes('*'))) return targets;
+  const sources = readdirSync(join(directory, dirname(entry['@synod/source'])), { recursive: true });
+  const modules = sources.filter((file) => /(?<!\.test|\.d)\.ts$/.test(file)).map((file) => file.replace(/\.ts$/, ''));
+  expect(modules).not.toEqual([]);
+  return modules.flatMap((module) => targets.map((target) => target.replace('*', module)));
+}
 
 /** The first TypeScript block of a README, or undefined. */
 function exampleIn(readme) {
