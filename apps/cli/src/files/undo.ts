@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
@@ -63,7 +63,10 @@ export function remove(path: string): void {
   // At a signal, other threads may still add files, and Node's own retries do not list the directory again.
   for (let attempt = 1; ; attempt++) {
     try {
-      return rmSync(path, { recursive: true, force: true });
+      rmSync(path, { recursive: true, force: true });
+      // Newer versions of Node stop without an error when a file vanishes while they work.
+      if (existsSync(path)) throw new Error(`${path} could not be removed`);
+      return;
     } catch (error) {
       if (attempt === 5) throw error;
     }
