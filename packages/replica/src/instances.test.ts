@@ -200,15 +200,18 @@ describe('instances (large)', () => {
   test('join the cluster that their own `discover` leads to, although one with the same ids dials them first', async () => {
     const s = await service();
     const staging = await s.found((n) => ({ id: `S${n}` }));
-    const production = await s.start(4, { id: 'S1', voters: 1, discover: [s.address(4)] });
-    await production.submit('order');
+    // Production has as many voters as staging has left, because a larger cluster would stop the new instance.
+    const discover = [4, 5].map(s.address);
+    const production = await Promise.all([4, 5].map((n) => s.start(n, { id: `S${n - 3}`, voters: 2, discover })));
+    await production[0]!.submit('order');
+    await settled(production, ['order']);
     await staging[2].stop();
     await s.wipe(3);
     let listed: string[] = [];
     const added = await s.start(3, { id: 'S3', discover: () => listed });
     await hasProblem(added, /dials it as a member of a cluster of this name, but discover leads to no member/);
-    listed = [s.address(4)];
-    await settled([production, added], ['order'], 1);
+    listed = discover;
+    await settled([...production, added], ['order'], 2);
     await s.logged(1, /link-other-history/);
     const connection = keep(new NodeConnection(s.address(1)));
     await until(async () =>
