@@ -114,7 +114,7 @@ export class LayoutOperator {
     return count === layouts.length ? 'all' : count > 0 ? 'some' : 'none';
   }
 
-  /** Draws a layout of at least three nodes, with those in `kept`. The key `any` is on all of them. */
+  /** Draws a layout of at least three nodes if there are so many, with those in `kept`. The key `any` is on all of them. */
   draw(random: Random, kept: readonly NodeId[]): ReadonlyMap<string, Replication> {
     const some = (nodes: readonly NodeId[], least: number, always: readonly NodeId[] = []): NodeId[] => {
       for (;;) {
@@ -122,7 +122,7 @@ export class LayoutOperator {
         if (drawn.length >= least) return drawn;
       }
     };
-    const nodes = some(this.#nodes, 3, kept);
+    const nodes = some(this.#nodes, Math.min(3, this.#nodes.length), kept);
     const [one, part] = [some(nodes, 2), some(nodes, 2)];
     const any = (among: readonly NodeId[]): NodeId => among[drawIndex(random, among.length)]!;
     return new Map([

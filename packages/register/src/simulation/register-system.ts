@@ -206,13 +206,13 @@ function withQuorumReads({ seed, operations }: Schedule<RegisterOperation>): Tim
   });
 }
 
-/** Every second run with three or more nodes changes its layout. Some commands race, and some are killed early. */
+/** Every second run changes its layout. Some commands race, and some are killed early. */
 function withLayouts(
   { seed, nodes, forMs }: Schedule<RegisterOperation>,
   operations: Timed<RegisterOperation>[],
 ): Timed<RegisterOperation>[] {
   const random = seededRandom(seed, 'layouts');
-  if (seed % 2 === 1 || nodes.length < 3) return operations;
+  if (seed % 2 === 1) return operations;
   let at = 0;
   const changes = Array.from({ length: 2 + drawIndex(random, 7) }, (_, i): Timed<Apply> => {
     at = i > 0 && random() < 0.3 ? at + random() * 30 : random() * (forMs - 300);
