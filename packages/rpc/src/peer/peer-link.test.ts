@@ -102,6 +102,18 @@ test('a node that was replaced says where it is to one that knows only where it 
   expect(await S1.receivedFrom('S2', 1)).toEqual(['welcome']);
 });
 
+test.each(['', 'no port'])('a replaced node that gives its address as %j is dialled where it was', async (address) => {
+  network = await PeerNetwork.of(['S1', 'S2']);
+  const S2 = new TestEndpoint('S2', await network.transport('S2'));
+  const links = await network.transport('S1');
+  const disk = '00000000000000c1';
+  network.links('S1').setDisk({ identity: disk, since: 1, waits: false });
+  network.links('S1').setMember('S1', { address, disk, since: 1 });
+  const S1 = new TestEndpoint('S1', links);
+  await Promise.all([S1.linkedTo(['S2']), S2.linkedTo(['S1'])]);
+  expect(network.links('S2').addressOf('S1')).toBe(network.address('S1'));
+});
+
 describe('a link is up only when both streams lead to the same life of the peer', () => {
   let peer: HandMadePeer;
   let client: PeerServiceClient;

@@ -133,14 +133,13 @@ export class Reception<M> {
   }
 
   #welcome(stream: InboundStream, hello: Hello, link: PeerLink, succession: Succession): void {
-    const { histories, isDynamic, own } = this.#parts;
+    const { histories, own } = this.#parts;
     const events = this.#parts.events();
-    const hasAddress = this.#hasAddress(hello);
     histories.accept(hello);
     stream.welcome(events.standing.incarnation, events.history ? true : undefined);
     // A new node learns its peers' addresses only over a link, so it must be able to dial back a peer that has moved.
-    if (succession === 'successor' && (hasAddress || !isDynamic)) link.dialAt(hello.address);
-    if (hasAddress) link.claim(hello.address);
+    if (succession === 'successor' && isDialable(hello.address)) link.dialAt(hello.address);
+    if (this.#hasAddress(hello)) link.claim(hello.address);
     link.accept(stream, hello, agreedVersion(hello, own().versions)!);
   }
 
