@@ -92,6 +92,14 @@ export const mutants = [
     killedBy: instances('does not shrink two voters'),
   },
   {
+    name: 'a restarted instance that still counts as stopping',
+    rule: 'a voter that stops hands its vote to a learner',
+    file: multi('machine'),
+    find: '      this.#presence.linkUp(peer);\n',
+    replace: '',
+    killedBy: instances('was itself a stopping voter'),
+  },
+  {
     name: 'a pledge that a restart forgets',
     rule: 'two groups that share a server found one cluster',
     file: multi('founding'),

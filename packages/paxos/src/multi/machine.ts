@@ -146,6 +146,7 @@ export class MultiPaxos implements Machine<MultiProtocol> {
     if (up) {
       linked.add(peer);
       identity.announce();
+      this.#presence.linkUp(peer);
     } else {
       linked.delete(peer);
       peers.delete(peer);

@@ -40,21 +40,31 @@ export class Presence {
     else this.#answer();
   }
 
+  /** The peer may hold the report that this instance was stopping before its restart, and would give it no vote. */
+  linkUp(peer: NodeId): void {
+    const { identity, options } = this.#context;
+    if (options.instance && identity.selfIn(identity.config)) this.#context.send(peer, this.#report);
+  }
+
   /** `leader`: only if this server hears it. */
   tick(leader: NodeId | undefined): void {
     const { self, now, timeoutMs, linked, identity, options } = this.#context;
     if (!options.instance) return;
-    const { config, session } = identity;
+    const { config } = identity;
     const isConnected = isMajority(config.members, (id) => id === self || linked.has(id));
     if (leader !== undefined) this.#ledAt = now;
     if (!isConnected || now - this.#ledAt > patience * timeoutMs) this.#answer();
     const own = identity.selfIn(config);
     const { address } = options.join!;
-    const presence = { type: 'presence', session, address, phase: this.#phase } as const;
     // Any instance may lead next, and must know by then which voters are stopping.
-    if (this.hasResigned && own?.role === 'voter') this.#context.send([self, ...linked], presence);
+    if (this.hasResigned && own?.role === 'voter') this.#context.send([self, ...linked], this.#report);
     else if (leader !== undefined && (this.#phase !== 'serving' || own?.address !== address))
-      this.#context.send(leader, presence);
+      this.#context.send(leader, this.#report);
+  }
+
+  get #report(): Body<'presence'> {
+    const { identity, options } = this.#context;
+    return { type: 'presence', session: identity.session, address: options.join!.address, phase: this.#phase };
   }
 
   get #phase(): Body<'presence'>['phase'] {

@@ -228,6 +228,21 @@ describe('a stop', () => {
     expect(fleet.voters).toEqual(['S1', 'S4']);
   });
 
+  test('of the leader gives its vote to a learner that was itself a stopping voter a moment ago', () => {
+    const { fleet, ready, stop, submit, status } = setUp(3, { instance: () => ({ ...instance, voters: 2 }) });
+    ready();
+    const leader = status('S1')!.leader!;
+    const restarted = fleet.voters.find((node) => node !== leader)!;
+    // All instances hear that it stops, but it needs only the leader to become ready again.
+    stop(restarted);
+    fleet.start(restarted);
+    ready();
+    expect([status(restarted)!.leader, fleet.voters.includes(restarted)]).toEqual([leader, false]);
+    stop(leader);
+    expect(fleet.voters.sort()).toEqual(fleet.running.sort());
+    submit(restarted, 'a');
+  });
+
   test('does not shrink a cluster with `voters: 2`', () => {
     const { fleet, stop } = pair({ instance: () => ({ ...instance, voters: 2 }) });
     stop('S2');
