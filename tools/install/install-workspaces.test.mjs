@@ -141,7 +141,10 @@ function targetsOf(entry, directory) {
   const targets = Object.values(entry);
   if (!targets.some((target) => target.includes('*'))) return targets;
   const sources = readdirSync(join(directory, dirname(entry['@synod/source'])), { recursive: true });
-  const modules = sources.filter((file) => /(?<!\.test|\.d)\.ts$/.test(file)).map((file) => file.replace(/\.ts$/, ''));
+  const modules = sources
+    .filter((file) => /(?<!\.test|\.d)\.ts$/.test(file))
+    .filter((file) => !file.includes('/testing/')) // the test helpers of one folder are not shipped
+    .map((file) => file.replace(/\.ts$/, ''));
   expect(modules).not.toEqual([]);
   return modules.flatMap((module) => targets.map((target) => target.replace('*', module)));
 }
