@@ -6,6 +6,9 @@ import type { LedgerClient } from './ledger/ledger-client.js';
 import type { SynodClient } from './synod-client.js';
 import { clusters } from '../test/cluster.js';
 
+afterEach(() => {
+  jest.restoreAllMocks();
+});
 const cluster = clusters(afterEach);
 const transfer = { id: 't', from: 'S1', to: 'S2', amount: 10n };
 

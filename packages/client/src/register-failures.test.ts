@@ -5,6 +5,9 @@ import { until } from '@synod/kernel/testing';
 import type { TestNode } from '@synod/transport/testing';
 import { asked, testClusters, text, three } from '../test/test-cluster.js';
 
+afterEach(() => {
+  jest.restoreAllMocks();
+});
 const testCluster = testClusters(afterEach);
 
 /** Makes a node answer the next operations of one type with errors, one after the other, without doing them. */

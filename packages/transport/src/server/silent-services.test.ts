@@ -16,6 +16,7 @@ const nodes = ['S1'];
 const registers = [
   { key: 'x', writer: 'any', replicas: nodes },
   { key: 'y', writer: 'any', replicas: nodes },
+  { key: 'z', writer: 'any', replicas: nodes },
 ];
 const tokens = ['x', 'y'].map((id) => ({ id, writer: 'S1', replicas: nodes, initial: undefined }));
 const value = Buffer.from('v');
@@ -38,10 +39,14 @@ beforeEach(async () => {
   await server.registers.write('x', value);
 });
 
-/** Makes a call whose deadline comes once the machine has its command. */
-function executed<T>(call: (options: { timeoutMs: number }) => Promise<T>): Promise<T> {
+/** Makes a call about `x` whose deadline comes once it is done, and an answer to it would have come. */
+function executed<T>(type: string, call: (options: { timeoutMs: number }) => Promise<T>): Promise<T> {
   const before = node.commands.length;
-  return expireOnArrival(call, () => node.commands.length > before);
+  return expireOnArrival(call, async () => {
+    const hasCommand = node.commands.slice(before).some((command) => command.type === type);
+    if (hasCommand) await server.registers.write('z', value); // its answer comes later, on the same connection
+    return hasCommand;
+  });
 }
 
 describe('of a register that the server is silent about', () => {
@@ -50,9 +55,9 @@ describe('of a register that the server is silent about', () => {
     const calls = server.registers;
     const unknown = { ...silence, definite: false };
     const definite = { ...silence, definite: true };
-    await expect(executed((options) => calls.read('x', options))).rejects.toMatchObject(definite);
-    await expect(executed((options) => calls.write('x', value, options))).rejects.toMatchObject(unknown);
-    await expect(executed((options) => calls.delete('x', options))).rejects.toMatchObject(unknown);
+    await expect(executed('read', (options) => calls.read('x', options))).rejects.toMatchObject(definite);
+    await expect(executed('write', (options) => calls.write('x', value, options))).rejects.toMatchObject(unknown);
+    await expect(executed('delete', (options) => calls.delete('x', options))).rejects.toMatchObject(unknown);
     await expect(calls.inspect('x', soon)).rejects.toMatchObject(silence);
     expect(await calls.write('y', value)).toEqual([1, 'S1']);
     expect(await calls.layout()).toMatchObject({ registers });
@@ -116,10 +121,7 @@ describe('of a register that the server is silent about', () => {
     silent.about('x');
     const seen: unknown[] = [];
     const watching = [begun, server.registers.watch('x')].map((watch) => watch.next().then((next) => seen.push(next)));
-    const write = expireOnArrival(
-      (options) => server.registers.write('x', Buffer.from('w'), options),
-      () => node.commands.filter(({ type }) => type === 'write').length === 2,
-    );
+    const write = executed('write', (options) => server.registers.write('x', Buffer.from('w'), options));
     await expect(write).rejects.toMatchObject(silence);
     const other = server.registers.watch('y');
     await other.next();
