@@ -24,7 +24,7 @@ if (tier === '--long') {
 } else if (tier === '--ci') {
   Object.assign(totals, readJson(totalsFile) ?? { failures: ['npm test left no totals'] });
   // These suites often wait for their servers, so there are two lanes. One of them begins with the static checks.
-  const staticChecks = ['eslint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
+  const staticChecks = ['oxlint', 'types', 'tool-types', 'boundaries', 'format', 'knip'];
   const queue = queueOf(tiers.ci);
   const checked = runTargets(staticChecks, ['--excludeTaskDependencies', '--parallel=1']);
   await Promise.all([checked.then(() => runQueue(queue)), runQueue(queue)]);

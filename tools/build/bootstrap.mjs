@@ -44,7 +44,7 @@ function dependencyStamp() {
 /** Names, sizes and times of all that goes into a build *and* of all that came out of it. */
 function workspaceStamp() {
   const hash = createHash('sha256').update(dependencyStamp());
-  for (const path of ['nx.json', 'tsconfig.json', 'tsconfig.base.json']) addFile(hash, path);
+  for (const path of ['nx.json', 'tsconfig.build.json', 'tsconfig.base.json']) addFile(hash, path);
   for (const folder of ['packages', 'apps', 'proto', 'tools']) {
     for (const path of readdirSync(join(root, folder), { recursive: true }).sort()) addFile(hash, join(folder, path));
   }

@@ -47,7 +47,7 @@ function build() {
   const tsc = join(repository, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
   if (!existsSync(tsc)) run('npm', ['ci', '--include=dev', '--include=optional', '--prefer-offline']);
   run('npm', ['run', 'codegen', '--workspaces', '--if-present']);
-  run(process.execPath, [tsc, '-b', '--noCheck']);
+  run(process.execPath, [tsc, '-b', 'tsconfig.build.json', '--noCheck']);
 }
 
 function assemble() {

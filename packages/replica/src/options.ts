@@ -7,7 +7,7 @@ import type { GivenRunOptions, RunOptions } from '@synod/server/embed';
  * A replica always passes `index`, `origin` and `time` too, with the types that {@link FullPosition} gives. Here they
  * are optional and untyped, so that code may read them, and a test may still call `apply` with `{ height, last }`.
  */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- no other type is optional without being undefined
+// oxlint-disable-next-line typescript/no-explicit-any -- no other type is optional without being undefined
 export interface Position extends Partial<Readonly<Record<'index' | 'origin' | 'time', any>>> {
   /** The height of the command's block, starting at 1. */
   readonly height: number;
@@ -55,7 +55,7 @@ export interface SubmitOptions extends CallOptions {
  * The type of `apply`. A function that is written for it gets a `FullPosition`, the constraint of `Given`. A caller,
  * such as a test, gets the default of `Given`, and so needs to pass only a `Position`.
  */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- only `any` meets the constraint and takes a `Position`
+// oxlint-disable-next-line typescript/no-explicit-any -- only `any` meets the constraint and takes a `Position`
 type Apply<Command, Result> = <Given extends FullPosition = any>(command: Command, position: NoInfer<Given>) => Result;
 
 type Servers = readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];

@@ -1,4 +1,4 @@
-// eslint-disable-next-line @typescript-eslint/triple-slash-reference -- other packages compile this file from source
+// oxlint-disable-next-line typescript/triple-slash-reference -- other packages compile this file from source
 /// <reference path="./fs-native-extensions.d.ts" />
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
