@@ -397,7 +397,19 @@ export const differences = {
       ],
     },
   ],
-  a0db18cf: [],
+  a0db18cf: [
+    {
+      file: 'apps/kv-server/e2e/client.test.ts',
+      reason:
+        "Corrected: the lease of a write's `ttl` outlives its last key by a minute, because programs of 0.2.0 put a key under it again. The test waits for a minute too.",
+      tests: [
+        'the client embedded puts a registered key again, and leaves no lease of it or of a rewritten TTL',
+        "the client on Synod's servers puts a registered key again, and leaves no lease of it or of a rewritten TTL",
+        'the client on etcd (needs etcd) puts a registered key again, and leaves no lease of it or of a rewritten TTL',
+      ],
+      isRace: true,
+    },
+  ],
 };
 
 /**
