@@ -1164,6 +1164,14 @@ export const mutants = [
     killedBy: members('if a peer has recorded another one'),
   },
   {
+    name: 'an admitted founder that stops at the word of an empty disk',
+    rule: 'empty disks cannot stop the disks that they stand in for',
+    file: multi('identity'),
+    find: '    if (disk !== this.disk && !this.isNew && sender.since === undefined) return;\n',
+    replace: '',
+    killedBy: members('by what an empty peer has answered'),
+  },
+  {
     name: 'a record of a disk that the next one overwrites',
     rule: 'a second disk meets a founder that knows the first',
     file: multi('identity'),

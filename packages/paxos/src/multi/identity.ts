@@ -174,13 +174,15 @@ export class Identity {
    *
    * @param unproven - Peers whose confirmation does not count yet, because they may stand in for lost disks themselves.
    */
-  acquainted(from: NodeId, { founders, disk }: Message<'acquainted'>, unproven: readonly NodeId[]): void {
+  acquainted(from: NodeId, { founders, disk, sender }: Message<'acquainted'>, unproven: readonly NodeId[]): void {
     const { self, log } = this.#context;
     if (!this.#isFounder) return;
     if (founders !== this.founders) {
       this.refusals.set(from, `${from} was started with the servers ${founders}, not ${this.founders}`);
       return;
     }
+    // A new disk records an admitted one as soon as that asks, so this is its late answer to an empty stand-in.
+    if (disk !== this.disk && !this.isNew && sender.since === undefined) return;
     if (disk !== this.disk) throw unknownDisk(self, from);
     this.refusals.delete(from);
     this.#confirmedBy.add(from);

@@ -271,6 +271,21 @@ describe("a founder's disk", () => {
     expect(() => s.receive('S2', { type: 'acquainted', founders, disk: 'first' })).toThrow('its promises are lost');
   });
 
+  test('is not stopped, once admitted, by what an empty peer has answered to an empty stand-in', () => {
+    const s = new LoneServer();
+    const answer = { type: 'acquainted', founders, disk: 'stand-in' } as const;
+    s.receive('S2', answer, { disk: 'empty', since: undefined });
+    s.receive('S3', prepare);
+    expect(s.sent('promise')).toHaveLength(1);
+    expect(() => s.receive('S2', answer)).toThrow('its promises are lost');
+  });
+
+  test('stops a new server also if the peer that has recorded another one is new itself', () => {
+    const s = new LoneServer({ isNew: true });
+    const answer = { type: 'acquainted', founders, disk: 'first' } as const;
+    expect(() => s.receive('S2', answer, { since: undefined })).toThrow('its promises are lost');
+  });
+
   test('is recorded for good, so a second one learns of the first', () => {
     const s = new LoneServer();
     s.receive('S2', { type: 'introduce', founders }, { disk: 'first', since: undefined });
