@@ -32,8 +32,8 @@ export class LayoutOperator {
   readonly #chosen: Layout[];
   /** The latest layout that a command has seen open. */
   #open: Layout;
-  /** The targets that may still be chosen, and the layout that each follows, once its command has found that. */
-  #proposed: { readonly target: Placement; after: number }[] = [];
+  /** The targets that may still be chosen, and the layout that each follows, once its command has proposed it. */
+  #proposed: { readonly target: Target; after: number }[] = [];
   readonly #stages = new Map<Place, number>();
   #commands = 0;
   #running = 0;
@@ -89,6 +89,8 @@ export class LayoutOperator {
   stored(place: Place, layout: Layout): boolean {
     const isReadding = layout.nodes.some(({ version, gainsRole }) => version !== undefined && gainsRole);
     if (isReadding && !this.#chosen[numberOf(layout)]) this.#around.count('readded');
+    const isProposed = this.#proposed.some(({ target }) => target.fingerprint === layout.fingerprints.at(-1));
+    invariant(isProposed || this.#chosen[numberOf(layout)], `layout ${numberOf(layout)} is one that was expected`);
     const first = (this.#chosen[numberOf(layout)] ??= layout);
     const [a, b] = [first, layout].map((one) => JSON.stringify({ ...one, previous: undefined }));
     invariant(a === b, `only one layout ${numberOf(layout)} is chosen`);
@@ -140,7 +142,6 @@ export class LayoutOperator {
     const proposed = { target, after: Infinity };
     const polls = (function* (known): Polls<Layout> {
       const latest = yield* latestLayout(known, target);
-      proposed.after = numberOf(latest);
       return yield* changeLayout(latest, target, name);
     })(this.#chosen[0]!);
     const killAt = simulation.now + forMs;
@@ -148,11 +149,15 @@ export class LayoutOperator {
       const next = simulation.now < killAt ? this.#next(polls, reports) : undefined;
       if (next && !next.done) {
         const { nodes, request, problem, isInForce } = next.value;
+        // Not the layout that the command found at first: while it opens that one, it may learn of a later one.
+        if (request.proposal?.fingerprints.at(-1) === name) proposed.after = numberOf(request.learn!);
         if (isInForce) this.#seenOpen(request.learn!);
         const ask = (): void => this.#poll(nodes, { type: 'layout', ...request }, random, step);
         return void simulation.after(problem ? random() * pauseMs : 0, ask);
       }
       this.#running--;
+      const wasProposed = proposed.after !== Infinity;
+      if (!wasProposed) this.#proposed = this.#proposed.filter((other) => other !== proposed);
       if (!next) return;
       this.#around.count('applied');
       done?.(next.value);
