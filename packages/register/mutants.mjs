@@ -223,6 +223,22 @@ export const mutants = [
     killedBy: { file: returningDisk, test: 'a disk that returns after another one has recovered in its place' },
   },
   {
+    name: 'a superseded disk that refuses a recovered one',
+    rule: 'a disk that was superseded never counts again',
+    file: 'src/membership/standing.ts',
+    find: '    if (knownAs !== undefined && knownAs !== this.#identity) return false;\n',
+    replace: '',
+    killedBy: { file: returningDisk, test: 'a superseded disk cannot stop a peer' },
+  },
+  {
+    name: 'a recovered disk that is never refused',
+    rule: 'a disk that was superseded never counts again',
+    file: 'src/membership/standing.ts',
+    find: 'knownAs !== undefined && knownAs !== this.#identity',
+    replace: 'knownAs !== undefined',
+    killedBy: { file: returningDisk, test: 'a disk that has recovered is refused like any other' },
+  },
+  {
     name: 'a superseded disk that counts where it was never met',
     rule: 'a disk that was superseded never counts again',
     file: 'src/membership/standing.ts',

@@ -20,6 +20,8 @@ export interface Admission {
    * messages as those of this disk, but never refuse it for good: they may only have missed its admission.
    */
   readonly namedTo?: readonly NodeId[];
+  /** The identities by which it knows the disks of peers. Another disk of such a peer may have missed its admission. */
+  readonly peerDisks?: ReadonlyMap<NodeId, string>;
 }
 
 /** What a machine knows about its cluster. The loop needs it to keep the histories of a cluster name apart. */
@@ -152,8 +154,12 @@ export interface Machine<P extends Protocol> {
    * in every handshake, so that a superseded disk cannot pass for a new one.
    */
   readonly admission?: Admission | undefined;
-  /** Whether this node has admitted another disk of `peer` after the one with this identity. The loop then refuses the link. */
-  isSuperseded?(peer: NodeId, identity: string): boolean;
+  /**
+   * Whether this node has admitted another disk of `peer` after the one with this identity. The loop then refuses the link.
+   *
+   * @param knownAs - The identity by which that disk knows this node's, if it says so.
+   */
+  isSuperseded?(peer: NodeId, identity: string, knownAs?: string): boolean;
   /**
    * Whether this disk belongs to one history of its cluster: it was admitted, or has taken data from a peer. From then on
    * the loop passes on no message of another history. It needs `clusterView`.

@@ -139,8 +139,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     return this.#membership.standing.admission;
   }
 
-  isSuperseded(peer: NodeId, identity: string): boolean {
-    return this.#membership.standing.isSuperseded(peer, identity);
+  isSuperseded(peer: NodeId, identity: string, knownAs?: string): boolean {
+    return this.#membership.standing.isSuperseded(peer, identity, knownAs);
   }
 
   get hasHistory(): boolean {

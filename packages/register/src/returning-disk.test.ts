@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { execute, type DiskStart, type Fault, type Timed } from '@synod/simulator';
+import { registerKeys, registerRecordCodec } from './replica/records.js';
 import { RegisterCluster } from './simulation/register-cluster.js';
 import { registerSystem } from './simulation/register-system.js';
 
@@ -30,6 +31,15 @@ function startOn(cluster: RegisterCluster, node: string, disk: 'empty' | 'own'):
   simulation.restart(node);
 }
 
+function identityOf(cluster: RegisterCluster, node: string): string {
+  const record = registerRecordCodec.decode(
+    registerKeys.node,
+    cluster.simulation.durable(node).get(registerKeys.node)!,
+  );
+  if (record.kind !== 'node') throw new Error(`${node} has stored no identity`);
+  return record.identity;
+}
+
 test('a disk that returns after another one has recovered in its place is refused, also by peers that restarted', () => {
   const counts = run(
     swap({ disk: 'empty' }),
@@ -38,6 +48,21 @@ test('a disk that returns after another one has recovered in its place is refuse
   );
   expect(counts.incidents.refuse).toBeGreaterThan(0);
   expect(counts.incidents['disk-lost']).toBe(1);
+});
+
+test('a disk that has recovered is refused like any other once it is superseded', () => {
+  const cluster = new RegisterCluster({ seed: 1, nodes });
+  const { simulation } = cluster;
+  cluster.loseDisk('S3');
+  simulation.restart('S3');
+  for (const disk of ['empty', 'own'] as const) {
+    simulation.run({ for: 1000 });
+    expect(simulation.durable('S3').has(registerKeys.healed)).toBe(true);
+    startOn(cluster, 'S3', disk);
+  }
+  simulation.run({ for: 1000 });
+  expect(simulation.counts.incidents.refuse).toBeGreaterThan(0);
+  cluster.settle();
 });
 
 test('a backup is refused after a start on an empty disk', () => {
@@ -83,6 +108,47 @@ test('a superseded disk makes no quorum with peers that have never met it', () =
   expect(simulation.isUp('S3')).toBe(true);
   for (const node of ['S2', 'S3'])
     expect(cluster.ask(node, 'any', 'read')).toMatchObject({ error: { code: 'no_quorum' } });
+});
+
+test('a superseded disk cannot stop a peer whose disk has recovered without it', () => {
+  const cluster = new RegisterCluster({ seed: 1, nodes: [...nodes, 'S4'], changesLayout: true });
+  const { simulation } = cluster;
+  const own = identityOf(cluster, 'S1');
+  startOn(cluster, 'S1', 'empty');
+  simulation.run({ for: 1000 });
+  cluster.apply('S4', 1, 5000);
+  simulation.run({ for: 5000 });
+  startOn(cluster, 'S2', 'empty');
+  simulation.run({ for: 1000 });
+
+  // Only S4, which has never met it, hears of the own disk of S1. So that disk recovers instead of being refused.
+  simulation.partition([
+    ['S1', 'S4'],
+    ['S2', 'S3'],
+  ]);
+  startOn(cluster, 'S1', 'own');
+  simulation.run({ for: 1000 });
+  simulation.partition([cluster.nodes]);
+  simulation.run({ for: 2000 });
+  expect(identityOf(cluster, 'S1')).toBe(own);
+  expect(cluster.ask('S1', 'any', 'write').type).toBe('written');
+
+  simulation.partition([
+    ['S1', 'S2'],
+    ['S3', 'S4'],
+  ]);
+  startOn(cluster, 'S2', 'own');
+  simulation.run({ for: 1000 });
+  expect(simulation.durable('S2').has(registerKeys.superseded(own))).toBe(true);
+  expect(simulation.counts.incidents.refuse).toBeUndefined();
+  for (const node of ['S1', 'S2'])
+    expect(cluster.ask(node, 'any', 'read')).toMatchObject({ error: { code: 'no_quorum' } });
+
+  simulation.partition([cluster.nodes]);
+  simulation.run({ for: 2000 });
+  expect(simulation.counts.incidents['disk-lost']).toBe(1);
+  expect(identityOf(cluster, 'S1')).toBe(own);
+  cluster.settle();
 });
 
 test.each([

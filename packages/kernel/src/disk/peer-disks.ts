@@ -42,7 +42,8 @@ export class PeerDisks {
     const { self, detector, machine } = this.#options;
     const { admission } = standing;
     const isAdmitted = admission?.by.includes(self);
-    if (admission && isAdmitted && machine.isSuperseded?.(peer, admission.identity)) {
+    const knownAs = admission?.peerDisks?.get(self);
+    if (admission && isAdmitted && machine.isSuperseded?.(peer, admission.identity, knownAs)) {
       return supersededReason(self, peer, admission.identity);
     }
     const remembered = detector.greet(peer, standing);

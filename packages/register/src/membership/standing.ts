@@ -120,8 +120,15 @@ export class Standing {
     if (this.state !== 'member' || this.isReplacement) return undefined;
     const all = nodesIn(this.#configuration.layout, this.#options.layouts?.first).map(({ id }) => id);
     const namedTo = all.filter((node) => node !== this.#self && (this.isNamed || !this.isPeer(node)));
-    const admission = { identity: this.#identity, by: this.#registration.knownTo };
-    return namedTo.length > 0 ? { ...admission, namedTo } : admission;
+    let admission: Admission = { identity: this.#identity, by: this.#registration.knownTo };
+    if (namedTo.length > 0) admission = { ...admission, namedTo };
+    // This disk may have been superseded before it recovered, and an outdated disk of a peer may remember only that.
+    if (this.isHealed) admission = { ...admission, peerDisks: this.#peerDisks };
+    return admission;
+  }
+
+  get #peerDisks(): ReadonlyMap<NodeId, Incarnation> {
+    return new Map(this.#registration.peers.map(({ node, identity }) => [node, identity]));
   }
 
   /** See `Machine.hasHistory`. Replica sets need not overlap, so a founder must be known to a majority of all nodes. */
@@ -146,8 +153,10 @@ export class Standing {
     return isFounder && !this.#registration.isKnownTo([peer]);
   }
 
-  /** Whether the disk of a peer must be refused for good. */
-  isSuperseded(peer: NodeId, identity: Incarnation): boolean {
+  /** Whether the disk of a peer must be refused for good. `knownAs` is the disk by which it knows this node. */
+  isSuperseded(peer: NodeId, identity: Incarnation, knownAs?: Incarnation): boolean {
+    // Each knows the other by another disk, so neither can tell which is out of date. See `counts`.
+    if (knownAs !== undefined && knownAs !== this.#identity) return false;
     return !this.#configuration.of(peer) && this.#registration.hasSuperseded(peer, identity);
   }
 

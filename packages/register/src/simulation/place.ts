@@ -1,4 +1,4 @@
-import type { Input, Machine, MachineDefinition, NodeId, Output, Time } from '@synod/kernel';
+import type { Admission, Input, Machine, MachineDefinition, NodeId, Output, Time } from '@synod/kernel';
 import type { Replacement } from '../membership/configuration.js';
 import type { RegisterMessage } from '../messages.js';
 import type { RegisterProtocol } from '../protocol.js';
@@ -54,9 +54,9 @@ export class Neighbourhood {
       },
       get admission() {
         const { admission } = machine;
-        return admission && { ...admission, by: admission.by.flatMap((node) => [node, sparePlace(node)]) };
+        return admission && towardsBothPlaces(admission);
       },
-      isSuperseded: (place, identity) => machine.isSuperseded?.(nodeAt(place), identity) ?? false,
+      isSuperseded: (place, identity, knownAs) => machine.isSuperseded?.(nodeAt(place), identity, knownAs) ?? false,
       get hasHistory() {
         return machine.hasHistory ?? false;
       },
@@ -120,4 +120,12 @@ function joined(outputs: readonly Output<RegisterProtocol>[]): Output<RegisterPr
     send: outputs.flatMap(({ send }) => send),
     complete: outputs.flatMap(({ complete }) => complete),
   };
+}
+
+/** What a disk claims towards a node, it claims towards each place of that node. */
+function towardsBothPlaces(admission: Admission): Admission {
+  const by = admission.by.flatMap((node) => [node, sparePlace(node)]);
+  const peerDisks = new Map(admission.peerDisks);
+  for (const [node, identity] of admission.peerDisks ?? []) peerDisks.set(sparePlace(node), identity);
+  return { ...admission, by, peerDisks };
 }

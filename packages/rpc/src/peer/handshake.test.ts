@@ -1,8 +1,10 @@
 import { afterEach, expect, test } from '@jest/globals';
+import type { Admission } from '@synod/kernel';
 import { standingOf, TestEndpoint } from '@synod/kernel/testing';
+import { Hello } from '../gen/synod/peer/v1/peer.js';
 import { PeerNetwork } from './testing/peer-network.js';
 import type { PeerLinksOptions } from './peer-links.js';
-import { helloTo, whyNot, type LinkIdentity } from './handshake.js';
+import { diskStateIn, helloTo, whyNot, type LinkIdentity } from './handshake.js';
 
 const s1: LinkIdentity = { self: 'S1', cluster: 'bank', fingerprint: 'abc' };
 const s2: LinkIdentity = { self: 'S2', cluster: 'bank', fingerprint: 'abc' };
@@ -24,6 +26,17 @@ test.each([
   expect(whyNot({ ...hello, version, maxVersion }, { ...s1, versions: { min: 6, max: 7 } })).toBe(
     `no link version in common: S1 speaks 6 to 7, S2 speaks ${theirs}; upgrade the older server`,
   );
+});
+
+test('a hello says by which disk the sender knows its addressee, if the sender claims that', () => {
+  const admission = { identity: 'b', by: ['S1', 'S3'] };
+  const peerDisks = new Map(Object.entries({ S1: 'a', S3: 'c' }));
+  const received = (claimed: Admission) => {
+    const sent = helloTo('S1', s2, { ...standingOf('S2'), admission: claimed });
+    return diskStateIn(Hello.decode(Hello.encode(sent).finish())).admission;
+  };
+  expect(received({ ...admission, peerDisks })).toEqual({ ...admission, peerDisks: new Map([['S1', 'a']]) });
+  expect(received(admission)).toEqual(admission);
 });
 
 let network: PeerNetwork | undefined;

@@ -1,4 +1,4 @@
-import type { NodeId, DiskState } from '@synod/kernel';
+import type { Admission, NodeId, DiskState } from '@synod/kernel';
 import { Generation, splitGeneration } from './generation.js';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import { agreedVersion, linkVersions, showVersions, versionsIn, type VersionRange } from './link-versions.js';
@@ -50,15 +50,19 @@ export function helloTo(
     address,
     admittedBy: [...(admission?.by ?? [])],
     namedTo: [...(admission?.namedTo ?? [])],
+    knownAs: admission?.peerDisks?.get(peer),
   };
 }
 
 /** The disk state in a peer's hello. */
 export function diskStateIn(hello: Hello): DiskState {
-  const { disk, incarnation, recovered, earlier, identity, admittedBy, namedTo = [] } = hello;
+  const { disk, incarnation, recovered, earlier, identity, admittedBy, namedTo = [], knownAs } = hello;
   const standing = { disk, incarnation, recovered, earlier };
-  if (namedTo.length > 0) return { ...standing, admission: { identity, by: admittedBy, namedTo } };
-  return admittedBy.length > 0 ? { ...standing, admission: { identity, by: admittedBy } } : standing;
+  if (admittedBy.length === 0 && namedTo.length === 0) return standing;
+  let admission: Admission = { identity, by: admittedBy };
+  if (namedTo.length > 0) admission = { ...admission, namedTo };
+  if (knownAs !== undefined) admission = { ...admission, peerDisks: new Map([[hello.to, knownAs]]) };
+  return { ...standing, admission };
 }
 
 /** Why the two nodes cannot work together, in one sentence; undefined if they can. */
