@@ -738,6 +738,14 @@ export const mutants = [
     killedBy: { file: layouts, test: 'is finished by the next command' },
   },
   {
+    name: 'a layout that adds a replaced disk',
+    rule: 'a disk that was superseded never counts again',
+    file: 'src/layout/change-layout.ts',
+    find: '      replacedDiskAmong(newcomers, reports) ??\n',
+    replace: '',
+    killedBy: { file: layouts, test: 'is not added again on a disk that was replaced' },
+  },
+  {
     name: 'a layout that a minority chooses',
     rule: 'only one layout is chosen for each number',
     file: 'src/layout/change-layout.ts',

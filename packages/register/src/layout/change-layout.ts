@@ -7,6 +7,8 @@ import { gainersOf, nodesIn, numberOf, readdressed, stageOf, successorOf } from 
 import type { Layout, LayoutNode, Placement } from './layout.js';
 import { absentFrom, isSame, lackIn, laterThan, showNodes, undisputed, type Polls } from './polls.js';
 
+const startEmptyAdvice = 'start it on an empty data directory, with --replacement';
+
 export interface Target extends Placement {
   readonly fingerprint: string;
   /** The change goes on without nodes that gain a role and do not answer. */
@@ -86,7 +88,10 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
     const haveMoved = undisputed([...reports, ...atNewAddresses]).filter((report) => atNewAddresses.includes(report));
     const stay = usable.filter(({ node }) => !moved.some(({ id }) => id === node));
     const present = [...stay, ...haveMoved];
-    const obstacle = lackIn([learn, target], usable, 'is ready') ?? absenceIn(learn, target, present, reports);
+    const obstacle =
+      replacedDiskAmong(newcomers, reports) ??
+      lackIn([learn, target], usable, 'is ready') ??
+      absenceIn(learn, target, present, reports);
     // A change that was accepted before may need nodes that this one does not, so it is not held back.
     problem = reports.some(({ accepted }) => accepted) ? undefined : obstacle;
     if (problem) continue;
@@ -112,6 +117,17 @@ function* choose(learn: Layout, target: Target, nonce: string): Polls<Layout> {
 function isQuorum({ nodes }: Layout, votes: readonly LayoutReport[]): boolean {
   const remembering = votes.filter(({ mayHaveForgotten }) => !mayHaveForgotten);
   return votes.length === nodes.length || remembering.length >= quorumSize(nodes.length);
+}
+
+/** Describes the first new node that answers from a replaced disk. Peers refuse that disk, so it could never fill its role. */
+function replacedDiskAmong(newcomers: readonly LayoutReport[], reports: readonly LayoutReport[]): string | undefined {
+  for (const { node, disk, isEmpty, cells } of newcomers) {
+    const replacement = lastReplacementOf(node, reports);
+    const isNewDisk = isEmpty || cells === 0;
+    if (replacement === undefined || replacement.disk === disk || isNewDisk) continue;
+    return `${node} runs on a disk that was replaced: ${startEmptyAdvice}`;
+  }
+  return undefined;
 }
 
 /** Describes the nodes that gain a role, and are not ready for it at their addresses in the target. */
@@ -154,9 +170,7 @@ function versionOf(
   // The node may first hear of its admission from a later layout.
   if (listed) return listed.disk === disk ? listed.version : undefined;
   const replacement = lastReplacementOf(id, reports);
-  // A disk with keys may be one that was replaced, and must stay refused.
-  const isNewDisk = reports.some(({ node, isEmpty, cells }) => node === id && (isEmpty || cells === 0));
-  return replacement && replacement.disk !== disk && isNewDisk ? replacement.version! + 1 : undefined;
+  return replacement && replacement.disk !== disk ? replacement.version! + 1 : undefined;
 }
 
 function lastReplacementOf(id: NodeId, reports: readonly LayoutReport[]): LayoutNode | undefined {
@@ -166,8 +180,7 @@ function lastReplacementOf(id: NodeId, reports: readonly LayoutReport[]): Layout
 
 function refuseForeign({ node, isEmpty, layout }: LayoutReport, current: Layout): void {
   if (isEmpty || layout.fingerprints[0] === current.fingerprints[0]) return;
-  const advice = 'start it on an empty data directory, with --replacement';
-  throw new SynodError('refused', `${node} has founded a cluster of its own: ${advice}`);
+  throw new SynodError('refused', `${node} has founded a cluster of its own: ${startEmptyAdvice}`);
 }
 
 function lists({ nodes }: Placement, node: NodeId): boolean {

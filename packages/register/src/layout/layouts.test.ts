@@ -67,6 +67,22 @@ describe('a node that gains a role', () => {
     expect(nodes.write('A', 'x', 'on', 'AB')).toBe('written');
   });
 
+  test('is not added again on a disk that was replaced', () => {
+    const nodes = new LayoutNodes(placement('ABD'));
+    nodes.write('A', 'x', 'old', 'ABD');
+    // D is cut off, so it hears neither of its replacement nor of its removal.
+    nodes.ask('A', { type: 'replace', node: 'D', disk: 'f'.repeat(16), address: 'elsewhere' }, 'ABCE');
+    const removal = nodes.command(placement('ABC', 'ABCE'), 'removal');
+    expect(nodes.drive(removal, 'ABCE')).toMatchObject(applied('removal'));
+
+    const command = nodes.command({ ...placement('AD'), allowsMissing: true }, 'next');
+    const stop = nodes.drive(command, nodes.all, (poll) => isAccept(poll) || poll.problem !== undefined) as Poll;
+    expect(stop.problem).toBe(
+      'D runs on a disk that was replaced: start it on an empty data directory, with --replacement',
+    );
+    expect(nodes.write('A', 'x', 'new', 'AB')).toBe('written');
+  });
+
   test('keeps the command from succeeding if it falls silent after the seal', () => {
     const nodes = new LayoutNodes(placement('ABC'));
     const command = nodes.command(placement('ABD'), 'next');
