@@ -13,8 +13,8 @@ export class NamedEvents<M> implements TransportEvents<M> {
   readonly #linked = new Set<NodeId>();
   /** The latest disk state of each node that asked for a link. */
   readonly #standings = new Map<NodeId, DiskState>();
-  /** For each name, the node whose greeting was passed on last. */
-  readonly #greeted = new Map<NodeId, NodeId>();
+  /** For each name, the greeting that was passed on last. */
+  readonly #greeted = new Map<NodeId, DiskState>();
 
   /** `former` is called for a message from a node that, as far as this one knows, does not hold its name. */
   constructor(
@@ -58,8 +58,8 @@ export class NamedEvents<M> implements TransportEvents<M> {
     if (!this.#knows(peer)) return;
     const name = this.#directory.nameOf(peer);
     const standing = this.#standings.get(peer)!;
-    // The name has just moved, and `moved` is still to come. The write would count as one of the former node's disk.
-    if (this.#greeted.get(name) !== peer) this.#passOnGreeting(peer, standing);
+    // The name has just moved, and `moved` is still to come. The write would count as one of another process.
+    if (this.#greeted.get(name) !== standing) this.#passOnGreeting(peer, standing);
     this.#disk.hear(standing, number);
     this.#events.heard(name, number);
   }
@@ -89,7 +89,7 @@ export class NamedEvents<M> implements TransportEvents<M> {
 
   #passOnGreeting(peer: NodeId, standing: DiskState): string | undefined {
     const name = this.#directory.nameOf(peer);
-    this.#greeted.set(name, peer);
+    this.#greeted.set(name, standing);
     return this.#events.greet(name, standing);
   }
 
