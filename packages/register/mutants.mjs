@@ -738,6 +738,14 @@ export const mutants = [
     killedBy: { file: layouts, test: 'is finished by the next command' },
   },
   {
+    name: 'an empty disk that begins a replacement',
+    rule: 'the successor of a lost disk founds no cluster of its own',
+    file: 'src/membership/standing.ts',
+    find: 'if (this.hasHistory) return true;',
+    replace: 'return true;',
+    killedBy: { file: replacement, test: 'does not replace another one before it has met its peers' },
+  },
+  {
     name: 'a layout that adds a replaced disk',
     rule: 'a disk that was superseded never counts again',
     file: 'src/layout/change-layout.ts',

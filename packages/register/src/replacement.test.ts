@@ -1,9 +1,11 @@
 // What the argument of docs/concepts/registers.md claims about disks that replace others, with whole clusters.
 import { describe, expect, test } from '@jest/globals';
+import { quorumSize } from '@synod/kernel';
 import { nodesUpTo } from '@synod/simulator';
 import type { RegisterResult } from './protocol.js';
 import { RegisterCluster } from './simulation/register-cluster.js';
 import { sparePlace } from './simulation/place.js';
+import { LoneNode } from '../test/lone-node.js';
 import { text } from '../test/notation.js';
 
 function valueOf(result: RegisterResult): string {
@@ -102,6 +104,39 @@ test('the new disk is ready though a node is away that has not heard of it', () 
   cluster.simulation.runUntil(() => status !== undefined, { within: 100 });
   expect(status).toMatchObject({ status: { ready: true } });
   expect(valueOf(cluster.ask('S2', 'any', 'read'))).toBe('S1#1');
+});
+
+describe('a node without a history', () => {
+  test('does not replace another one before it has met its peers, and so recovers if its disk was lost', () => {
+    const cluster = new RegisterCluster({ seed: 1, nodes: nodesUpTo(3) });
+    const { simulation } = cluster;
+    cluster.ask('S1', 'any', 'write');
+    cluster.loseDisk('S2');
+    simulation.partition([['S2'], ['S1', 'S3']]);
+    simulation.restart('S2');
+    const answers: RegisterResult[] = [];
+    const command = { type: 'replace', node: 'S3', disk: 'f'.repeat(16), address: 'S3' } as const;
+    simulation.invoke('S2', command, (result) => answers.push(result));
+    simulation.run({ for: 100 });
+    expect(answers).toMatchObject([{ error: { code: 'not_ready' } }]);
+    simulation.heal();
+    simulation.run({ for: 1000 });
+    expect(valueOf(cluster.ask('S2', 'any', 'read'))).toBe('S1#1');
+  });
+
+  test.each([2, 3, 4, 5])('replaces a founder of %i that has never started, once it has met enough others', (count) => {
+    const members = nodesUpTo(count);
+    const node = new LoneNode({ self: 'S1', members, replicaSetOf: () => ({ writer: 'any', replicas: members }) }, 1);
+    const statusOf = () => node.answers.get(node.invoke({ type: 'status' }));
+    const { identity } = (statusOf() as Extract<RegisterResult, { type: 'status' }>).status;
+    const command = { type: 'replace', node: members.at(-1)!, disk: 'f'.repeat(16), address: 'elsewhere' } as const;
+    for (const peer of members.slice(1, Math.min(count - 1, quorumSize(count)))) {
+      expect(node.answers.get(node.invoke(command))).toMatchObject({ error: { code: 'not_ready' } });
+      node.deliver(peer, { type: 'acquainted', identity });
+    }
+    node.invoke(command);
+    expect(statusOf()).toMatchObject({ status: { replacements: [{ node: command.node }] } });
+  });
 });
 
 describe('the new disk takes no part', () => {

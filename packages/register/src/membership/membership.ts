@@ -170,7 +170,7 @@ export class Membership {
 
   /** Returns whether quorums are of other disks now. */
   replace(id: OperationId, command: ReplaceCommand, effects: Effects<RegisterProtocol>, now: Time): boolean {
-    if (this.standing.state !== 'member') {
+    if (!this.standing.mayReplace) {
       const error = new SynodError('not_ready', `${this.#self} is not ready yet: send the request to another node`);
       effects.answer(id, { type: 'error', error });
       return false;

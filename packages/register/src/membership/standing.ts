@@ -140,6 +140,18 @@ export class Standing {
     return this.#registration.knownTo.length >= needed;
   }
 
+  /**
+   * Whether this node may begin a replacement. That gives a history to a disk without one, so such a disk must first be
+   * known to its peers. Otherwise the successor of a lost disk would found a cluster of its own.
+   */
+  get mayReplace(): boolean {
+    if (this.state !== 'member') return false;
+    if (this.hasHistory) return true;
+    const forMajority = quorumSize(this.others.length + 1) - 1;
+    const withoutReplacedNode = this.others.length - 1;
+    return this.#registration.knownTo.length >= Math.min(forMajority, withoutReplacedNode);
+  }
+
   /** See `Machine.clusterView`. */
   view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
     const members = [this.#self, ...this.others];
