@@ -746,6 +746,14 @@ export const mutants = [
     killedBy: { file: replacement, test: 'does not replace another one before it has met its peers' },
   },
   {
+    name: 'an empty disk that takes a serving peer for lost',
+    rule: 'one lost disk never makes two',
+    file: 'src/membership/membership.ts',
+    find: 'this.standing.knowsPeersFromLayoutOnly',
+    replace: 'false',
+    killedBy: { file: layouts, test: 'does not tell a serving peer that it is lost' },
+  },
+  {
     name: 'a layout that adds a replaced disk',
     rule: 'a disk that was superseded never counts again',
     file: 'src/layout/change-layout.ts',

@@ -217,7 +217,8 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     return this.#membership.isIdle && this.#keeper.isIdle && this.#reader.isIdle && this.#writer.isIdle;
   }
 
-  #deliver({ from, disk, message }: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
+  #deliver(delivery: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
+    const { from, disk, message } = delivery;
     const { standing } = this.#membership;
     // A disk that may be superseded is part of no quorum.
     if (isOfQuorum(message) && !standing.counts(from, disk)) return;
@@ -228,10 +229,10 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       const hasNewLayout = this.#keeper.heard(from, message, effects);
       if (hasNewLayout) this.#relocate(effects, now);
     }
-    if (standing.isPeer(from) || isOfCopying(message)) this.#dispatch(from, message, effects, now);
+    if (standing.isPeer(from) || isOfCopying(message)) this.#dispatch(delivery, effects, now);
   }
 
-  #dispatch(from: NodeId, message: RegisterMessage, effects: Effects<RegisterProtocol>, now: Time): void {
+  #dispatch({ from, disk, message }: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
     switch (message.type) {
       case 'read':
         return this.#replica.read(from, message, effects);
@@ -247,7 +248,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
         this.#reader.acks(from, message.items, effects, now);
         return this.#writer.acks(from, message.items, effects, now);
       case 'introduce':
-        return this.#membership.introduced(from, message, effects);
+        return this.#membership.introduced(from, message, effects, disk);
       case 'acquainted':
         return this.#membership.acquainted(from, message, effects);
       case 'copy':

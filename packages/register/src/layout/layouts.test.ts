@@ -1,7 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { LayoutNodes, placement } from '../../test/layout-nodes.js';
-import { movesBetween, successorOf } from './layout.js';
+import { LoneNode } from '../../test/lone-node.js';
+import { movesBetween, patternsIn, successorOf } from './layout.js';
 import type { Poll } from './polls.js';
 
 const isAccept = ({ request }: Poll) => request.proposal !== undefined;
@@ -157,6 +158,39 @@ test('a longer prefix moves only its own keys, and inherits that their writer ha
   expect(moves).toEqual(['a/* A A', 'a/b/* A B', 'c undefined B']);
   const later = successorOf(successorOf(before, after, 'second'), after, 'third');
   expect(later.registers.map(({ isHandedOver }) => isHandedOver)).toEqual([false, true, false]);
+});
+
+describe('an empty disk whose layout names a former disk of a peer', () => {
+  const diskOf = (digit: string) => digit.repeat(16);
+  const first = { ...placement('ABC', 'ABC'), fingerprints: ['first'] };
+  const named = first.nodes.map((node) => ({ ...node, disk: diskOf(node.id.toLowerCase()) }));
+  const fetched = { ...first, nodes: named, fingerprints: ['first', 'next'] };
+
+  /** What A answers at each stage of its start, when the disk 1111… introduces itself as B. */
+  function answersTo(claimed: string | undefined): (string | undefined)[] {
+    const options = { replicaSetOf: patternsIn(first), replicaSets: first.registers, layouts: { first, fetched } };
+    const node = new LoneNode({ self: 'A', members: [...'ABC'], ...options });
+    const stages = [
+      () => node.wait(1),
+      () => node.deliver('C', { type: 'configuration', replacements: [], layout: fetched }),
+      () => node.deliver('C', { type: 'acquainted', identity: diskOf('a') }),
+    ];
+    return stages.map((reach) => {
+      reach();
+      node.sent = [];
+      const message = { type: 'introduce', identity: diskOf('1') } as const;
+      node.step({ kind: 'deliver', from: 'B', message, ...(claimed && { disk: claimed }) });
+      return node.sent.length > 0 ? node.last('acquainted').identity : undefined;
+    });
+  }
+
+  test('does not tell a serving peer that it is lost', () => {
+    expect(answersTo(diskOf('1'))).toEqual([undefined, undefined, undefined]);
+  });
+
+  test('tells another empty disk that it is lost', () => {
+    expect(answersTo(undefined)).toEqual([diskOf('b'), diskOf('b'), diskOf('b')]);
+  });
 });
 
 describe('a layout that names two superseded disks', () => {

@@ -124,11 +124,15 @@ export class Membership {
     this.#replacements.tick(linked, effects, now);
   }
 
-  introduced(from: NodeId, message: Introduce, effects: Effects<RegisterProtocol>): void {
+  /** `claimed` is the disk's identity if it says that it may serve with this node. */
+  introduced(from: NodeId, message: Introduce, effects: Effects<RegisterProtocol>, claimed?: Incarnation): void {
     // It does not know whom its former disk knew, and must not let empty disks into a history that it has yet to copy.
     const { state } = this.standing;
     const cannotKnow = (state === 'lost' || state === 'waiting') && this.standing.hasHistory;
     if (cannotKnow && !this.#refill.isNewerThanLayout && this.standing.diskOf(from) === undefined) return;
+    // The layout may name a former disk of that peer. If the peer took itself for lost, each would wait for the other's pages.
+    const isUnexpected = claimed !== undefined && !this.standing.counts(from, claimed);
+    if (isUnexpected && message.replaces === undefined && this.standing.knowsPeersFromLayoutOnly) return;
     this.registration.introduced(from, message, effects);
   }
 

@@ -152,6 +152,16 @@ export class Standing {
     return this.#registration.knownTo.length >= Math.min(forMajority, withoutReplacedNode);
   }
 
+  /** Whether this disk may follow a lost one under a layout, and has yet to learn from pages which disks its peers have. */
+  get knowsPeersFromLayoutOnly(): boolean {
+    const { layout } = this.#configuration;
+    if (!layout || this.isHealed) return false;
+    if (!this.isAdmitted) return true;
+    // No peer has told it of its loss yet, but the layout shows it.
+    const named = layout.nodes.find(({ id }) => id === this.#self)?.disk;
+    return named !== undefined && !this.isNamed && !this.isReplacement;
+  }
+
   /** See `Machine.clusterView`. */
   view(): ClusterView & { readonly admittedBy: readonly NodeId[] } {
     const members = [this.#self, ...this.others];
