@@ -76,7 +76,7 @@ describe('a node that gains a role', () => {
     const removal = nodes.command(placement('ABC', 'ABCE'), 'removal');
     expect(nodes.drive(removal, 'ABCE')).toMatchObject(applied('removal'));
 
-    const command = nodes.command({ ...placement('AD'), allowsMissing: true }, 'next');
+    const command = nodes.command(placement('AD'), 'next');
     const stop = nodes.drive(command, nodes.all, (poll) => isAccept(poll) || poll.problem !== undefined) as Poll;
     expect(stop.problem).toBe(
       'D runs on a disk that was replaced: start it on an empty data directory, with --replacement',
@@ -178,7 +178,7 @@ describe('an empty disk whose layout names a former disk of a peer', () => {
     return stages.map((reach) => {
       reach();
       node.sent = [];
-      const message = { type: 'introduce', identity: diskOf('1') } as const;
+      const message = { type: 'introduce', identity: diskOf('1'), replaces: undefined } as const;
       node.step({ kind: 'deliver', from: 'B', message, ...(claimed && { disk: claimed }) });
       return node.sent.length > 0 ? node.last('acquainted').identity : undefined;
     });
