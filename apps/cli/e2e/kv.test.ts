@@ -164,7 +164,9 @@ test.each([
 );
 
 test('a job behind a wrapper gets one SIGTERM, and cleans up under the lock (large)', async () => {
-  const job = `trap 'echo stopping' TERM; sleep 30 & echo started; wait; sleep 1; echo cleaning; read _; echo cleaned`;
+  // The child announces itself, because a signal that comes between its fork and its exec may be lost.
+  const work = `sh -c 'echo started; exec sleep 30'`;
+  const job = `trap 'echo stopping' TERM; ${work}; sleep 1; echo cleaning; read _; echo cleaned`;
   await bench.write('job.sh', job);
   const holder = lock(`sh ${pathOf('job.sh')}; exit $?`);
   await holder.shows('started');
