@@ -80,7 +80,7 @@ const starters = {
 
 /** @param {object} options @param {Build} build */
 async function startKv(options, { checkout }) {
-  const { openKv } = await load(checkout, 'kv');
+  const { openKv, runOnce } = await load(checkout, 'kv');
   /** @type {import('@synod/kv').EmbeddedKv} */
   const kv = await openKv({ ...options, cluster: 'fixture', client: '127.0.0.1:0', snapshotEvery: 40 });
   const version = async (/** @type {string} */ key) => (await kv.get(key))?.version;
@@ -111,6 +111,11 @@ async function startKv(options, { checkout }) {
       await kv.put(`${prefix}rewritten`, 'with another lease', { ttl: ttl + 1 });
       await kv.put(`${prefix}made permanent`, 'without a lease');
       await kv.delete(`${prefix}removed`);
+    },
+    /** Resolves to whether the task ran. @param {string} name @param {number | undefined} keep in seconds; without it, for ever */
+    async runOnce(name, keep) {
+      const { ran } = await runOnce(kv, name, () => {}, { keep: keep ?? Infinity });
+      return ran;
     },
     /** Resolves to the key's new version. @param {string} key */
     put: (key) => kv.put(key, '').then(() => version(key)),

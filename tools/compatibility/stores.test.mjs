@@ -1,9 +1,10 @@
 // Stored data opens: today's build starts on clusters that earlier builds wrote (tools/compatibility/make-stores.mjs).
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from '@jest/globals';
+import { releases } from '../releases/releases.mjs';
 import { configure, ids, pack, restore, startCluster, synod, unpack } from './cluster.mjs';
 import { plain, systems } from './systems.mjs';
 
@@ -75,6 +76,10 @@ const continueWith = {
   },
   leases: (cluster, contents) => continueWith.kv(cluster, contents),
   instances: (cluster, contents) => continueWith.kv(cluster, contents),
+  async jobs({ call }) {
+    expect(await call('S1', 'runOnce', 'new')).toBe(true);
+    expect(await call('S2', 'runOnce', 'new')).toBe(false);
+  },
 };
 
 /** A layout stores the addresses at which it was written. The servers now run on other ports, so a plan corrects each one. */
@@ -90,7 +95,12 @@ afterEach(async () => {
   directory = cluster = undefined;
 });
 
-test.each(fixtures)('%s opens, holds everything, and takes new writes', async (name) => {
+const released = fixtures.filter((name) => releases.includes(dirname(name)));
+const betweenReleases = fixtures.filter((name) => !released.includes(name));
+test.each(released)('%s opens, holds everything, and takes new writes', expectWhole);
+test.each(betweenReleases)('%s opens, holds everything, and takes new writes (large)', expectWhole);
+
+async function expectWhole(name) {
   const { system, replacedAt, joins, contents } = described(name);
   const { files, observe } = systems[system];
   directory = mkdtempSync(join(tmpdir(), 'synod-stores-'));
@@ -105,7 +115,7 @@ test.each(fixtures)('%s opens, holds everything, and takes new writes', async (n
   for (const [key, { value }] of Object.entries(contents.registers ?? {}))
     expect(found.registers[key].value).toBe(value);
   await continueWith[system](cluster, contents, name);
-});
+}
 
 test.each(fixtures.filter((name) => name.includes('-replaced')))(
   '%s can be verified and recovered (large)',

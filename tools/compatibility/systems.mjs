@@ -241,6 +241,19 @@ export const systems = {
   leases: { ...leases, runsOn: 'kv' },
   /** The same on identical instances, which find each other at new addresses after every start. */
   instances: leases,
+  /** The key-value store, with records of `runOnce` that expire and that do not. */
+  jobs: {
+    runsOn: 'kv',
+    files: leases.files,
+    async write({ call }, phase) {
+      await call('S1', 'runOnce', `${phase}-kept`);
+      await call('S2', 'runOnce', `${phase}-expiring`, 1_000_000_000);
+    },
+    async observe({ call }) {
+      const names = phases.flatMap((phase) => [`${phase}-kept`, `${phase}-expiring`]);
+      return { runsAgain: await each(names, (name) => call('S3', 'runOnce', name)) };
+    },
+  },
 };
 
 /** `value` as JSON holds it: bytes in hex, big integers as text. @param {unknown} value */

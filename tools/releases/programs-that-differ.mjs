@@ -410,6 +410,7 @@ export const differences = {
       isRace: true,
     },
   ],
+  '5a8709b2': [],
 };
 
 /**

@@ -134,4 +134,5 @@ export const reviewedTypeChanges = {
       ],
     },
   ],
+  '5a8709b2': [],
 };
