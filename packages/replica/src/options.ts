@@ -53,10 +53,13 @@ export interface SubmitOptions extends CallOptions {
 
 /**
  * The type of `apply`. A function that is written for it gets a `FullPosition`, the constraint of `Given`. A caller,
- * such as a test, gets the default of `Given`, and so needs to pass only a `Position`.
+ * such as a test, gets the default of `Given`, and so needs to pass only a `Position`. It is a method, so that a
+ * machine for one type of command is assignable to a machine for `unknown`.
  */
-// oxlint-disable-next-line typescript/no-explicit-any -- only `any` meets the constraint and takes a `Position`
-type Apply<Command, Result> = <Given extends FullPosition = any>(command: Command, position: NoInfer<Given>) => Result;
+interface Applying<Command, Result> {
+  // oxlint-disable-next-line typescript/no-explicit-any -- only `any` meets the constraint and takes a `Position`
+  apply<Given extends FullPosition = any>(command: Command, position: NoInfer<Given>): Result;
+}
 
 type Servers = readonly { readonly id: NodeId; readonly address: string; readonly admin?: string }[];
 
@@ -119,7 +122,7 @@ export interface ReplicaOptions<Command, Result>
    * If a command that first returned throws on replay, the start fails (see `acceptChangedOutcomes`). The reverse is
    * only logged, because `apply` may skip commands that a durable state already includes.
    */
-  readonly apply: Apply<Command, Result>;
+  readonly apply: Applying<Command, Result>['apply'];
   /**
    * Returns the state at the moment of the call, so that the log before it can be deleted. It needs `restore`.
    *

@@ -27,5 +27,6 @@ const partial: ReplicaOptions<string, number> = {
   apply: (_, { index, height }: Position) => index ?? height,
 };
 export const applied: number = partial.apply('a', { height: 1, last: true });
+export const machines: Pick<ReplicaOptions<unknown, unknown>, 'apply'>[] = [full, partial];
 await startReplica({ ...full, version: 2, earlierVersions: [{ version: 1, apply: partial.apply }] });
 await startReplica({ ...partial, earlierVersions: [{ version: 1, apply: (_, { height }) => height }] });
