@@ -1,11 +1,10 @@
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { ByteReader, ByteWriter } from '@synod/kernel';
-import type { BatchOperation } from 'classic-level';
 import type { Change } from './changes.js';
-import type { Database } from './database.js';
 import type { JournalPosition } from './journal/entry.js';
 import { CHECKPOINT_KEY, tableKey } from './layout.js';
 import { seal, unseal } from './seal.js';
+import type { Operation, Table } from './table.js';
 
 const BYTES_PER_TURN = 2 << 20;
 
@@ -30,12 +29,12 @@ export function unsealCheckpoint(sealed: Uint8Array): JournalPosition {
  * `perTurn`: how many operations join the batch in the turn that begins. Returns the function that writes it.
  */
 export async function prepareCheckpoint(
-  database: Database,
+  table: Table,
   changes: ReadonlyMap<string, Change>,
   covers: JournalPosition,
   perTurn: () => number,
 ): Promise<() => Promise<void>> {
-  const batch = database.batch();
+  const batch = table.batch();
   let turnEnds = perTurn();
   for (const [key, change] of changes) {
     const stored = tableKey(key);
@@ -46,7 +45,7 @@ export async function prepareCheckpoint(
     turnEnds = batch.length + perTurn();
   }
   batch.put(CHECKPOINT_KEY, sealCheckpoint(covers));
-  return () => batch.write({ sync: true });
+  return () => table.writeBatch(batch);
 }
 
 /**
@@ -54,11 +53,11 @@ export async function prepareCheckpoint(
  * is freed only by a garbage collection, which does not know its size; that of an array is freed at once.
  */
 export async function writeCheckpoint(
-  database: Database,
+  table: Table,
   changes: ReadonlyMap<string, Change>,
   covers: JournalPosition,
 ): Promise<void> {
-  const operations: BatchOperation<Database, string, Uint8Array>[] = [];
+  const operations: Operation[] = [];
   let bytes = 0;
   for (const [name, change] of changes) {
     const key = tableKey(name);
@@ -69,5 +68,5 @@ export async function writeCheckpoint(
     await endOfTurn();
   }
   operations.push({ type: 'put', key: CHECKPOINT_KEY, value: sealCheckpoint(covers) });
-  await database.batch(operations, { sync: true });
+  await table.write(operations);
 }

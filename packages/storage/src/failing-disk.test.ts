@@ -137,6 +137,23 @@ describe('a full disk', () => {
     await again.close();
   });
 
+  testOn(small, 'fails a slow scan whose copy would fill it, and leaves the rest to the store', async (disk) => {
+    const storage = await storeOn(disk);
+    for (let i = 0; i < 20; i++) await write(storage, i, '.'.repeat(16_384));
+    await storage.checkpoint();
+    const scan = storage.scan({ from: '', to: '~' })[Symbol.asyncIterator]();
+    disk.fillUpTo(512);
+    await write(storage, 20);
+    await storage.checkpoint();
+    await expect(scan.next()).rejects.toMatchObject({
+      code: 'resource_exhausted',
+      message: expect.stringContaining('has no room for a copy of the store'),
+    });
+    await write(storage, 21);
+    await expectKept(storage, 22);
+    await storage.close();
+  });
+
   testOn(small, 'keeps a store from being opened, and does it no harm', async (disk) => {
     const storage = await storeOn(disk);
     for (let i = 0; i < 20; i++) await write(storage, i, '.'.repeat(4096));

@@ -1,6 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { random } from '../test/random.js';
 import { tablesInUse } from './index.js';
 import { BLOCK } from './journal/blocks.js';
 import { WrittenStore, type Verdict } from '../test/written-store.js';
@@ -36,17 +37,6 @@ class Tally {
     if (isSoak) process.stdout.write(`${what}: ${JSON.stringify(this.counts)}, ${this.mostGroups} groups at most\n`);
     expect(this.wrong.slice(0, 5)).toEqual([]);
   }
-}
-
-/** Uniform whole numbers (mulberry32). */
-function random(seed: number): (below: number) => number {
-  let state = seed;
-  return (below) => {
-    state = (state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) % below;
-  };
 }
 
 /** Where something was written: most of a file of the journal is room, and ends of blocks. */

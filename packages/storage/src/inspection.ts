@@ -7,7 +7,9 @@ import { closingOnError, openDatabase, requireStore } from './database.js';
 import type { StoreIdentity } from './identity.js';
 import { LevelStorage } from './level-storage.js';
 import { LOCK_FILE } from './lock.js';
+import { mendedIn, readMended } from './mending.js';
 import { readIdentity, replay } from './recovery.js';
+import { Table } from './table.js';
 
 /**
  * Reads the store of a process that does not run. Opening a LevelDB directory changes its files, so this opens a
@@ -30,9 +32,13 @@ export class Inspection {
       await cp(directory, copy, { recursive: true, dereference: true, filter, mode: constants.COPYFILE_FICLONE });
       const database = await openDatabase(copy, false);
       return await closingOnError(database, async () => {
-        const identity = await readIdentity(database, directory);
-        const journal = await replay(database, directory);
-        return new Inspection(new LevelStorage(database, { identity, fresh: false, journal }), copy);
+        const table = new Table(database);
+        const identity = readIdentity(table, directory);
+        const mended = readMended(table);
+        const journal = await replay(table, directory);
+        const inspection = new Inspection(new LevelStorage(database, { identity, fresh: false, journal }), copy);
+        mendedIn.set(inspection, mended);
+        return inspection;
       });
     } catch (error) {
       await rm(copy, { recursive: true, force: true });

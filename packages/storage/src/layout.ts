@@ -5,6 +5,7 @@
  * m:identity             whose store this is            sealed (number layout, text cluster, text node, text format,
  *                                                               text disk)
  * m:checkpoint           what the table covers          sealed (number last journal entry, number its checksum)
+ * m:mended               keys that were stale, if any   sealed (boolean reported, text for each key)
  * t:<key>                a value as of the checkpoint   sealed (the value's bytes)
  * ```
  *
@@ -16,6 +17,7 @@ export const LAYOUT = 4;
 
 export const IDENTITY_KEY = 'm:identity';
 export const CHECKPOINT_KEY = 'm:checkpoint';
+export const MENDED_KEY = 'm:mended';
 
 export function tableKey(key: string): string {
   return `t:${key}`;

@@ -5,14 +5,17 @@ import { apply, changesIn, overlay, type Changes } from './changes.js';
 import { prepareCheckpoint, writeCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
 import { closingOnError, openDatabase, type Database } from './database.js';
+import { openError } from './errors.js';
 import { requireNames, sealIdentity, type StoreIdentity } from './identity.js';
 import type { Journal, OpenFile } from './journal/journal.js';
 import { SyncedFile } from './journal/synced-file.js';
-import { IDENTITY_KEY } from './layout.js';
+import { IDENTITY_KEY, tableKey } from './layout.js';
+import { mendedIn, reportMended } from './mending.js';
 import { PagedEntries } from './pages.js';
 import { Reclaimer } from './reclaimer.js';
 import { readIdentity, recover, type RecoveredStore } from './recovery.js';
-import { readTable, scanTable } from './table.js';
+import { unseal } from './seal.js';
+import { Table } from './table.js';
 
 /** How many operations a checkpoint prepares in a turn at least: about a millisecond's worth. */
 const FEWEST_PER_TURN = 500;
@@ -77,7 +80,7 @@ export class LevelStorage implements Storage {
   /** The store held nothing when it was opened. */
   readonly fresh: boolean;
   readonly opening: DiskEpoch;
-  readonly #database: Database;
+  readonly #table: Table;
   readonly #journal: Journal;
   readonly #checkpointBytes: number;
   readonly #checkpointOperations: number;
@@ -118,7 +121,11 @@ export class LevelStorage implements Storage {
   /** The owner of the store in a directory. Rejects as `open` does. */
   static async identityIn(directory: string): Promise<StoreIdentity> {
     const database = await openDatabase(directory, false);
-    return readIdentity(database, directory).finally(() => database.close());
+    try {
+      return readIdentity(new Table(database), directory);
+    } finally {
+      await database.close();
+    }
   }
 
   /**
@@ -133,7 +140,15 @@ export class LevelStorage implements Storage {
     openFile?: OpenFile,
   ): Promise<LevelStorage> {
     return closingOnError(database, async () => {
-      return new LevelStorage(database, await recover(database, identity, openFile, options.olderFormats), options);
+      const table = new Table(database);
+      const store = await recover(table, identity, openFile, options.olderFormats);
+      const mended = await reportMended(table).catch((error: unknown) => {
+        store.journal.close();
+        throw error instanceof SynodError ? error : openError(table.directory, error);
+      });
+      const storage = new LevelStorage(database, store, options);
+      mendedIn.set(storage, mended);
+      return storage;
     });
   }
 
@@ -148,10 +163,10 @@ export class LevelStorage implements Storage {
     this.fresh = fresh;
     const incarnation = randomBytes(8).readBigUInt64BE();
     this.opening = { disk: identity.disk, incarnation, recovered: journal.last.number };
-    this.#database = database;
+    this.#table = new Table(database);
     this.#journal = journal;
     this.#commits = new CommitQueue(journal, database.location);
-    if (limits.sequential) this.#reclaimer = new Reclaimer(database, (error) => this.#commits.fail(error));
+    if (limits.sequential) this.#reclaimer = new Reclaimer(this.#table, (error) => this.#commits.fail(error));
     this.#checkpointBytes = limits.checkpointBytes ?? 8 << 20;
     this.#checkpointOperations = limits.checkpointOperations ?? 20_000;
     invariant(this.#checkpointBytes > 0 && this.#checkpointOperations > 0, 'checkpoint limits are positive');
@@ -185,7 +200,9 @@ export class LevelStorage implements Storage {
 
   scan(range: KeyRange): AsyncIterable<readonly [key: string, value: Uint8Array]> {
     const layers = this.#frozen ? [this.#frozen, this.#changes] : [this.#changes];
-    return new PagedEntries(overlay(changesIn(range, layers), scanTable(this.#database, range)));
+    // The table is read before or after the running checkpoint's write. Both look the same under the frozen changes.
+    const stored = this.#table.scan(range);
+    return new PagedEntries(overlay(changesIn(range, layers), stored), () => stored.close());
   }
 
   /** Moves all that was written so far into the table and trims the journal. Rejects with the store's failure. */
@@ -207,11 +224,13 @@ export class LevelStorage implements Storage {
 
   async #setIdentity(change: Partial<StoreIdentity>): Promise<void> {
     const identity = { ...this.#identity, ...change, disk: this.opening.disk };
-    requireNames(this.#database.location, identity);
+    requireNames(this.#table.directory, identity);
     await this.checkpoint();
-    await this.#database.put(IDENTITY_KEY, sealIdentity(identity), { sync: true }).catch((error: unknown) => {
-      throw this.#commits.fail(error);
-    });
+    await this.#table
+      .write([{ type: 'put', key: IDENTITY_KEY, value: sealIdentity(identity) }])
+      .catch((error: unknown) => {
+        throw this.#commits.fail(error);
+      });
     this.#identity = identity;
   }
 
@@ -239,7 +258,7 @@ export class LevelStorage implements Storage {
   async #copyTable(): Promise<void> {
     const copy = new Map<string, Uint8Array>();
     try {
-      for await (const page of scanTable(this.#database, { from: '', to: '\u{10ffff}' })) {
+      for await (const page of this.#table.scan({ from: '', to: '\u{10ffff}' })) {
         for (const [key, value] of page) copy.set(key, value);
       }
     } catch (error) {
@@ -254,7 +273,9 @@ export class LevelStorage implements Storage {
       const value = this.#tableCopy.get(key);
       return value && new Uint8Array(value);
     }
-    return readTable(this.#database, key);
+    const stored = tableKey(key);
+    const sealed = this.#table.get(stored);
+    return sealed && unseal(stored, sealed);
   }
 
   async #finish(): Promise<void> {
@@ -264,7 +285,7 @@ export class LevelStorage implements Storage {
     await this.#reclaimer?.settled();
     await this.#commits.settled();
     this.#journal.close();
-    await this.#database.close();
+    await this.#table.close();
   }
 
   #checkpointIsDue(): boolean {
@@ -286,8 +307,8 @@ export class LevelStorage implements Storage {
     try {
       const covers = await this.#commits.turn();
       const perTurn = (): number => Math.max(FEWEST_PER_TURN, this.#changes.size * SHARE_PER_TURN);
-      if (this.#reclaimer) await writeCheckpoint(this.#database, frozen, covers);
-      else await (await prepareCheckpoint(this.#database, frozen, covers, perTurn))();
+      if (this.#reclaimer) await writeCheckpoint(this.#table, frozen, covers);
+      else await (await prepareCheckpoint(this.#table, frozen, covers, perTurn))();
       this.#reclaimer?.written(frozen);
       if (this.#tableCopy) updateCopy(this.#tableCopy, frozen);
     } catch (error) {
@@ -301,7 +322,7 @@ export class LevelStorage implements Storage {
   }
 
   #closedError(): SynodError {
-    return new SynodError('unavailable', `the store in ${this.#database.location} is closed`);
+    return new SynodError('unavailable', `the store in ${this.#table.directory} is closed`);
   }
 }
 

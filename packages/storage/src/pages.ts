@@ -7,10 +7,13 @@ export type Page = readonly StoredEntry[];
 /** Hands out one by one what comes in pages. */
 export class PagedEntries implements AsyncIterableIterator<StoredEntry, undefined> {
   readonly #pages: AsyncIterator<Page, unknown>;
+  readonly #close: () => Promise<void>;
   #page: Page = [];
   #at = 0;
 
-  constructor(pages: AsyncIterable<Page>) {
+  /** `close`: frees the source of the pages if the reader leaves early, even before its first entry. */
+  constructor(pages: AsyncIterable<Page>, close: () => Promise<void>) {
+    this.#close = close;
     this.#pages = pages[Symbol.asyncIterator]();
   }
 
@@ -27,6 +30,7 @@ export class PagedEntries implements AsyncIterableIterator<StoredEntry, undefine
   async return(): Promise<IteratorResult<StoredEntry, undefined>> {
     this.#page = [];
     await this.#pages.return?.();
+    await this.#close();
     return { done: true, value: undefined };
   }
 

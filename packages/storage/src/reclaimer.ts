@@ -1,6 +1,6 @@
 import type { Change } from './changes.js';
-import type { Database } from './database.js';
 import { tableKey } from './layout.js';
+import type { Table } from './table.js';
 
 /** Removed keys are compacted once their ranges take this much of the disk. */
 const LEAST_BYTES = 16 << 20;
@@ -13,7 +13,7 @@ let queue: Promise<void> = Promise.resolve();
  * alike up to the first slash. LevelDB by itself frees that space only when later writes happen to reach the same files.
  */
 export class Reclaimer {
-  readonly #database: Database;
+  readonly #table: Table;
   readonly #fail: (error: unknown) => void;
   /** The highest removed key of each family. Ranges start with the family, so that they include what a crash left behind. */
   readonly #ends = new Map<string, string>();
@@ -21,8 +21,8 @@ export class Reclaimer {
   #hasNews = false;
 
   /** `fail`: called if LevelDB cannot compact. */
-  constructor(database: Database, fail: (error: unknown) => void) {
-    this.#database = database;
+  constructor(table: Table, fail: (error: unknown) => void) {
+    this.#table = table;
     this.#fail = fail;
   }
 
@@ -52,8 +52,8 @@ export class Reclaimer {
     this.#hasNews = false;
     for (const [family, last] of [...this.#ends]) {
       const [start, end] = [tableKey(family), tableKey(`${last}\0`)];
-      if ((await this.#database.approximateSize(start, end)) < LEAST_BYTES) continue;
-      await this.#database.compactRange(start, end);
+      if ((await this.#table.sizeOf(start, end)) < LEAST_BYTES) continue;
+      await this.#table.compact(start, end);
       if (this.#ends.get(family) === last) this.#ends.delete(family);
     }
   }

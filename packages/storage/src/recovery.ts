@@ -3,12 +3,13 @@ import { SynodError } from '@synod/kernel';
 import { withFields } from '@synod/kernel/internal/error-fields';
 import { apply, type Changes } from './changes.js';
 import { prepareCheckpoint, sealCheckpoint, unsealCheckpoint } from './checkpoint.js';
-import { openError, readError, type Database } from './database.js';
+import { openError, readError } from './errors.js';
 import { corruptStore, Damage, damagedStore } from './files/damage.js';
 import { requireIdentity, sealIdentity, unsealIdentity, type ClaimedIdentity, type StoreIdentity } from './identity.js';
 import { JOURNAL_START } from './journal/entry.js';
 import { Journal, type OpenFile } from './journal/journal.js';
 import { CHECKPOINT_KEY, IDENTITY_KEY } from './layout.js';
+import type { Table } from './table.js';
 
 /** A store as its last process left it. */
 export interface RecoveredStore {
@@ -20,8 +21,8 @@ export interface RecoveredStore {
 }
 
 /** Reads whose store it is. Throws `SynodError` `config` if the database holds none. */
-export async function readIdentity(database: Database, directory: string): Promise<ClaimedIdentity> {
-  const sealed = await database.get(IDENTITY_KEY);
+export function readIdentity(table: Table, directory: string): ClaimedIdentity {
+  const sealed = table.get(IDENTITY_KEY);
   if (sealed === undefined) throw new SynodError('config', `there is no store in ${directory}`);
   return unsealIdentity(directory, sealed);
 }
@@ -31,15 +32,15 @@ export async function readIdentity(database: Database, directory: string): Promi
  * else's, `corrupt` if it contradicts itself, or has content but no identity.
  */
 export async function recover(
-  database: Database,
+  table: Table,
   wanted: StoreIdentity,
   open?: OpenFile,
   olderFormats: readonly string[] = [],
 ): Promise<RecoveredStore> {
-  const directory = database.location;
-  const [first] = await database.keys({ limit: 1 }).all();
-  if (first === undefined) return make(database, wanted, open);
-  const sealed = await database.get(IDENTITY_KEY);
+  const { directory } = table;
+  const first = await table.firstKey();
+  if (first === undefined) return make(table, wanted, open);
+  const sealed = table.get(IDENTITY_KEY);
   if (sealed === undefined) {
     throw corruptStore(directory, `has lost its identity but holds ${first}`);
   }
@@ -49,19 +50,18 @@ export async function recover(
     identity,
     olderFormats.includes(identity.format) ? { ...wanted, format: identity.format } : wanted,
   );
-  return { identity, fresh: false, journal: await replay(database, directory, open) };
+  return { identity, fresh: false, journal: await replay(table, directory, open) };
 }
 
 /** The identity comes last: what has none is made anew. */
-async function make(database: Database, wanted: StoreIdentity, open?: OpenFile): Promise<RecoveredStore> {
-  return opening(database.location, async () => {
-    const journal = await Journal.create(database.location, open);
+async function make(table: Table, wanted: StoreIdentity, open?: OpenFile): Promise<RecoveredStore> {
+  return opening(table.directory, async () => {
+    const journal = await Journal.create(table.directory, open);
     const identity = { ...wanted, disk: randomBytes(8).toString('hex') };
-    await database
-      .batch()
-      .put(IDENTITY_KEY, sealIdentity(identity))
-      .put(CHECKPOINT_KEY, sealCheckpoint(JOURNAL_START))
-      .write({ sync: true });
+    await table.write([
+      { type: 'put', key: IDENTITY_KEY, value: sealIdentity(identity) },
+      { type: 'put', key: CHECKPOINT_KEY, value: sealCheckpoint(JOURNAL_START) },
+    ]);
     return { identity, fresh: true, journal };
   });
 }
@@ -71,17 +71,17 @@ async function make(database: Database, wanted: StoreIdentity, open?: OpenFile):
  * sync, what a process reads may exist only in memory. Throws `SynodError` `corrupt` if the journal has a gap, or does
  * not continue the checkpoint.
  */
-export async function replay(database: Database, directory: string, open?: OpenFile): Promise<Journal> {
+export async function replay(table: Table, directory: string, open?: OpenFile): Promise<Journal> {
   return opening(directory, async () => {
-    const checkpoint = await database.get(CHECKPOINT_KEY);
+    const checkpoint = table.get(CHECKPOINT_KEY);
     if (checkpoint === undefined) throw corruptStore(directory, `has lost its checkpoint`);
     const covered = unsealCheckpoint(checkpoint);
-    const journal = Journal.open(database.location, open);
+    const journal = Journal.open(table.directory, open);
     try {
       const { entries, last } = journal.read(covered);
       const changes: Changes = new Map();
       for (const { puts } of entries) apply(changes, puts);
-      if (entries.length > 0) await (await prepareCheckpoint(database, changes, last, () => Infinity))();
+      if (entries.length > 0) await (await prepareCheckpoint(table, changes, last, () => Infinity))();
       journal.turn();
       return journal;
     } catch (error) {

@@ -25,7 +25,9 @@ export async function syncPath(directory: string): Promise<void> {
   }
 }
 
-async function syncDirectory(path: string): Promise<void> {
+/** Like `syncPath`, for a directory whose own name is durable already. */
+export async function syncDirectory(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
   const handle = await open(path, 'r');
   try {
     await handle.sync();

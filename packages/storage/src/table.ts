@@ -1,52 +1,135 @@
 import type { KeyRange } from '@synod/kernel';
-import { readError, type Database } from './database.js';
-import { fromTableKey, tableKey } from './layout.js';
-import type { Page } from './pages.js';
-import { unseal } from './seal.js';
+import type { ClassicLevel } from 'classic-level';
+import { readError } from './errors.js';
+import { tableKey } from './layout.js';
+import { syncDirectory } from './sync-path.js';
+import { TableScan } from './table-scan.js';
 
-/** As many as LevelDB is asked for at once: one by one, a million take longer to hand over than to read. */
-const PAGE_ENTRIES = 1000;
-/** A page ends after this many bytes, too. LevelDB's own limit, 16 KiB, makes a page of a few hundred small entries. */
+/** LevelDB with keys as text and values as bytes. */
+export type Database = ClassicLevel<string, Uint8Array>;
+
+/** A page ends after this many bytes. LevelDB's own limit, 16 KiB, makes a page of a few hundred small entries. */
 const PAGE_BYTES = 128 << 10;
 
-/** The value under a key as of the last checkpoint, in memory of its own. Throws `corrupt` if its checksum fails. */
-export function readTable(database: Database, key: string): Uint8Array | undefined {
-  const stored = tableKey(key);
-  try {
-    const sealed = database.getSync(stored);
-    return sealed && unseal(stored, sealed);
-  } catch (error) {
-    throw readError(stored, error);
+/**
+ * The only way to an open LevelDB, because of one rule: LevelDB never gets a write while a snapshot is open.
+ *
+ * A compaction keeps the versions of a key that a snapshot can still see. LevelDB 1.20 may split these between two files,
+ * and later move only the newer one down, after which it serves the older one (google/leveldb issues 320 and 887). A
+ * snapshot that is not older than the last write makes it keep no such versions.
+ *
+ * Every iterator and every asynchronous `get` of classic-level holds a snapshot. So single values are read synchronously,
+ * and a write first makes the open scans copy what they have yet to read to the disk.
+ */
+export class Table {
+  readonly #database: Database;
+  /** The scans that their readers have not finished. */
+  readonly #scans = new Set<TableScan>();
+  /** Resolves when all changes that were asked for so far have ended, with or without success. */
+  #changed: Promise<void> = Promise.resolve();
+
+  constructor(database: Database) {
+    this.#database = database;
   }
-}
 
-/** The table as it stands now, in key order, in pages: the snapshot is taken by the call, not by the first read. */
-export function scanTable(database: Database, range: KeyRange): AsyncIterable<Page> {
-  try {
-    const limits = { gte: tableKey(range.from), lt: tableKey(range.to), highWaterMarkBytes: PAGE_BYTES };
-    return unsealed(database.iterator(limits));
-  } catch (error) {
-    throw readError('the table', error);
+  get directory(): string {
+    return this.#database.location;
   }
-}
 
-interface Cursor {
-  nextv(size: number): Promise<[key: string, sealed: Uint8Array][]>;
-  close(): Promise<void>;
-}
-
-/** While one page is used, the next is read: by a thread of LevelDB's, not by this one. */
-async function* unsealed(stored: Cursor): AsyncGenerator<Page> {
-  let next = stored.nextv(PAGE_ENTRIES);
-  try {
-    for (let page = await next; page.length > 0; page = await next) {
-      next = stored.nextv(PAGE_ENTRIES);
-      next.catch(() => {}); // it is awaited later, or by nobody
-      yield page.map(([key, sealed]) => [fromTableKey(key), unseal(key, sealed)] as const);
+  /** The sealed value under a key of LevelDB. Throws `SynodError`. */
+  get(key: string): Uint8Array | undefined {
+    try {
+      return this.#database.getSync(key);
+    } catch (error) {
+      throw readError(key, error);
     }
-  } catch (error) {
-    throw readError('the table', error);
-  } finally {
-    await stored.close();
+  }
+
+  /** The lowest key of LevelDB; undefined if it is empty. */
+  firstKey(): Promise<string | undefined> {
+    return this.#inTurn(async () => {
+      const [first] = await this.#database.keys({ limit: 1 }).all();
+      return first;
+    });
+  }
+
+  /** Reads a range of the store's keys as it is after the writes that were asked for so far, and before all later ones. */
+  scan(range: KeyRange): TableScan {
+    if (this.#database.status !== 'open') throw readError('the table', closedDatabase());
+    const limits = { gte: tableKey(range.from), lt: tableKey(range.to), highWaterMarkBytes: PAGE_BYTES };
+    const cursor = this.#changed.then(() => this.#database.iterator(limits));
+    const scan: TableScan = new TableScan(cursor, this.directory, () => this.#scans.delete(scan));
+    this.#scans.add(scan);
+    return scan;
+  }
+
+  /** An empty batch for `writeBatch`. It can be filled over many turns. */
+  batch(): Batch {
+    return this.#database.batch();
+  }
+
+  /** Writes atomically and durably. */
+  writeBatch(batch: Batch): Promise<void> {
+    return this.#write(() => (batch as ReturnType<Database['batch']>).write({ sync: true }));
+  }
+
+  /** Writes atomically and durably. */
+  write(operations: Operation[]): Promise<void> {
+    return this.#write(() => this.#database.batch(operations, { sync: true }));
+  }
+
+  /** About how many bytes of the disk a range of LevelDB's keys takes. */
+  sizeOf(start: string, end: string): Promise<number> {
+    return this.#database.approximateSize(start, end);
+  }
+
+  /**
+   * Compacts a range of LevelDB's keys. Writes wait meanwhile: if one failed during a compaction that was asked for,
+   * LevelDB 1.20 would crash the process instead of reporting the failure.
+   */
+  compact(start: string, end: string): Promise<void> {
+    return this.#inTurn(() => this.#database.compactRange(start, end));
+  }
+
+  /** Unfinished scans fail with `unavailable` from here on. */
+  async close(): Promise<void> {
+    await this.#changed;
+    const reason = readError('the table', closedDatabase());
+    await Promise.all([...this.#scans].map((scan) => scan.close(reason)));
+    await this.#database.close();
+  }
+
+  #write(write: () => Promise<void>): Promise<void> {
+    // A later scan waits for this write before it opens its snapshot.
+    const earlierScans = [...this.#scans];
+    return this.#inTurn(async () => {
+      await Promise.all(earlierScans.map((scan) => scan.releaseSnapshot()));
+      await write();
+      // LevelDB does not sync the name of a new log. On macOS its sync also leaves the data in the drive's cache, which
+      // Node's empties. Both must be durable before the journal is overwritten.
+      await syncDirectory(this.directory);
+    });
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#changed.then(work);
+    this.#changed = result.then(ignore, ignore);
+    return result;
   }
 }
+
+/** A change of one key of LevelDB. */
+export type Operation = { type: 'put'; key: string; value: Uint8Array } | { type: 'del'; key: string };
+
+/** Changes that are gathered in native memory. Only `Table.writeBatch` writes them. */
+export interface Batch {
+  readonly length: number;
+  put(key: string, value: Uint8Array): unknown;
+  del(key: string): unknown;
+}
+
+function closedDatabase(): Error {
+  return Object.assign(new Error('the store is closed'), { code: 'LEVEL_DATABASE_NOT_OPEN' });
+}
+
+function ignore(): void {}

@@ -1,13 +1,16 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SynodError } from '@synod/kernel';
 import { Damage, damagedStore, inFile } from './damage.js';
 import { readLogFile } from './log-file.js';
-import { readManifest, type Manifest } from './manifest.js';
+import type { Manifest } from './manifest.js';
+import { list, logsInUse, manifestNameOf, manifestOf, padded, read, tableName } from './store-files.js';
 import { checkTable } from './table-file.js';
 
 /** Files that only a LevelDB has that was opened once: making one writes its first manifest before all of them. */
 const OF_A_STORE = /^(\d+\.(ldb|log)|MANIFEST-(?!000001$)\d+)$/;
+/** Files that come only after the first open has ended. */
+const OF_A_USED_STORE = /^(\d+\.ldb|journal-\d)$/;
+const FIRST_MANIFEST = 'MANIFEST-000001';
 
 /**
  * Checks every file of a LevelDB before LevelDB opens it. LevelDB silently drops the rest of a damaged log block, the
@@ -44,15 +47,25 @@ export async function tablesInUse(directory: string): Promise<string[]> {
   }
 }
 
+/** Removes what an unfinished creation has left, which LevelDB would take for damage. `checkFiles` must have found no database. */
+export async function removeUnfinished(directory: string): Promise<void> {
+  const files = await list(directory);
+  // `CURRENT` goes last, because the others are damage without it.
+  for (const file of [...files.filter((name) => OF_A_STORE.test(name)), 'CURRENT']) {
+    await rm(join(directory, file), { force: true });
+  }
+}
+
 async function check(directory: string, files: readonly string[]): Promise<boolean> {
   if (!files.includes('CURRENT')) {
     const left = files.find((file) => OF_A_STORE.test(file));
     if (left === undefined) return false;
     throw new Damage(`CURRENT is missing, but ${left} is there`);
   }
+  if (await isUnfinished(directory, files)) return false;
   const manifest = await manifestOf(directory);
   await checkLogs(directory, files, manifest);
-  for (const [number, size] of manifest.tables) {
+  for (const [number, { size }] of manifest.tables) {
     const file = tableName(number);
     const bytes = await read(directory, file);
     if (bytes.length !== size) throw new Damage(`${file}: has ${bytes.length} bytes instead of ${size}`);
@@ -61,55 +74,26 @@ async function check(directory: string, files: readonly string[]): Promise<boole
   return true;
 }
 
-async function manifestOf(directory: string): Promise<Manifest> {
-  const current = await read(directory, 'CURRENT');
-  const name = /^(MANIFEST-\d+)\n$/.exec(current.toString('latin1'))?.[1];
-  if (name === undefined) throw new Damage('CURRENT: names no manifest');
-  const bytes = await read(directory, name);
-  return inFile(name, () => readManifest(readLogFile(bytes).records));
+/**
+ * Whether the creation of the database was cut short. LevelDB 1.20 names its first manifest in `CURRENT` without syncing
+ * that manifest, so a crash may leave it empty. It takes writes only once a second one has replaced it.
+ */
+async function isUnfinished(directory: string, files: readonly string[]): Promise<boolean> {
+  if (files.some((file) => OF_A_USED_STORE.test(file))) return false;
+  return (await manifestNameOf(directory)) === FIRST_MANIFEST;
 }
 
 /** The logs since the last one that went into a table. A crash may have torn the end of the last that was written to. */
-async function checkLogs(directory: string, files: readonly string[], { log }: Manifest): Promise<void> {
+async function checkLogs(directory: string, files: readonly string[], manifest: Manifest): Promise<void> {
+  const { log } = manifest;
   if (log === undefined) return;
   if (!files.includes(`${padded(log)}.log`)) throw new Damage(`${padded(log)}.log: is missing`);
-  const logs = files.filter((file) => file.endsWith('.log') && parseInt(file, 10) >= log);
   let torn: string | undefined;
-  for (const file of logs.sort((a, b) => parseInt(a, 10) - parseInt(b, 10))) {
+  for (const file of logsInUse(files, manifest)) {
     const bytes = await read(directory, file);
     if (bytes.length === 0) continue; // made, but not used yet
     if (torn !== undefined) throw new Damage(`${torn}, but ${file} was written later`);
     const { tornAt } = inFile(file, () => readLogFile(bytes));
     if (tornAt !== undefined) torn = `${file}: is torn at byte ${tornAt}`;
-  }
-}
-
-function tableName(fileNumber: number): string {
-  return `${padded(fileNumber)}.ldb`;
-}
-
-function padded(fileNumber: number): string {
-  return String(fileNumber).padStart(6, '0');
-}
-
-async function list(directory: string): Promise<string[]> {
-  return (await reading(directory, '.', () => readdir(directory))) ?? [];
-}
-
-async function read(directory: string, file: string): Promise<Buffer> {
-  const bytes = await reading(directory, file, () => readFile(join(directory, file)));
-  if (bytes === undefined) throw new Damage(`${file}: is missing`);
-  return bytes;
-}
-
-/** Undefined if it is not there. */
-async function reading<T>(directory: string, what: string, attempt: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await attempt();
-  } catch (cause) {
-    const { code, message } = cause as NodeJS.ErrnoException;
-    if (code === 'ENOENT') return undefined;
-    const failure = `cannot open the store in ${directory}: ${what}: ${message}`;
-    throw new SynodError(code === 'EIO' ? 'storage_failed' : 'config', failure, { cause });
   }
 }

@@ -28,6 +28,12 @@ export class Cursor {
     }
   }
 
+  byte(): number {
+    const byte = this.#bytes[this.#at++];
+    if (byte === undefined) throw new Damage('a slice extends past the end of the data');
+    return byte;
+  }
+
   /** A view. */
   take(length: number): Uint8Array {
     const end = this.#at + length;

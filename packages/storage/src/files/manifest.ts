@@ -5,8 +5,17 @@ import { Damage } from './damage.js';
 export interface Manifest {
   /** The oldest log that is still needed; undefined if the database was never opened to its end. */
   readonly log: number | undefined;
-  /** File numbers of the tables with their sizes in bytes. */
-  readonly tables: ReadonlyMap<number, number>;
+  /** The tables by their file numbers. */
+  readonly tables: ReadonlyMap<number, TableEntry>;
+}
+
+/** What the manifest says of one table. */
+export interface TableEntry {
+  readonly level: number;
+  /** In bytes. */
+  readonly size: number;
+  /** Its first key, followed by that key's sequence number and type. */
+  readonly smallest: Uint8Array;
 }
 
 /** The tags of LevelDB's `VersionEdit` (db/version_edit.cc). */
@@ -21,7 +30,7 @@ const PREVIOUS_LOG_NUMBER = 9;
 
 /** Plays the records of a manifest. Throws `Damage` if one is no edit. */
 export function readManifest(records: readonly Uint8Array[]): Manifest {
-  const tables = new Map<number, number>();
+  const tables = new Map<number, TableEntry>();
   let log = 0;
   for (const record of records) {
     const edit = new Cursor(record);
@@ -48,11 +57,12 @@ export function readManifest(records: readonly Uint8Array[]): Manifest {
           tables.delete(edit.varint());
           break;
         case NEW_FILE: {
-          edit.varint();
+          const level = edit.varint();
           const number = edit.varint();
-          tables.set(number, edit.varint());
-          edit.take(edit.varint()); // its smallest key
+          const size = edit.varint();
+          const smallest = edit.take(edit.varint());
           edit.take(edit.varint()); // its largest key
+          tables.set(number, { level, size, smallest });
           break;
         }
         default:

@@ -7,7 +7,7 @@ export function unsnappy(compressed: Uint8Array): Uint8Array {
   const output = new Uint8Array(input.varint());
   let length = 0;
   while (!input.atEnd) {
-    const tag = input.take(1)[0]!;
+    const tag = input.byte();
     if ((tag & 3) === 0) {
       const literal = input.take(1 + (tag < 240 ? tag >> 2 : littleEndian(input.take((tag >> 2) - 59))));
       output.set(literal, length);
@@ -16,7 +16,7 @@ export function unsnappy(compressed: Uint8Array): Uint8Array {
     }
     const copied = (tag & 3) === 1 ? 4 + ((tag >> 2) & 7) : 1 + (tag >> 2);
     const distance =
-      (tag & 3) === 1 ? ((tag >> 5) << 8) | input.take(1)[0]! : littleEndian(input.take((tag & 3) === 2 ? 2 : 4));
+      (tag & 3) === 1 ? ((tag >> 5) << 8) | input.byte() : littleEndian(input.take((tag & 3) === 2 ? 2 : 4));
     if (distance === 0 || distance > length) throw new Damage('a copy refers to data before the start');
     // Byte by byte: what is copied may reach into what it makes.
     for (const end = length + copied; length < end; length++) output[length] = output[length - distance]!;

@@ -13,6 +13,9 @@ const MAGIC = 0xdb4775248b80fb57n;
 const TRAILER = 5;
 const SNAPPY = 1;
 
+/** In a data block, the key ends with its sequence number and type. */
+type TableFileEntry = readonly [key: Buffer, value: Uint8Array];
+
 interface BlockHandle {
   readonly offset: number;
   /** Without its trailer. */
@@ -24,13 +27,7 @@ interface BlockHandle {
  * they are whole and cover the file from its first byte to its footer.
  */
 export function checkTable(bytes: Uint8Array): void {
-  const footerAt = bytes.length - FOOTER;
-  if (footerAt < 0 || new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(footerAt + 40, true) !== MAGIC) {
-    throw new Damage('has no valid table footer');
-  }
-  const footer = new Cursor(bytes.subarray(footerAt));
-  const metaindex = handleAt(footer);
-  const index = handleAt(footer);
+  const { footerAt, metaindex, index } = footerOf(bytes);
   const blocks = [...handlesIn(bytes, index), ...handlesIn(bytes, metaindex)];
   let end = 0;
   for (const handle of blocks) {
@@ -42,6 +39,22 @@ export function checkTable(bytes: Uint8Array): void {
     throw new Damage(`no block begins at byte ${end}`);
   }
   if (index.offset + index.size + TRAILER !== footerAt) throw new Damage('the index does not end at the footer');
+}
+
+/** The entries of a table that `checkTable` has passed, in their order. */
+export function* readTableFile(bytes: Uint8Array): Generator<TableFileEntry> {
+  for (const block of handlesIn(bytes, footerOf(bytes).index)) yield* entriesOf(bytes, block);
+}
+
+function footerOf(bytes: Uint8Array): { footerAt: number; metaindex: BlockHandle; index: BlockHandle } {
+  const footerAt = bytes.length - FOOTER;
+  if (footerAt < 0 || new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(footerAt + 40, true) !== MAGIC) {
+    throw new Damage('has no valid table footer');
+  }
+  const footer = new Cursor(bytes.subarray(footerAt));
+  const metaindex = handleAt(footer);
+  const index = handleAt(footer);
+  return { footerAt, metaindex, index };
 }
 
 function handleAt(cursor: Cursor): BlockHandle {
@@ -57,21 +70,27 @@ function checkBlock(bytes: Uint8Array, { offset, size }: BlockHandle): void {
   }
 }
 
-/** The handles that are the values of an index: entries of shared, unshared and value lengths, key and value. */
+/** The handles that are the values of an index. */
 function handlesIn(bytes: Uint8Array, handle: BlockHandle): BlockHandle[] {
   checkBlock(bytes, handle);
-  const end = handle.offset + handle.size;
-  const stored = bytes.subarray(handle.offset, end);
-  const block = bytes[end] === SNAPPY ? unsnappy(stored) : stored;
+  return Array.from(entriesOf(bytes, handle), ([, value]) => handleAt(new Cursor(value)));
+}
+
+/** Each entry of a block has the length that its key shares with the previous one, two more lengths, and its bytes. */
+function* entriesOf(bytes: Uint8Array, { offset, size }: BlockHandle): Generator<TableFileEntry> {
+  const stored = bytes.subarray(offset, offset + size);
+  const block = bytes[offset + size] === SNAPPY ? unsnappy(stored) : stored;
   const restarts = new DataView(block.buffer, block.byteOffset).getUint32(block.length - 4, true);
   const entries = new Cursor(block.subarray(0, block.length - 4 * (restarts + 1)));
-  const handles: BlockHandle[] = [];
+  let previous: Uint8Array = new Uint8Array();
   while (!entries.atEnd) {
-    entries.varint();
+    const shared = entries.varint();
     const unshared = entries.varint();
     const valueLength = entries.varint();
-    entries.take(unshared);
-    handles.push(handleAt(new Cursor(entries.take(valueLength))));
+    const key = Buffer.allocUnsafe(shared + unshared);
+    key.set(previous.subarray(0, shared));
+    key.set(entries.take(unshared), shared);
+    yield [key, entries.take(valueLength)];
+    previous = key;
   }
-  return handles;
 }

@@ -1,0 +1,39 @@
+// Converts the failures of LevelDB and of the file system into `SynodError`s.
+import { SynodError, type ErrorCode } from '@synod/kernel';
+import { corruptStore } from './files/damage.js';
+
+/** Errors of the operating system that say nothing of who asks, or for what. */
+const ofTheDisk = new Set<string | undefined>(['EIO', 'ENOSPC', 'EROFS', 'EDQUOT']);
+
+export function locked(directory: string, cause?: Error): SynodError {
+  return new SynodError('config', `the store in ${directory} is locked: a running process has it open`, { cause });
+}
+
+/** Converts a failure to open a store into a `SynodError`. */
+export function openError(directory: string, error: unknown): SynodError {
+  const cause = rootOf(error);
+  if (cause.code === 'LEVEL_LOCKED') return locked(directory, cause);
+  if (cause.code === 'LEVEL_CORRUPTION') {
+    return corruptStore(directory, `is damaged: ${cause.message}`, { cause });
+  }
+  const code: ErrorCode = cause.syscall === undefined || ofTheDisk.has(cause.code) ? 'storage_failed' : 'config';
+  return new SynodError(code, `cannot open the store in ${directory}: ${cause.message}`, { cause });
+}
+
+/** What a failed read means: damage that LevelDB noticed itself, a closed store, or a disk that does not answer. */
+export function readError(what: string, error: unknown): SynodError {
+  if (error instanceof SynodError) return error;
+  const cause = rootOf(error);
+  if (cause.code === 'LEVEL_CORRUPTION') {
+    return new SynodError('corrupt', `stored bytes of ${what} are damaged: ${cause.message}`, { cause });
+  }
+  const code: ErrorCode = cause.code?.endsWith('NOT_OPEN') ? 'unavailable' : 'storage_failed';
+  return new SynodError(code, `cannot read ${what}: ${cause.message}`, { cause });
+}
+
+/** abstract-level wraps what LevelDB says in errors of its own. */
+function rootOf(error: unknown): NodeJS.ErrnoException {
+  let root = error as NodeJS.ErrnoException;
+  while (root.cause) root = root.cause as NodeJS.ErrnoException;
+  return root;
+}

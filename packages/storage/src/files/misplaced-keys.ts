@@ -1,0 +1,138 @@
+import { inFile } from './damage.js';
+import type { Manifest } from './manifest.js';
+import { list, logsInUse, manifestOf, read, tableName } from './store-files.js';
+import { keysInLog, versionOf, versionsInTable, type Version } from './versions.js';
+
+/** A key whose versions lie where LevelDB 1.20 serves an old one, now or after a compaction (see table.ts). */
+export interface MisplacedKey {
+  readonly key: string;
+  /** What was written last; undefined if that was a removal. */
+  readonly value: Uint8Array | undefined;
+  /** LevelDB already serves something else. */
+  readonly isStale: boolean;
+}
+
+/** A version, and the file number of its table. */
+interface Placed extends Version {
+  readonly table: number;
+}
+
+/**
+ * Reads all tables of a LevelDB that is not open, and whose files `checkFiles` has passed. It holds one table of each
+ * level in memory at a time.
+ *
+ * A lookup takes the first version that it meets on its way down the levels. The sequence numbers prove which version
+ * is really the newest, for as long as no compaction has dropped that one.
+ */
+export async function findMisplacedKeys(directory: string): Promise<MisplacedKey[]> {
+  const manifest = await manifestOf(directory);
+  if (manifest.tables.size < 2) return [];
+  const runs = runsOf(manifest).map((tables) => new Run(directory, tables));
+  for (const run of runs) await run.advance();
+  const misplaced = new Map<string, MisplacedKey>();
+  for (let key = lowestKey(runs); key !== undefined; key = lowestKey(runs)) {
+    const versionsByRun: Placed[][] = [];
+    for (const run of runs) if (run.current?.key === key) versionsByRun.push(await run.take(key));
+    const finding = judge(versionsByRun);
+    if (finding) misplaced.set(key, finding);
+  }
+  // The logs come before all tables in a lookup, and are newer than all of them.
+  for (const log of logsInUse(await list(directory), manifest)) {
+    const bytes = await read(directory, log);
+    for (const key of inFile(log, () => [...keysInLog(bytes)])) misplaced.delete(key);
+  }
+  return [...misplaced.values()];
+}
+
+/** `versionsByRun`: all versions of one key, in the order of a lookup. */
+function judge(versionsByRun: readonly Placed[][]): MisplacedKey | undefined {
+  const topmost = versionsByRun[0]!;
+  const served = topmost[0]!;
+  let newest = served;
+  for (const [version] of versionsByRun) if (version!.sequence > newest.sequence) newest = version!;
+  // A compaction may take the first of the two tables, and leave the older version above the newer one.
+  const isSplit = topmost.some(({ table }) => table !== served.table);
+  if (newest === served && !isSplit) return undefined;
+  const key = Buffer.from(newest.key, 'latin1').toString();
+  // A copy, because the value is a view of its whole table.
+  const value = newest.value && Uint8Array.from(newest.value);
+  return { key, value, isStale: !isSameValue(served.value, newest.value) };
+}
+
+function isSameValue(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return Buffer.compare(a, b) === 0;
+}
+
+/**
+ * The file numbers of each sorted run, in the order of a lookup. The tables of level 0 may overlap, so each is a run, and
+ * the newest comes first. Every other level is one run.
+ */
+function runsOf({ tables }: Manifest): number[][] {
+  const firsts = Array.from(tables, ([number, { level, smallest }]) => ({ number, level, ...versionOf(smallest) }));
+  const levels = [...new Set(firsts.map(({ level }) => level))].sort((a, b) => a - b);
+  return levels.flatMap((level) => {
+    const ofLevel = firsts.filter((table) => table.level === level);
+    if (level === 0) return ofLevel.sort((a, b) => b.number - a.number).map(({ number }) => [number]);
+    return [ofLevel.sort(compareVersions).map(({ number }) => number)];
+  });
+}
+
+function compareVersions(a: Version, b: Version): number {
+  if (a.key === b.key) return b.sequence - a.sequence;
+  return a.key < b.key ? -1 : 1;
+}
+
+function lowestKey(runs: readonly Run[]): string | undefined {
+  let lowest: string | undefined;
+  for (const { current } of runs) {
+    if (current && (lowest === undefined || current.key < lowest)) lowest = current.key;
+  }
+  return lowest;
+}
+
+/** Walks through the versions of tables that follow each other in key order. */
+class Run {
+  /** Undefined at the end. */
+  current: Placed | undefined;
+  readonly #directory: string;
+  readonly #unread: number[];
+  #table = 0;
+  #versions: Iterator<Version, undefined> = [][Symbol.iterator]();
+
+  constructor(directory: string, tables: readonly number[]) {
+    this.#directory = directory;
+    this.#unread = [...tables];
+  }
+
+  /** Passes the versions of a key, and returns them with the newest first. */
+  async take(key: string): Promise<Placed[]> {
+    const versions: Placed[] = [];
+    while (this.current?.key === key) {
+      versions.push(this.current);
+      if (!this.#advanceWithinTable()) await this.advance();
+    }
+    return versions;
+  }
+
+  /** Moves to the next version, which may be in a later table. */
+  async advance(): Promise<void> {
+    while (!this.#advanceWithinTable()) {
+      const table = this.#unread.shift();
+      if (table === undefined) return;
+      this.#table = table;
+      this.#versions = versionsInTable(await read(this.#directory, tableName(table)));
+    }
+  }
+
+  #advanceWithinTable(): boolean {
+    const { value: version } = this.#versions.next();
+    this.current = version && {
+      key: version.key,
+      sequence: version.sequence,
+      value: version.value,
+      table: this.#table,
+    };
+    return version !== undefined;
+  }
+}

@@ -1,0 +1,54 @@
+// Every write gives its key a new version. LevelDB's logs and tables hold versions, and may hold several of one key.
+import { Cursor } from './cursor.js';
+import { Damage } from './damage.js';
+import { readLogFile } from './log-file.js';
+import { readTableFile } from './table-file.js';
+
+export interface Version {
+  /** One character for each byte, so that keys compare as they do in LevelDB. */
+  readonly key: string;
+  /** Counts all writes to the database, so the highest is the newest. */
+  readonly sequence: number;
+  /** Undefined if the write removed the key. */
+  readonly value: Uint8Array | undefined;
+}
+
+/** The types of a write (db/dbformat.h). */
+const REMOVAL = 0;
+const VALUE = 1;
+/** A key in a table ends with its type (1 byte) and its sequence number (7 bytes, little-endian). */
+const KEY_SUFFIX = 8;
+/** A record of a log begins with the sequence number of its first write (8 bytes) and their count (4 bytes). */
+const BATCH_HEADER = 12;
+
+/** In the order of their keys, and the newest of a key first. */
+export function* versionsInTable(bytes: Uint8Array): Generator<Version> {
+  for (const [key, value] of readTableFile(bytes)) yield versionOf(key, value);
+}
+
+/** The version that a key of a table or a manifest names. */
+export function versionOf(suffixedKey: Uint8Array, value?: Uint8Array): Version {
+  const bytes = asBuffer(suffixedKey);
+  const keyLength = bytes.length - KEY_SUFFIX;
+  if (keyLength < 0) throw new Damage('a key has no sequence number');
+  const key = bytes.toString('latin1', 0, keyLength);
+  const sequence = bytes.readUIntLE(keyLength + 1, 6) + bytes[keyLength + 7]! * 2 ** 48;
+  return { key, sequence, value: bytes[keyLength] === REMOVAL ? undefined : value };
+}
+
+/** The keys that the whole records of a log have written or removed. */
+export function* keysInLog(bytes: Uint8Array): Generator<string> {
+  for (const record of readLogFile(bytes).records) {
+    const batch = new Cursor(record);
+    batch.take(BATCH_HEADER);
+    while (!batch.atEnd) {
+      const type = batch.byte();
+      yield asBuffer(batch.take(batch.varint())).toString('latin1');
+      if (type === VALUE) batch.take(batch.varint());
+    }
+  }
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

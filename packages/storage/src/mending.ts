@@ -1,0 +1,87 @@
+/**
+ * Releases up to 0.4.0 wrote to LevelDB beside open snapshots, which can leave an old version of a key above its newest
+ * (see table.ts). Whenever such a release may have had the store open, the next open looks for those keys and writes
+ * their newest versions again.
+ */
+import { readFile, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ByteReader, ByteWriter } from '@synod/kernel';
+import { findMisplacedKeys, type MisplacedKey } from './files/misplaced-keys.js';
+import { manifestNameOf } from './files/store-files.js';
+import { fromTableKey, MENDED_KEY, tableKey } from './layout.js';
+import { seal, unseal } from './seal.js';
+import type { Operation, Table } from './table.js';
+
+/**
+ * Names the manifest that the last open by this release or a later one wrote. An earlier release replaces the manifest
+ * and leaves this file alone. It is not synced, because its loss costs only another search.
+ */
+const CHECKED_FILE = 'CHECKED.synod';
+
+/** The keys that LevelDB served with an old value, or although they were removed, until they were mended. */
+export interface Mended {
+  /** Those of all opens so far. */
+  readonly keys: readonly string[];
+  /** Whether the store's owner has opened it since the last one was mended, and so knows of them. */
+  readonly isReported: boolean;
+}
+
+/** What each open store and inspection has mended. It is no part of their API. */
+export const mendedIn = new WeakMap<object, Mended>();
+
+/** Must run before LevelDB opens the directory, because its first compaction may drop the proof. */
+export async function keysToMend(directory: string): Promise<MisplacedKey[]> {
+  const checked = await readFile(join(directory, CHECKED_FILE), 'latin1').catch(() => undefined);
+  if (checked === (await manifestNameOf(directory))) return [];
+  return findMisplacedKeys(directory);
+}
+
+/** Writes the keys again in one batch, which puts them above all their other versions. */
+export async function mend(table: Table, misplaced: readonly MisplacedKey[]): Promise<void> {
+  const operations = misplaced.map(({ key, value }): Operation => {
+    return value === undefined ? { type: 'del', key } : { type: 'put', key, value };
+  });
+  const stale = misplaced.filter(({ isStale }) => isStale).map(({ key }) => nameOf(key));
+  if (stale.length > 0) {
+    const keys = [...new Set([...readMended(table).keys, ...stale])];
+    operations.push(recordOf({ keys, isReported: false }));
+  }
+  if (operations.length > 0) await table.write(operations);
+  await markChecked(table.directory);
+}
+
+/** Throws `SynodError` `corrupt` if the record is damaged. */
+export function readMended(table: Table): Mended {
+  const sealed = table.get(MENDED_KEY);
+  if (sealed === undefined) return { keys: [], isReported: true };
+  const reader = new ByteReader(unseal(MENDED_KEY, sealed));
+  const isReported = reader.boolean();
+  const keys: string[] = [];
+  while (reader.hasMore) keys.push(reader.text());
+  return { keys, isReported };
+}
+
+/** Like `readMended`, for the store's owner. Later opens find the keys reported. */
+export async function reportMended(table: Table): Promise<Mended> {
+  const mended = readMended(table);
+  if (!mended.isReported) await table.write([recordOf({ ...mended, isReported: true })]);
+  return mended;
+}
+
+function recordOf({ keys, isReported }: Mended): Operation {
+  const writer = new ByteWriter().boolean(isReported);
+  for (const key of keys) writer.text(key);
+  return { type: 'put', key: MENDED_KEY, value: seal(MENDED_KEY, writer.finish()) };
+}
+
+/** The key as the store's user knows it. The store's own records keep their prefix. */
+function nameOf(key: string): string {
+  return key.startsWith(tableKey('')) ? fromTableKey(key) : key;
+}
+
+/** It replaces the file instead of overwriting it, because a copy of the directory by hard links shares the old one. */
+async function markChecked(directory: string): Promise<void> {
+  const path = join(directory, CHECKED_FILE);
+  await writeFile(`${path}.new`, await manifestNameOf(directory));
+  await rename(`${path}.new`, path);
+}

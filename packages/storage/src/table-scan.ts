@@ -1,0 +1,133 @@
+import { SynodError } from '@synod/kernel';
+import { readError } from './errors.js';
+import { fromTableKey } from './layout.js';
+import type { Page } from './pages.js';
+import { unseal } from './seal.js';
+import { Spool, type SealedPage } from './spool.js';
+
+/** As many as LevelDB is asked for at once: one by one, a million take longer to hand over than to read. */
+const PAGE_ENTRIES = 1000;
+
+/** An iterator of LevelDB. It holds a snapshot until it is closed. */
+interface Cursor {
+  nextv(size: number): Promise<SealedPage>;
+  close(): Promise<void>;
+}
+
+/** Where the next page comes from. Only `snapshot` holds one. */
+type Source =
+  | { readonly kind: 'snapshot'; readonly cursor: Promise<Cursor> }
+  | { readonly kind: 'spool'; readonly spool: Spool }
+  | { readonly kind: 'failed'; readonly error: SynodError }
+  | { readonly kind: 'ended' };
+
+/**
+ * One scan of the table. It reads from a snapshot of LevelDB until a write needs that snapshot closed, and from a file
+ * after that. A scan that ends before the next checkpoint therefore never touches the disk.
+ */
+export class TableScan implements AsyncIterable<Page> {
+  readonly #directory: string;
+  readonly #onClose: () => void;
+  #source: Source;
+  /** Reading, spooling and closing take turns, because all of them use the source. */
+  #lastTurn: Promise<unknown> = Promise.resolve();
+  #isClosing = false;
+
+  /** `directory`: where the spool may lie. */
+  constructor(cursor: Promise<Cursor>, directory: string, onClose: () => void) {
+    cursor.catch(() => {}); // the first read reports it
+    this.#source = { kind: 'snapshot', cursor };
+    this.#directory = directory;
+    this.#onClose = onClose;
+  }
+
+  /** While one page is used, the next is read: by another thread, not by this one. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<Page> {
+    let next = this.#nextPage();
+    try {
+      for (let page = await next; page.length > 0; page = await next) {
+        next = this.#nextPage();
+        yield page.map(([key, sealed]) => [fromTableKey(key), unseal(key, sealed)] as const);
+      }
+    } catch (error) {
+      throw readError('the table', error);
+    } finally {
+      await this.close();
+    }
+  }
+
+  /** Resolves when the scan holds no snapshot. If the rest cannot be spooled, the scan fails, and the store does not. */
+  releaseSnapshot(): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#source.kind !== 'snapshot') return;
+      const { cursor } = this.#source;
+      const rest = await this.#spool(cursor).catch((cause: unknown) => this.#failure(cause));
+      await this.#replaceSource(rest);
+    });
+  }
+
+  /** Frees the snapshot or the spool. A reader that goes on gets `reason`, or else no more pages. */
+  close(reason?: SynodError): Promise<void> {
+    this.#isClosing = true;
+    return this.#inTurn(async () => {
+      await this.#replaceSource(reason ? { kind: 'failed', error: reason } : { kind: 'ended' });
+      this.#onClose();
+    });
+  }
+
+  #nextPage(): Promise<SealedPage> {
+    return this.#inTurn(async () => {
+      const source = this.#source;
+      switch (source.kind) {
+        case 'snapshot':
+          return (await source.cursor).nextv(PAGE_ENTRIES);
+        case 'spool':
+          return source.spool.next();
+        case 'failed':
+          throw source.error;
+        case 'ended':
+          return [];
+      }
+    });
+  }
+
+  async #spool(opening: Promise<Cursor>): Promise<Source> {
+    const cursor = await opening;
+    let page = await cursor.nextv(PAGE_ENTRIES);
+    if (page.length === 0) return { kind: 'ended' };
+    const spool = await Spool.create(this.#directory);
+    try {
+      // Nobody reads a scan that is about to close.
+      while (page.length > 0 && !this.#isClosing) {
+        await spool.append(page);
+        page = await cursor.nextv(PAGE_ENTRIES);
+      }
+      return { kind: 'spool', spool };
+    } catch (error) {
+      await spool.close();
+      throw error;
+    }
+  }
+
+  #failure(cause: unknown): Source {
+    const isFileError = (cause as NodeJS.ErrnoException).syscall !== undefined;
+    if (!isFileError) return { kind: 'failed', error: readError('the table', cause) };
+    const message = `cannot keep a copy of the store in ${this.#directory} for a slow reader: ${(cause as Error).message}`;
+    return { kind: 'failed', error: new SynodError('storage_failed', message, { cause }) };
+  }
+
+  async #replaceSource(next: Source): Promise<void> {
+    const former = this.#source;
+    this.#source = next;
+    if (former.kind === 'spool') await former.spool.close();
+    if (former.kind !== 'snapshot') return;
+    const cursor = await former.cursor.catch(() => undefined); // one that did not open holds nothing
+    await cursor?.close();
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#lastTurn.then(work);
+    this.#lastTurn = result.catch(() => {});
+    return result;
+  }
+}
