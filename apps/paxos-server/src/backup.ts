@@ -15,6 +15,7 @@ import { compareBallots, defaultLimits, entriesOf, hasItsHash, makeBlock, paxosK
 import type { MissingBlocks } from '@synod/paxos';
 import { configurationKey } from '@synod/server';
 import { corrupt, counted, recordsIn, type Image, type NewStore, type System } from '@synod/server/internal/backup';
+import { checkStatementIndex } from './statement-check.js';
 import { format, storeConfiguration } from './store-configuration.js';
 
 /** What one server holds beside its blocks and outcomes. */
@@ -47,6 +48,11 @@ export const ledger: System<LedgerRecord> = {
       return home.pending > 0 ? [`${counted(home.pending, 'pending transfer')} on ${id}`] : [];
     });
     return { summary: counted(transfers, 'transfer'), omissions };
+  },
+
+  async findFaults(image) {
+    const { ledger: settings } = await clusterOf(image);
+    return checkStatementIndex(image, settings.accounts);
   },
 
   async plan(images, configFile) {
@@ -110,8 +116,7 @@ class History {
   readonly #disks = new Map<NodeId, string>();
 
   static async of(images: readonly Image[]): Promise<History> {
-    const cluster = readCluster(await configurationOf(images[0]!), { file: 'the stored configuration' });
-    return new History(cluster, await Promise.all(images.map(readHome)));
+    return new History(await clusterOf(images[0]!), await Promise.all(images.map(readHome)));
   }
 
   private constructor(cluster: Cluster, homes: readonly Home[]) {
@@ -224,6 +229,10 @@ async function readHome(image: Image): Promise<Home> {
     if (record.kind === 'missing') home.missing = record;
   }
   return home;
+}
+
+async function clusterOf(image: Image): Promise<Cluster> {
+  return readCluster(await configurationOf(image), { file: 'the stored configuration' });
 }
 
 async function configurationOf(image: Image): Promise<string> {

@@ -64,6 +64,75 @@ test('a server that skipped blocks says so, and does not show a statement withou
   expect(home.wait(50)).toEqual([expect.stringMatching(/^1: not_ready: S1 caught up by a snapshot .* blocks 2 to 9/)]);
 });
 
+/** Indexes two blocks. Then the page from before the second one returns, as LevelDB could make it. */
+function homeWithLostMovements(secondBlock: (home: LoneHome) => void): LoneHome {
+  const home = new LoneHome({ accounts });
+  credit(home, 20);
+  read(home);
+  const oldPage = home.record('movement/of/S1');
+  secondBlock(home);
+  read(home);
+  home.damage('movement/of/S1', oldPage);
+  home.restart();
+  return home;
+}
+
+test('an index that disagrees with the balance is built again before a statement is answered', () => {
+  const home = homeWithLostMovements((it) => it.block('S2', [transfer('lost', '5 to S1', 'S2')]));
+  expect(read(home, { last: 2 })).toMatchObject([{ id: 't20' }, { number: 21, id: 'lost', balance: 100_025n }]);
+  expect(home.record('movement/disagreed')).toMatchObject({ height: 2 });
+});
+
+test('such an index is also built again when it gets a movement, without any request', () => {
+  const home = homeWithLostMovements((it) => it.block('S2', [transfer('lost', '5 to S1', 'S2')]));
+  home.block('S2', [transfer('later', '1 to S1', 'S2')]);
+  home.wait(1000);
+  expect(home.record('movement/of/S1')).toMatchObject({ count: 22, balance: 100_026n });
+});
+
+test.each(['is missing', 'is behind'])(
+  'an index is built again if the copy of its cursor %s, so lost movements that add up to 0 return too',
+  (copy) => {
+    const home = homeWithLostMovements((it) => {
+      it.transfer('out', '5 to S2');
+      it.block('S2', [transfer('back', '5 to S1', 'S2')], [transfer('out', '5 to S2')]);
+    });
+    home.damage('movement/cursor-copy', copy === 'is missing' ? undefined : { kind: 'indexed', height: 1, entries: 0 });
+    home.restart();
+    expect(read(home, { last: 2 }).map(({ id }) => id)).toEqual(['out', 'back']);
+    expect(home.record('movement/disagreed')).toBeUndefined();
+  },
+);
+
+test('a sound index is kept across a restart', () => {
+  const home = new LoneHome({ accounts });
+  credit(home, 20);
+  read(home);
+  const page = home.record('movement/of/S1');
+  home.restart();
+  read(home);
+  expect(home.record('movement/of/S1')).toBe(page);
+});
+
+test('a server stops if its balance disagrees with an index that it has just built from the blocks', () => {
+  const home = new LoneHome();
+  credit(home, 1);
+  for (const key of home.keys('state/balances/')) home.damage(key, undefined);
+  home.restart();
+  expect(() => read(home)).toThrow('the balance of S1 follows from the stored blocks');
+});
+
+test('a statement is answered although a block arrives between any two steps of the index', () => {
+  const home = new LoneHome({ accounts });
+  credit(home, 1);
+  home.ask({ type: 'statement', account: 'S1', after: 0, limit: 10, isLaterPage: true });
+  for (let i = 0; i < 3; i++) {
+    home.block('S2', [transfer(`more-${i}`, '1 to S1', 'S2')]);
+    home.wait(i === 0 ? 0 : 1);
+  }
+  expect(home.last?.type).toBe('statement');
+});
+
 /** Pays S1 one unit in each block. */
 function homeWithBlocksAt(...times: (number | undefined)[]): LoneHome {
   const home = new LoneHome({ accounts });

@@ -14,6 +14,8 @@ interface Request {
   readonly height: number;
   /** A majority has confirmed that no higher block was committed before the call. */
   readonly confirmed: boolean;
+  /** Since it arrived, the index has agreed with the account's balance. */
+  isChecked: boolean;
 }
 
 /**
@@ -38,15 +40,15 @@ export class Statements {
 
   /** A later step answers, because this one may have indexed a slice that cannot be read yet. */
   ask(id: OperationId, command: StatementCommand, confirmed: boolean, now: Time): void {
-    this.#requests.push({ id, command, height: this.#context.consensus.height, confirmed });
+    this.#requests.push({ id, command, height: this.#context.consensus.height, confirmed, isChecked: false });
     this.#dueAt = Math.min(this.#dueAt, now);
   }
 
   /** Must come first in its step, because it reads only what earlier steps stored. */
   wake(effects: Effects<LedgerProtocol>, now: Time): void {
     if (now < this.#dueAt) return;
-    this.#requests = this.#requests.filter((request) => !this.#tryToAnswer(request, effects));
-    if (this.#index.canAdvance) this.#index.advance(effects);
+    if (this.#index.isOfEarlierRelease) this.#index.discard(effects);
+    else this.#work(effects);
     this.#dueAt = this.#requests.length > 0 || this.#index.canAdvance ? now + pauseMs : Number.POSITIVE_INFINITY;
   }
 
@@ -54,12 +56,34 @@ export class Statements {
   update(now: Time): void {
     if (this.#dueAt !== Number.POSITIVE_INFINITY) return;
     const isBegun = this.#index.height > 0 || this.#context.accounts.openedCount > 0;
-    if (isBegun && this.#index.canAdvance) this.#dueAt = now + lagMs;
+    const isBehind = isBegun && this.#index.canAdvance;
+    if (isBehind || this.#index.isOfEarlierRelease) this.#dueAt = now + lagMs;
+  }
+
+  #work(effects: Effects<LedgerProtocol>): void {
+    // A discarded index can be read only in a later step.
+    if (this.#check(effects) === 'discarded') return;
+    this.#requests = this.#requests.filter((request) => !this.#tryToAnswer(request, effects));
+    if (!this.#index.canAdvance) return;
+    this.#index.advance(effects);
+    // Under load, another block arrives before the next step. Only now does the index end where the balances do.
+    this.#check(effects);
+  }
+
+  /** Compares a complete index with the balances, and begins it again if they disagree. */
+  #check(effects: Effects<LedgerProtocol>): 'kept' | 'discarded' {
+    if (!this.#index.isComplete) return 'kept';
+    const wrong = this.#index.findDisagreement(this.#requests.map(({ command }) => command.account));
+    for (const request of this.#requests) request.isChecked = wrong === undefined;
+    if (wrong === undefined) return 'kept';
+    this.#index.discardAsWrong(wrong, effects);
+    return 'discarded';
   }
 
   #tryToAnswer(request: Request, effects: Effects<LedgerProtocol>): boolean {
+    // Below a gap in the chain, the index can be neither continued nor checked.
+    if (!request.isChecked && this.#index.canAdvance) return false;
     const isCovered = this.#index.height >= request.height;
-    if (!isCovered && this.#index.canAdvance) return false;
     effects.answer(request.id, this.#answer(request, isCovered));
     return true;
   }

@@ -61,6 +61,12 @@ export class LoneHome {
     return this.#stored.get(key);
   }
 
+  /** Changes its disk behind its back. */
+  damage(key: string, record: LedgerRecord | undefined): void {
+    if (record) this.#stored.set(key, record);
+    else this.#stored.delete(key);
+  }
+
   transfer(id: string, what: string, options: Partial<TransferCommand> & { from?: AccountId } = {}): string[] {
     const { from, ...rest } = options;
     const defaults = { type: 'transfer', short: 'queue', durability: 'local', gather: undefined } as const;

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterServer } from '@synod/cluster';
 import { historyRecord, NodeLoop, SynodError, systemClock } from '@synod/kernel';
 import type { LevelStorage } from '@synod/storage';
+import { mendedIn } from '@synod/storage/internal/mending';
 import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
@@ -9,6 +10,7 @@ import { logIn, openStore, refusedByStore, explainDamage } from './data-director
 import { Discovery } from './discovery.js';
 import { claimStore, isAlone } from './internal/alone.js';
 import { backupSources } from './internal/backup.js';
+import type { EventLog } from './observation/event-log.js';
 import { HealthPage } from './observation/health-page.js';
 import { openLog } from './observation/log.js';
 import { ServerObserver } from './observation/server-observer.js';
@@ -83,6 +85,7 @@ async function open<P extends ServedProtocol>(
   const log = opened.keep(
     openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto', ...rotation }),
   );
+  warnOfMendedKeys(storage, events);
   assembly.backups.open(storage);
   links.hold(true);
   const wasOutvoted = historyRecord.decode(storage.get(historyRecord.key)).stop !== '';
@@ -107,6 +110,15 @@ async function open<P extends ServedProtocol>(
   void serveWhenReady(host, assembly);
   announce(server.address, assembly);
   return server;
+}
+
+/** Warns once, because the server may have acted on the old values before they were mended. */
+function warnOfMendedKeys(storage: LevelStorage, events: EventLog): void {
+  const mended = mendedIn.get(storage);
+  if (!mended || mended.isReported) return;
+  const what = 'under an earlier release, LevelDB had brought back old values of records in this store';
+  const advice = 'They have their newest values again. If the server ran in between, treat its disk as lost to be sure';
+  events.add('warn', 'store-mended', `${what}. ${advice}`, { keys: mended.keys.join(' ') });
 }
 
 async function listen<P extends ServedProtocol>(

@@ -4,10 +4,19 @@ import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type 
 import { fromReplica1 } from '@synod/replica/migration';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { Inspection, isLocked } from '@synod/storage';
+import { mendedIn, type Mended } from '@synod/storage/internal/mending';
 import { ledger } from '@synod/paxos-server/internal/backup';
 import { registers } from '@synod/register-server/internal/backup';
 import { replica } from '@synod/replica/internal/backup';
-import { allKeys, corrupt, type Contents, type Image, type System } from '@synod/server/internal/backup';
+import {
+  allKeys,
+  corrupt,
+  counted,
+  type Contents,
+  type Finding,
+  type Image,
+  type System,
+} from '@synod/server/internal/backup';
 import { withTemporaryDirectory } from '../files/undo.js';
 import { readBackup, type Backup } from './backup-file.js';
 
@@ -17,6 +26,8 @@ export interface Report extends Contents {
   readonly system: System['name'];
   /** Whose stores it holds. */
   readonly servers: readonly NodeId[];
+  /** The faults of a data directory that need no operator. Absent if there are none. */
+  readonly findings?: readonly Finding[];
 }
 
 /** The report on a backup file. */
@@ -27,12 +38,28 @@ interface Disk extends Image {
   readonly generation: string | undefined;
   /** The disks that name its founding. Empty in a store of an earlier release. */
   readonly founding: readonly string[];
+  /** What opening the copy has mended, and earlier opens of the store. */
+  readonly mended: Mended;
 }
 
 /** Checks a backup file or a data directory, and changes nothing. Rejects with `SynodError` `corrupt` if it is damaged. */
 export async function verify(path: string): Promise<Report> {
   if (!(await stat(path).catch(() => undefined))?.isDirectory()) return readBackup(path, checkBackup);
-  return readDisks([path], (disks) => checkImages(disks, true));
+  return readDisks([path], async (disks) => {
+    const disk = disks[0]!;
+    const report = await checkImages(disks, true);
+    const findings = [...oldValuesIn(disk), ...((await systemOf(disks).findFaults?.(disk)) ?? [])];
+    return findings.length > 0 ? { ...report, findings } : report;
+  });
+}
+
+function oldValuesIn({ mended: { keys, isReported } }: Disk): Finding[] {
+  if (keys.length === 0) return [];
+  const records = counted(keys.length, 'record');
+  const message = isReported
+    ? `LevelDB had brought back old values of ${records}, and the server has mended them`
+    : `LevelDB has brought back old values of ${records}; the server mends them when it starts`;
+  return [{ kind: 'old-values', isMended: isReported, message, names: keys }];
 }
 
 /** Checks that a backup can be restored. Rejects with `SynodError` `corrupt`. */
@@ -91,7 +118,8 @@ async function diskOf(store: Inspection): Promise<Disk> {
     return bytes && new TextDecoder().decode(bytes);
   });
   const { founding } = historyRecord.decode(store.get(historyRecord.key));
-  const disk = { cluster, server, format, generation, founding, scan: store.scan.bind(store) };
+  const mended = mendedIn.get(store)!;
+  const disk = { cluster, server, format, generation, founding, mended, scan: store.scan.bind(store) };
   // An unfinished upgrade names the old format too.
   if (!format.includes('replica-1')) return disk;
   const founders = configuration.split(' ').map((id) => ({ id, address: '' }));

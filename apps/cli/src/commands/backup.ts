@@ -1,10 +1,11 @@
 import { createInterface } from 'node:readline/promises';
 import { Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
+import type { Finding } from '@synod/server/internal/backup';
 import { recover, restore, type Restored } from '../backup/restore.js';
 import { takeBackup, type TakenBackup } from '../backup/take-backup.js';
 import { verify, type Report } from '../backup/verify.js';
-import { exitCodeHelp, type ExitCode } from '../exit-codes.js';
+import { exitCodeHelp, exitCodes, type ExitCode } from '../exit-codes.js';
 import { isStandardOutput } from '../files/output-file.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
@@ -74,8 +75,22 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     .description('check the data directory of a stopped server, or a backup file, without changing it')
     .argument('<path>', 'data directory or backup file');
   withJson(verifying).action(async (path: string, { json }: Choices<never>) => {
-    await writeFound(await verify(path), { json, render: (report) => [`${path} is sound: ${describe(report)}`] });
+    const report = await verify(path);
+    const { findings = [] } = report;
+    const isSound = findings.every(({ isMended }) => isMended);
+    const verdict = `${path} ${isSound ? 'is sound' : 'needs mending'}: ${describe(report)}`;
+    await writeFound(report, { json, render: () => [verdict, ...findings.map(describeFinding)] });
+    if (!isSound) end(exitCodes.failed);
   });
+}
+
+/** How many keys or accounts a line names. `--json` has all. */
+const namesShown = 5;
+
+function describeFinding({ message, names }: Finding): string {
+  if (names.length === 0) return message;
+  const shown = names.slice(0, namesShown).map((name) => JSON.stringify(name));
+  return `${message} (${shown.join(', ')}${names.length > namesShown ? ', …' : ''})`;
 }
 
 function withJson(command: Command): Command {

@@ -6,13 +6,14 @@ import {
   type OutcomeRecord,
   type PendingRecord,
 } from '@synod/ledger';
+import { indexKeys } from '@synod/ledger/internal/statement-index';
 import { showBallot } from '@synod/paxos';
 import type { EventLog } from '@synod/server';
 import { FrequentEvents, mostASecond } from './frequent-events.js';
 
 type Decision = OutcomeRecord | PendingRecord;
 
-/** Logs what has become durable: committed blocks, decided transfers, and this server's readiness. */
+/** Logs what has become durable: committed blocks, decided transfers, this server's readiness, and a rebuilt index. */
 export class DecisionEvents {
   readonly #events: EventLog;
   readonly #decisions: FrequentEvents;
@@ -31,8 +32,9 @@ export class DecisionEvents {
   released({ persist }: Output<LedgerProtocol>): void {
     const decisions: Decision[] = [];
     let block: LedgerBlock | undefined;
-    for (const { value } of persist) {
-      if (value?.kind === 'outcome' || value?.kind === 'pending') decisions.push(value);
+    for (const { key, value } of persist) {
+      if (key === indexKeys.disagreed) this.#indexDisagreed();
+      else if (value?.kind === 'outcome' || value?.kind === 'pending') decisions.push(value);
       else if (value?.kind === 'block') block = value.block;
       // Only a block followed by a new head extends the chain. Backfilled blocks were committed long ago.
       else if (value?.kind === 'head' && value.height === block?.height) this.#committed(block);
@@ -41,6 +43,11 @@ export class DecisionEvents {
       }
     }
     for (const decision of decisions) this.#decided(decision);
+  }
+
+  #indexDisagreed(): void {
+    const what = 'the statement index disagrees with a balance, so earlier statements may have been wrong';
+    this.#events.add('warn', 'statement-index-rebuilt', `${what}. It is rebuilt from the blocks, and statements wait`);
   }
 
   #committed({ height, ballot, hash, entries, change }: LedgerBlock): void {

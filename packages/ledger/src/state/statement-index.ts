@@ -19,7 +19,18 @@ const pageSize = 16;
 const sliceEntries = 8192;
 const blockCost = 16;
 
-const cursorKey = 'movement/cursor';
+/** The records of the index, apart from its pages. Each holds a position in the chain. */
+export const indexKeys = {
+  cursor: 'movement/cursor',
+  /**
+   * Releases up to 0.4.0 could read an old page and append to it, which no later check can rule out. They do not write this
+   * copy of the cursor, so an index without a matching copy is built again.
+   */
+  cursorCopy: 'movement/cursor-copy',
+  /** Where the index stood when it was last found to disagree with a balance. */
+  disagreed: 'movement/disagreed',
+} as const;
+
 /** Marks a time in place of the height, which is never 0, so that movements without one keep their original encoding. */
 const timeFollows = 0;
 
@@ -49,11 +60,21 @@ export class StatementIndex {
   /** That block, while it is partly indexed. */
   #block: LedgerBlock | undefined;
   #firstTime: number | undefined;
+  /** The pages that the last slice has changed. The store shows them only from the next step on. */
+  #lastSlice = new Map<AccountId, OpenPage>();
+  /**
+   * Who has written the stored pages: `this-process` alone, from the first block on; an `earlier-process` of this release
+   * or a later one; or perhaps an `earlier-release`.
+   */
+  #writer: 'this-process' | 'earlier-process' | 'earlier-release' = 'this-process';
 
   constructor(context: IndexContext) {
     this.#context = context;
-    const cursor = context.reader.get(cursorKey);
+    const cursor = context.reader.get(indexKeys.cursor);
     if (cursor?.kind !== 'indexed') return;
+    const copy = context.reader.get(indexKeys.cursorCopy);
+    const hasCopy = copy?.kind === 'indexed' && copy.height === cursor.height && copy.entries === cursor.entries;
+    this.#writer = hasCopy ? 'earlier-process' : 'earlier-release';
     this.#height = cursor.height;
     this.#entries = cursor.entries;
     this.#firstTime = cursor.firstTime;
@@ -75,6 +96,51 @@ export class StatementIndex {
     return this.#height < (missing ? missing.from - 1 : height);
   }
 
+  /** Whether it must be discarded before it is read or continued. */
+  get isOfEarlierRelease(): boolean {
+    return this.#writer === 'earlier-release';
+  }
+
+  /** Whether it has all blocks of the chain, and so can be compared with the balances. */
+  get isComplete(): boolean {
+    return this.#height === this.#context.consensus.height;
+  }
+
+  /**
+   * An account whose movements do not lead to its committed balance, among these and those of the last slice. The index
+   * must be complete.
+   */
+  findDisagreement(asked: readonly AccountId[]): AccountId | undefined {
+    const { accounts } = this.#context;
+    return [...asked, ...this.#lastSlice.keys()].find((account) => {
+      const page = this.#lastSlice.get(account) ?? this.#page(lastPageKey(account));
+      const indexed = page?.balance ?? accounts.get(account)!.initial;
+      return indexed !== accounts.committed(account);
+    });
+  }
+
+  /** Discards the index because it disagrees with the balance of this account, and notes that on the disk. */
+  discardAsWrong(account: AccountId, effects: Effects<LedgerProtocol>): void {
+    // Building it once more would give the same result, so it is the balance that is wrong.
+    invariant(this.#writer !== 'this-process', () => `the balance of ${account} follows from the stored blocks`);
+    effects.put(indexKeys.disagreed, this.#cursor);
+    this.discard(effects);
+  }
+
+  /** Begins again at the first block, in one write. Full pages stay, because each is replaced before it is read. */
+  discard(effects: Effects<LedgerProtocol>): void {
+    const { accounts, self } = this.#context;
+    for (const { id } of accounts.ofHome(self, Infinity).listed) effects.put(lastPageKey(id), undefined);
+    effects.put(indexKeys.cursor, undefined);
+    effects.put(indexKeys.cursorCopy, undefined);
+    this.#height = 0;
+    this.#entries = 0;
+    this.#block = undefined;
+    this.#firstTime = undefined;
+    this.#lastSlice = new Map();
+    this.#writer = 'this-process';
+  }
+
   /** Indexes one slice. Call it at most once in a step, before the step changes the chain. */
   advance(effects: Effects<LedgerProtocol>): void {
     const pages = new Map<AccountId, OpenPage>();
@@ -93,12 +159,9 @@ export class StatementIndex {
       if (!this.#block) [this.#height, this.#entries] = [block.height, 0];
     }
     for (const [account, page] of pages) effects.put(lastPageKey(account), recordOf(page));
-    effects.put(cursorKey, {
-      kind: 'indexed',
-      firstTime: this.#firstTime,
-      height: this.#height,
-      entries: this.#entries,
-    });
+    this.#lastSlice = pages;
+    effects.put(indexKeys.cursor, this.#cursor);
+    effects.put(indexKeys.cursorCopy, this.#cursor);
   }
 
   /** How many movements of the account are indexed. Like `read`, it does not see a slice of the same step. */
@@ -140,6 +203,10 @@ export class StatementIndex {
       }
     }
     return movements;
+  }
+
+  get #cursor(): LedgerRecord {
+    return { kind: 'indexed', firstTime: this.#firstTime, height: this.#height, entries: this.#entries };
   }
 
   #append(
@@ -192,7 +259,7 @@ function recordOf({ count, balance, writer }: OpenPage): MovementsRecord {
 }
 
 /** Holds the movements that do not fill a page yet, which may be none. */
-function lastPageKey(account: AccountId): string {
+export function lastPageKey(account: AccountId): string {
   return `movement/of/${keyPart(account)}`;
 }
 

@@ -42,6 +42,15 @@ export interface Contents {
   readonly omissions: readonly string[];
 }
 
+/** A fault in a data directory that its server mends by itself, or has mended. */
+export interface Finding {
+  readonly kind: 'old-values' | 'statement-index';
+  readonly isMended: boolean;
+  readonly message: string;
+  /** The keys or accounts that it concerns, if they are known. */
+  readonly names: readonly string[];
+}
+
 /** What backups need to know about the ledger, the registers or the replica. */
 export interface System<R = unknown> {
   readonly name: 'ledger' | 'registers' | 'replica';
@@ -55,6 +64,8 @@ export interface System<R = unknown> {
    * @param mayLackHistory - Accepts a store that is sound, but has yet to fetch old blocks from its peers.
    */
   check(images: readonly Image[], mayLackHistory: boolean): Promise<Contents>;
+  /** Checks what the server of a data directory derives from records that `check` has passed. */
+  findFaults?(image: Image): Promise<Finding[]>;
   /** Reads the configuration file. Rejects with `SynodError` `config` if it is invalid or does not suit the images. */
   plan(images: readonly Image[], configFile: string): Promise<NewCluster<R>>;
 }

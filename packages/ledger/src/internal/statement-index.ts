@@ -1,0 +1,1 @@
+export { indexKeys, lastPageKey } from '../state/statement-index.js';
