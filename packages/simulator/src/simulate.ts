@@ -1,4 +1,5 @@
 import { cover, least, missing, noCoverage, shortfall, type Coverage, type Least } from './coverage.js';
+import { overusedExcuses } from './excuses.js';
 import { executing } from './execute.js';
 import { shrinking } from './shrink.js';
 import { atOnce, inTurns, type Steps } from './steps.js';
@@ -29,7 +30,8 @@ interface SeedRange {
  * @param system - The system under test.
  * @returns What occurred in all runs together.
  * @throws {@link Violation} for the first run that fails, with the shortest schedule found for it.
- * @throws Error if a run did less than `least`, or if a fault, crash point, message type or answer never occurred.
+ * @throws Error if a run did less than `least`, if a fault, crash point, message type or answer never occurred, or if
+ *   the runs left out too many checks because of their faults.
  *
  * @example
  * ```ts
@@ -48,6 +50,8 @@ export function simulate<O>(
   for (let seed = from; seed <= to; seed++) simulateSeed(system, seed, options, coverage);
   const left = complete ? missing(coverage, system, options.faults) : [];
   if (left.length > 0) throw new Error(`not covered by seeds ${from} to ${to}: ${left.join(', ')}`);
+  const overused = overusedExcuses(coverage, system, options);
+  if (overused.length > 0) throw new Error(`seeds ${from} to ${to} are excused too often: ${overused.join(', ')}`);
   return coverage;
 }
 

@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import type { Ceiling } from './excuses.js';
 import type { Fault, FaultKind } from './fault.js';
 import type { Schedule } from './schedule.js';
 import type { Probe, SimulationControls } from './simulation.js';
@@ -29,6 +30,8 @@ export interface System<O = unknown> {
   readonly messages: readonly string[];
   /** Every way an operation can end, as counted in {@link RunningSystem.answers}. */
   readonly answers: readonly string[];
+  /** @internal How often each excuse may be used, by its reason. */
+  readonly ceilings?: Readonly<Record<string, Ceiling>>;
   /** Its code awaits promises, but no real timer or IO. Run it with `simulateSeedAsync`, and step with `Tape.of`. */
   readonly isAsync?: boolean;
   /** Summarises a message in a few words. */

@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander';
 import { quote } from '@synod/cluster/vocabulary';
 import { faultKinds, missing, writeSchedule, type Coverage, type FaultKind, type PlanOptions } from '@synod/simulator';
+import { overusedExcuses } from '@synod/simulator/internal/excuses';
 import { openWritable } from '@synod/server/writable';
 import {
   grouped,
@@ -75,7 +76,8 @@ async function simulate(name: string, choices: SimulateChoices): Promise<ExitCod
     return reportOf(name, choices, options, result, (performance.now() - began) / 1000, output);
   });
   await writeFound(report, { json, render: renderSimulation, toStderr: isStandardOutput(choices.trace) });
-  return report.violation || report.never.length > 0 ? exitCodes.failed : exitCodes.done;
+  const provesTooLittle = report.never.length > 0 || report.overused !== undefined;
+  return report.violation || provesTooLittle ? exitCodes.failed : exitCodes.done;
 }
 
 /** Builds the report, and writes the schedule of the violation, or of the first seed if `--trace` is given. */
@@ -94,7 +96,9 @@ async function reportOf(
   const isWhole = !violation && coverage.seeds >= seedsThatMeetAll;
   const found = violation && { ...violation, file, replay: `synod replay ${file}` };
   const never = isWhole ? missing(coverage, system, options.faults) : [];
-  return { system: name, range, seconds, ...coverage, never, violation: found };
+  const overused = violation ? [] : overusedExcuses(coverage, system, options);
+  const report = { system: name, range, seconds, ...coverage, never, violation: found };
+  return overused.length > 0 ? { ...report, overused } : report;
 }
 
 function printProgress({ seeds }: Coverage, { from, to }: SeedRange, began: number): void {

@@ -10,12 +10,14 @@ export interface SimulationReport extends Coverage {
   readonly seconds: number;
   /** The names of expected events that never occurred. Empty if there were too few seeds to judge. */
   readonly never: readonly string[];
+  /** The excuses that exceed their ceilings. Absent if there are none. */
+  readonly overused?: readonly string[];
   readonly violation: (FoundViolation & { readonly file: string; readonly replay: string }) | undefined;
 }
 
 /** Renders a report as lines of text. */
 export function renderSimulation(report: SimulationReport): string[] {
-  const { system, range, seeds, simulatedMs, operations, events, seconds, never, violation } = report;
+  const { system, range, seeds, simulatedMs, operations, events, seconds, never, overused, violation } = report;
   const hours = (simulatedMs / 3_600_000).toFixed(1);
   return [
     `${system}: seeds ${range.from} to ${range.to}, ${grouped(seeds)} clean, ${hours} simulated hours in ${seconds.toFixed(1)} s`,
@@ -25,6 +27,7 @@ export function renderSimulation(report: SimulationReport): string[] {
     ...counted('messages', report.messages),
     ...counted('answers', report.answers),
     ...(never.length > 0 ? [`never exercised: ${never.join(', ')}`] : []),
+    ...(overused ? [`excused too often: ${overused.join(', ')}`] : []),
     ...(violation ? renderViolation(violation) : []),
   ];
 }

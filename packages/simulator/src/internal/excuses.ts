@@ -1,0 +1,1 @@
+export { countExcuse, overusedExcuses, type Ceiling } from '../excuses.js';
