@@ -224,12 +224,12 @@ export const mutants = [
     killedBy: { file: opening, test: 'arrives with a snapshot, and is stored' },
   },
   {
-    name: 'an opening that is logged as it was written',
+    name: 'a block with openings of two Unicode forms of a name',
     rule: 'two Unicode forms of a name open one account',
-    file: 'src/state/ledger-state.ts',
-    find: 'const id = normalName(name);',
-    replace: 'const id = name;',
-    killedBy: { file: 'src/account-names.test.ts', test: 'is logged once, in NFC' },
+    file: 'src/state/accounts.ts',
+    find: 'first !== undefined && first !== name;',
+    replace: 'first !== undefined && first === name;',
+    killedBy: { file: 'src/account-names.test.ts', test: 'opens one account if two logs meet in a block' },
   },
   {
     name: 'a block that opens only one Unicode form of a name',

@@ -81,7 +81,10 @@ async function fill(images: readonly Image[], self: NodeId, store: NewStore<Ledg
     await store.pace();
   }
   let head: Pick<LedgerBlock, 'height' | 'hash' | 'time'> = { height: 0, hash: genesis };
-  for await (const { ballot, entries, time } of history.blocks(false)) {
+  for await (const source of history.blocks(false)) {
+    const { ballot, time } = source;
+    // Local logs meet here for the first time, as they would in a round.
+    const entries = 'hash' in source ? source.entries : accounts.withoutSecondSpellings(source.entries);
     // Replacements are left out, and so the hashes change after the first. A server that replayed one would refuse the new disk.
     if (entries.length === 0) continue;
     const block = makeBlock({ height: head.height + 1, previous: head.hash, ballot, entries, time }, transferCodec);

@@ -61,7 +61,7 @@ test.each([
 });
 
 describe('a name with two Unicode forms', () => {
-  test('is logged once, in NFC, and both openings are answered with that account', () => {
+  test('is logged once, as it was given, and both openings are answered with that account', () => {
     const home = new LoneHome();
     expect(open(home, decomposed)).toEqual(['write entry 1 open', 'round 1']);
     expect(open(home, composed)).toEqual([]);
@@ -69,7 +69,50 @@ describe('a name with two Unicode forms', () => {
     expect(home.accept('S2')).toEqual(expect.arrayContaining(['1: opened', '2: opened']));
     home.ask({ type: 'balance-map' });
     expect(home.last).toMatchObject({ map: { balances: { length: 4 } } });
-    expect(home.spendable(composed)).toBe(0n);
+    expect(home.spendable(decomposed)).toBe(0n);
+    expect(open(home, composed)).toEqual(['5: opened']);
+    expect(home.last).toEqual({ type: 'opened', accounts: [{ id: decomposed, home: 'S1' }] });
+  });
+
+  test.each([
+    [composed, decomposed],
+    [decomposed, composed],
+  ])('opens one account if two logs meet in a block, with %j in the first', (first, second) => {
+    const home = new LoneHome();
+    open(home, first);
+    home.promise('S2', openingOf({ id: second, home: 'S2' }));
+    home.accept('S2');
+    home.ask({ type: 'balance-map' });
+    expect(home.last).toMatchObject({ map: { balances: { length: 4 } } });
+    expect(home.spendable(first)).toBe(0n);
+  });
+
+  test('opens no second account if a log has it after a block has opened the other form', () => {
+    const home = new LoneHome();
+    commitOpenings(home, decomposed);
+    home.wait(1200);
+    home.transfer('short', '150 to S2');
+    home.promise('S3', openingOf({ id: composed, home: 'S3' }));
+    expect(home.accept('S3').join()).toContain('block 2');
+    home.ask({ type: 'balance-map' });
+    expect(home.last).toMatchObject({ map: { balances: { length: 4 } } });
+  });
+
+  test.each([
+    ['is read in NFC, whichever form was opened', decomposed, composed, 'balance'],
+    [
+      'is not read in another form than NFC or its own, because rights are checked for the written one',
+      composed,
+      decomposed,
+      'error',
+    ],
+  ])('%s', (_, opened, asked, answer) => {
+    const home = new LoneHome();
+    commitOpenings(home, opened);
+    home.wait(1200);
+    home.ask({ type: 'balance', account: asked });
+    home.promise('S2');
+    expect(home.last?.type).toBe(answer);
   });
 
   test('is not opened again if an earlier release opened the other form, also after a restart', () => {

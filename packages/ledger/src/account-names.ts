@@ -1,5 +1,5 @@
 /**
- * The rules for the names of accounts. They decide only which openings a server logs. A block opens exactly the names
+ * The rules for the names of accounts. They decide only which openings a server logs and proposes. A block opens exactly the names
  * that it holds, so that every release, with any version of Unicode, gives it the same effect.
  */
 
@@ -31,7 +31,7 @@ const shaping = new RegExp(
   'gu',
 );
 
-/** The one spelling, Unicode NFC, under which new accounts are opened. */
+/** The form in which names are compared: Unicode NFC. An account keeps the spelling of its opening. */
 export function normalName(name: string): string {
   return name.normalize('NFC');
 }

@@ -1,4 +1,5 @@
 import type { NodeId } from '@synod/kernel';
+import { normalName } from './account-names.js';
 import type { Account } from './state/accounts.js';
 import type { LedgerBlock } from './protocol.js';
 import {
@@ -97,7 +98,7 @@ export class LedgerAudit {
   logged({ owner, sequence, value }: LoggedTransfer): void {
     const number = `${owner}/${sequence}`;
     const before = this.#entries.get(number);
-    if (before && !sameTransfer(before, value)) {
+    if (before && !sameTransfer(before, value) && !isRespelled(before, value)) {
       return this.#complain(`${number} is ${showWithId(value)}, and was ${showWithId(before)} before`);
     }
     if (value.opensAt !== undefined) {
@@ -239,4 +240,10 @@ function sum(balances: Iterable<bigint>): bigint {
   let total = 0n;
   for (const balance of balances) total += balance;
   return total;
+}
+
+/** A block may hold an opening under another Unicode form of its name than its owner's log does. */
+function isRespelled(a: Transfer, b: Transfer): boolean {
+  const areOpenings = a.opensAt !== undefined && a.opensAt === b.opensAt;
+  return areOpenings && normalName(a.from) === normalName(b.from);
 }

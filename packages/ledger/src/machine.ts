@@ -13,6 +13,7 @@ import {
 } from '@synod/kernel';
 import { Consensus, liveKeys, Replacing, type Application, type RoundEnd } from '@synod/paxos';
 import { AccountRequests } from './account-requests.js';
+import { withExactNames } from './exact-names.js';
 import { LedgerState } from './state/ledger-state.js';
 import { notReady } from './checks.js';
 import { AccountWaiters } from './rounds/account-waiters.js';
@@ -205,6 +206,10 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     return this.#timesUpgrade.isDone;
   }
 
+  reconcile(entries: readonly LoggedTransfer[]): readonly LoggedTransfer[] {
+    return this.#state.accounts.withoutSecondSpellings(entries);
+  }
+
   snapshot(): Uint8Array {
     const { accounts } = this.#state;
     return writeSnapshot({ balances: accounts.balances(), opened: accounts.opened() });
@@ -277,8 +282,9 @@ class LedgerMachine implements Machine<LedgerProtocol>, Application<Transfer> {
     else this.#waiters.add(id, command, this.#effects, now);
   }
 
-  #run(id: OperationId, command: LedgerCommand, now: Time): void {
+  #run(id: OperationId, written: LedgerCommand, now: Time): void {
     const effects = this.#effects;
+    const command = withExactNames(written, this.#state.accounts);
     switch (command.type) {
       case 'transfer':
       case 'attempt-queue':

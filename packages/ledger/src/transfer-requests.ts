@@ -48,22 +48,12 @@ export class TransferRequests {
   ): void {
     switch (command.type) {
       case 'transfer':
-        return this.#transfer(id, this.#withExactReceiver(command), effects, now);
+        return this.#transfer(id, command, effects, now);
       case 'attempt-queue':
         return this.#attemptQueue(id, command, effects, now);
       case 'withdraw':
         return this.#withdraw(id, command, effects);
     }
-  }
-
-  /**
-   * Spells the receiver as the chain does, if the caller wrote another Unicode form. The sender is left as it is written,
-   * because the caller's rights were checked for that name.
-   */
-  #withExactReceiver(command: TransferCommand): TransferCommand {
-    const { transfer } = command;
-    const to = this.#context.state.accounts.find(transfer.to)?.id ?? transfer.to;
-    return to === transfer.to ? command : { ...command, transfer: { ...transfer, to } };
   }
 
   /** Decides at most once by id, in order of arrival, and locally as long as the money suffices. */

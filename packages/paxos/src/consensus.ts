@@ -76,6 +76,7 @@ export class Consensus<T> {
       responsiveness: this.#responsiveness,
       membership: this.#membership,
       ready: () => this.ready,
+      reconcile: (entries) => options.application.reconcile?.(entries) ?? entries,
       mayDate: () => options.application.mayDateBlocks?.() ?? false,
       linked: this.#linked,
       ended: (end, effects, at) => this.#learner.ended(end, effects, at),

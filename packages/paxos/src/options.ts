@@ -120,6 +120,11 @@ export interface Application<T> {
   timeOfDay?(): number | undefined;
   /** Whether this server may propose the first block with a time. All later blocks have one. Default: it may not. */
   mayDateBlocks?(): boolean;
+  /**
+   * Called with the entries of a block that this server proposes afresh, when all earlier blocks are applied. It may
+   * change the values of entries that conflict with earlier ones, but not their owners, sequence numbers or order.
+   */
+  reconcile?(entries: readonly Entry<T>[]): readonly Entry<T>[];
   /** The proposer is idle again, or a block came. Call `requestRound` if another round is needed. */
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
 }

@@ -86,13 +86,13 @@ test('one account answers to both Unicode forms of its name in every command', a
   const decomposed = 'cafe\u0301';
   expect(await synod('account', 'open', decomposed, '--home', 'S2')).toMatchObject({ code: exitCodes.done });
   expect(await synod('account', 'open', composed, '--home', 'S3')).toMatchObject({ code: exitCodes.refused });
-  await synod('transfer', 'S2', decomposed, '9', '--require-commit');
-  expect(await json('transfer', decomposed, 'S1', '99', '--id', 'x')).toMatchObject({ status: 'pending' });
-  expect(await json('account', 'balance', decomposed)).toMatchObject({ account: composed, committed: 9, pending: 1 });
-  expect(await json('account', 'statement', decomposed)).toMatchObject({ movements: [{ amount: 9 }] });
-  expect(await json('account', 'lookup', decomposed, 'x')).toMatchObject({ transfer: { from: composed } });
-  expect(await json('account', 'pending', decomposed)).toMatchObject({ transfers: [{ id: 'x' }] });
-  expect(await json('account', 'withdraw', decomposed, 'x')).toMatchObject({ status: 'rejected' });
+  await synod('transfer', 'S2', composed, '9', '--require-commit');
+  expect(await json('transfer', composed, 'S1', '99', '--id', 'x')).toMatchObject({ status: 'pending' });
+  expect(await json('account', 'balance', composed)).toMatchObject({ account: decomposed, committed: 9, pending: 1 });
+  expect(await json('account', 'statement', composed)).toMatchObject({ movements: [{ amount: 9 }] });
+  expect(await json('account', 'lookup', composed, 'x')).toMatchObject({ transfer: { from: decomposed } });
+  expect(await json('account', 'pending', composed)).toMatchObject({ transfers: [{ id: 'x' }] });
+  expect(await json('account', 'withdraw', composed, 'x')).toMatchObject({ status: 'rejected' });
 });
 
 describe('--require-commit', () => {

@@ -112,7 +112,7 @@ export class LedgerClient {
 
   /**
    * Opens an account with a balance of 0, and resolves once a block holds it. Repeating it with the same home succeeds.
-   * A new account gets its name in Unicode NFC; calls may write it in any form.
+   * A new account keeps the spelling of its name; calls may write it in any Unicode form.
    *
    * @param options - `server` is the only server to ask. By default one after the other is asked.
    * @throws {@link SynodError} `exists` if the account has another home. With `definite: false` it may still be opened.

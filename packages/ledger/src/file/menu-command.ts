@@ -1,4 +1,4 @@
-import { isAccountName, normalName, whyNoNewName } from '../account-names.js';
+import { isAccountName, whyNoNewName } from '../account-names.js';
 import type { AccountId } from '../transfer.js';
 import type { NodeId } from '@synod/kernel';
 import type { CsvRecord } from './csv.js';
@@ -117,7 +117,7 @@ export class CommandReader {
       problems.add(line, `${quote(asked)} is not a name for an account (${problem})`);
       return undefined;
     }
-    const account = existing ?? normalName(asked);
+    const account = existing ?? asked;
     this.#names.account.add(account);
     this.#names['server or account'].add(account);
     const home = this.#names.server.resolve(server, line, problems);

@@ -501,7 +501,7 @@ test('rows after OpenAccount may name its account, and earlier ones may not', ()
 test('OpenAccount names its account as the ledger does, and refuses an invisible name unless it exists', () => {
   const file = (name: string): string => `1,,"[S1, S2, S3]"\nOpenAccount ${name} S2\n2,"(S1, ${name}, 5)","[S1]"`;
   const withAccount = (name: string) => ({ servers, accounts: new Map([...oneAccountEach.accounts, [name, 'S2']]) });
-  expect(show(read(file('cafe\u0301')))[1]).toContain('S1>caf\u00e9:5');
+  expect(show(read(file('cafe\u0301')))[1]).toContain('S1>cafe\u0301:5');
   expect(show(read(file('caf\u00e9'), withAccount('cafe\u0301')))[1]).toContain('S1>cafe\u0301:5');
   expect(problems(file('cy\u3164'))[0]).toContain('invisible character U+3164');
   expect(show(read(file('cy\u3164'), withAccount('cy\u3164')))[1]).toContain('S1>cy\u3164:5');

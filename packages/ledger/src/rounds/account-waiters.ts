@@ -1,6 +1,6 @@
 import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import type { Consensus, RoundEnd } from '@synod/paxos';
-import { isAccountName } from '../account-names.js';
+import { isAccountName, normalName } from '../account-names.js';
 import type { LedgerCommand, LedgerProtocol } from '../protocol.js';
 import type { Accounts } from '../state/accounts.js';
 import type { AccountId, Transfer } from '../transfer.js';
@@ -29,7 +29,7 @@ interface WaitersContext {
 export class AccountWaiters {
   readonly #context: WaitersContext;
   #waiters: Waiter[] = [];
-  /** The ids of the waiting transfers, by sender. Later transfers of a sender wait too, to keep their order. */
+  /** The ids of the waiting transfers, by the normal form of their sender. Later transfers of a sender wait too, to keep their order. */
   #transfers = new Map<AccountId, Set<string>>();
 
   constructor(context: WaitersContext) {
@@ -37,12 +37,11 @@ export class AccountWaiters {
   }
 
   mustWait(command: LedgerCommand): boolean {
-    const isBehindOthers = command.type === 'transfer' && this.#transfers.has(command.transfer.from);
-    return isBehindOthers || this.#unknownIn(command) !== undefined;
+    return this.#isBehindOthers(command) || this.#unknownIn(command) !== undefined;
   }
 
   hasTransfer(account: AccountId, id: string): boolean {
-    return this.#transfers.get(account)?.has(id) ?? false;
+    return this.#transfers.get(normalName(account))?.has(id) ?? false;
   }
 
   add(id: OperationId, command: LedgerCommand, effects: LedgerEffects, now: Time): void {
@@ -61,7 +60,7 @@ export class AccountWaiters {
       const { id, command, asked } = waiter;
       const unknown = this.#unknownIn(command);
       const isCaughtUp = (end.kind === 'fresh' || end.kind === 'empty') && asked <= end.asked;
-      const isBehindOthers = command.type === 'transfer' && this.#transfers.has(command.transfer.from);
+      const isBehindOthers = this.#isBehindOthers(command);
       if (end.kind === 'replaced' || (end.kind === 'no-quorum' && unknown !== undefined)) {
         effects.answer(id, { type: 'error', error: this.#failure(command, end, unknown) });
       } else if (!isBehindOthers && (unknown === undefined || (isCaughtUp && command.type !== 'open'))) {
@@ -75,7 +74,13 @@ export class AccountWaiters {
     this.#waiters.push(waiter);
     if (waiter.command.type !== 'transfer') return;
     const { from, id } = waiter.command.transfer;
-    this.#transfers.set(from, (this.#transfers.get(from) ?? new Set<string>()).add(id));
+    const sender = normalName(from);
+    this.#transfers.set(sender, (this.#transfers.get(sender) ?? new Set<string>()).add(id));
+  }
+
+  #isBehindOthers(command: LedgerCommand): boolean {
+    if (command.type !== 'transfer' || this.#transfers.size === 0) return false;
+    return this.#transfers.has(normalName(command.transfer.from));
   }
 
   /**

@@ -1,4 +1,5 @@
 import { invariant, type NodeId } from '@synod/kernel';
+import { normalName } from '../account-names.js';
 import type { LedgerResult } from '../protocol.js';
 import type { AccountId, NewAccount } from '../transfer.js';
 import type { SimulatedBank } from './simulated-bank.js';
@@ -10,7 +11,8 @@ const timeoutMs = 1500;
 export class AccountClients {
   readonly #bank: SimulatedBank;
   readonly #count: (answer: string) => void;
-  readonly #asked = new Set<AccountId>();
+  /** By their normal form, the spellings that were to be opened. */
+  readonly #asked = new Map<string, Set<AccountId>>();
   #unanswered = 0;
 
   /** `count` is called with the kind of each answer. */
@@ -25,23 +27,24 @@ export class AccountClients {
 
   /** The accounts that were to be opened. */
   get asked(): ReadonlySet<AccountId> {
-    return this.#asked;
+    return new Set(Array.from(this.#asked.keys(), (name) => this.#bank.spelled(name)));
   }
 
   /** Whether the account exists or will exist. */
   expects(account: AccountId): boolean {
-    return this.#asked.has(account) || this.#bank.audit.homeOf(account) !== undefined;
+    return this.#asked.has(normalName(account)) || this.#bank.audit.homeOf(account) !== undefined;
   }
 
   /** Asks `server`, and then one server after the other, until one says which home the account has. */
   open(account: NewAccount, server: NodeId): void {
     const bank = this.#bank;
-    const name = account.id.normalize('NFC');
+    const name = normalName(account.id);
     let isAnswered = false;
     const take = (result: LedgerResult): void => {
       if (result.type !== 'opened') return;
       const { id, home } = result.accounts[0]!;
-      invariant(id === name, `the opening of ${name} in another Unicode form is answered with a second account`);
+      invariant(id === bank.spelled(name), `the opening of ${name} is answered with another account`);
+      invariant(this.#asked.get(name)!.has(id), `${name} is opened in a spelling that nobody gave`);
       invariant(home === bank.audit.homeOf(id), `${id} is said to be open at ${home}`);
       this.#count(home === account.home ? 'opened' : 'exists');
       if (!isAnswered) this.#unanswered--;
@@ -54,7 +57,7 @@ export class AccountClients {
       if (isUsable) bank.simulation.invoke(bank.nodeOf(next), { type: 'open', accounts: [account] }, take);
       bank.simulation.after(timeoutMs, () => ask(turn + 1));
     };
-    this.#asked.add(name);
+    this.#asked.set(name, (this.#asked.get(name) ?? new Set<AccountId>()).add(account.id));
     this.#unanswered++;
     ask(bank.servers.indexOf(server));
   }

@@ -1,6 +1,6 @@
 import { invariant, type NodeId, type SynodError } from '@synod/kernel';
 import type { TransferCommand, TransferOutcome, TransferStatus } from '../protocol.js';
-import { sameTransfer, type AccountId } from '../transfer.js';
+import { sameTransfer, type AccountId, type Transfer } from '../transfer.js';
 import type { SimulatedBank } from './simulated-bank.js';
 
 /** How long a client waits before it repeats its transfer. */
@@ -92,7 +92,7 @@ export class Clients {
       const { from: account, id } = command.transfer;
       if (command.transfer.memo === undefined) continue; // a sample is enough
       const found = this.#bank.ask(this.#homeOf(submission), { type: 'lookup', account, id }, 'found').transfer;
-      invariant(found && sameTransfer(found, command.transfer), `${id} is found as it was submitted`);
+      invariant(found && sameTransfer(found, this.#transferOf(submission)), `${id} is found as it was submitted`);
       invariant(outcome.status === 'pending' || found.status === outcome.status, `${id} is found ${found.status}`);
     }
   }
@@ -112,6 +112,11 @@ export class Clients {
         invariant(before < arrival!, `${command.transfer.id} is executed after one that arrived later`);
       }
     }
+  }
+
+  /** The receiver is spelled as in the chain, which may have opened another Unicode form of the name. */
+  #transferOf({ command: { transfer } }: Submission): Transfer {
+    return { ...transfer, to: this.#bank.spelled(transfer.to) };
   }
 
   #untilAnswered(submission: Submission): void {
@@ -138,7 +143,7 @@ export class Clients {
     if (submission.life === undefined && !submission.replaced) submission.arrival = ++this.#arrivals;
     else if (submission.life !== life && !submission.answer) submission.arrival = undefined;
     submission.life = life;
-    const wasOpen = this.#bank.audit.homeOf(submission.command.transfer.to) !== undefined;
+    const wasOpen = this.#bank.audit.homeOf(this.#transferOf(submission).to) !== undefined;
     this.#bank.simulation.invoke(node, submission.command, (result) => {
       if (this.#bank.nodeOf(home) !== node) return; // answers of a replaced server are ignored
       if (this.#bank.isLost(home)) return; // so are those of a lost disk
@@ -156,7 +161,7 @@ export class Clients {
 
   #take(submission: Submission, outcome: TransferOutcome, durability = submission.command.durability): void {
     const { audit } = this.#bank;
-    const { transfer } = submission.command;
+    const transfer = this.#transferOf(submission);
     const before = submission.answer;
     const decided = before && before.status !== 'pending';
     const isWithdrawn = submission.mayBeWithdrawn && outcome.status === 'rejected';

@@ -184,7 +184,7 @@ function operate(
 ): boolean {
   if (operation.type === 'repeat') return clients.repeat(operation.id);
   if (operation.type === 'withdraw') return clients.withdraw(operation.id, count);
-  if (operation.type === 'statement') return readers.read(operation.account);
+  if (operation.type === 'statement') return readers.read(bank.spelled(operation.account));
   if (operation.type === 'upgrade') return bank.upgrade(operation.server);
   if (operation.type === 'read-next-block') {
     readers.readNextBlock();
@@ -194,7 +194,8 @@ function operate(
     customers.open({ id: operation.account, home: operation.home }, operation.server);
     return true;
   }
-  const { id, from, to, amount, short, durability, memo } = operation;
+  const { id, to, amount, short, durability, memo } = operation;
+  const from = bank.spelled(operation.from);
   if (bank.audit.homeOf(from) === undefined || !customers.expects(to)) return false;
   const transfer = { id, from, to, amount: BigInt(amount), ...(memo !== undefined && { memo }) };
   clients.submit({ type: 'transfer', transfer, short, durability, gather: undefined });

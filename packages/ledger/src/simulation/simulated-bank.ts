@@ -327,6 +327,14 @@ export class SimulatedBank {
     return record?.kind === 'identity' ? record : undefined;
   }
 
+  /** The name as the chain spells it, once a block has opened one of its Unicode forms. */
+  spelled(name: AccountId): AccountId {
+    const forms = new Set([name.normalize('NFC'), name.normalize('NFD')]);
+    const opened = [...forms].filter((form) => this.audit.homeOf(form) !== undefined);
+    invariant(opened.length <= 1, `two Unicode forms of ${name} have opened two accounts`);
+    return opened[0] ?? name;
+  }
+
   home(account: AccountId): NodeId {
     const home = this.audit.homeOf(account);
     invariant(home !== undefined, `${account} is an account`);

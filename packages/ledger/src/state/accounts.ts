@@ -2,7 +2,7 @@ import { compareNatural, invariant, SynodError, stringInterner, type NodeId } fr
 import { normalName } from '../account-names.js';
 import type { LedgerBlock } from '../protocol.js';
 import type { Balance } from '../encoding/records.js';
-import type { AccountId, LoggedTransfer, NewAccount, Transfer } from '../transfer.js';
+import { openingOf, type AccountId, type LoggedTransfer, type NewAccount, type Transfer } from '../transfer.js';
 
 /** One account as the configuration names it. */
 export interface Account {
@@ -139,6 +139,22 @@ export class Accounts {
     if (exact) return exact;
     const normal = normalName(name);
     return this.#holdings.get(normal) ?? this.#irregular.get(normal);
+  }
+
+  /**
+   * The entries for a new block. An opening of a name that is taken in another Unicode form gets the spelling that came
+   * first, and so opens nothing in any release. Two servers can log such openings without knowing of each other.
+   */
+  withoutSecondSpellings(entries: readonly LoggedTransfer[]): readonly LoggedTransfer[] {
+    const openedHere = new Map<string, AccountId>();
+    return entries.map((entry) => {
+      const { from: name, opensAt: home } = entry.value;
+      if (home === undefined) return entry;
+      const first = this.find(name)?.id ?? openedHere.get(normalName(name));
+      if (first === undefined) openedHere.set(normalName(name), name);
+      const isSecondSpelling = first !== undefined && first !== name;
+      return isSecondSpelling ? { ...entry, value: openingOf({ id: first, home }) } : entry;
+    });
   }
 
   /** The same transfer between the accounts as they are known here: to rest in memory it needs no names of its own. */

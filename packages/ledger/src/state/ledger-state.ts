@@ -38,7 +38,7 @@ export class LedgerState {
   readonly accounts: Accounts;
   readonly queues = new Queues();
   readonly outcomes: Outcomes;
-  /** The names that the local log is to open and that no block has opened yet. */
+  /** The normal forms of the names that the local log is to open and that no block has opened yet. */
   readonly opening = new Set<AccountId>();
   readonly #stored: StoredBalances;
   readonly #self: NodeId;
@@ -71,7 +71,7 @@ export class LedgerState {
       case 'entry':
         for (const { value } of entriesOf(record)) {
           if (value.opensAt === undefined) this.accounts.recover(value.from, { outgoing: value.amount });
-          else if (!this.accounts.get(value.from)) this.opening.add(value.from);
+          else if (!this.accounts.find(value.from)) this.opening.add(normalName(value.from));
         }
         return;
       case 'pending':
@@ -97,17 +97,13 @@ export class LedgerState {
 
   /** Whether an account has this name, in any Unicode form, or will have it once the local log is committed. */
   isTaken(name: string): boolean {
-    return this.accounts.find(name) !== undefined || this.opening.has(name) || this.opening.has(normalName(name));
+    return this.accounts.find(name) !== undefined || this.opening.has(normalName(name));
   }
 
-  /**
-   * Logs an opening, unless an earlier one of that name would win anyway. The account exists once a block holds it.
-   * Every server logs the normal spelling, so that openings of two spellings meet in the chain as one name.
-   */
-  open({ id: name, home }: NewAccount, effects: LedgerEffects): void {
-    if (this.isTaken(name)) return;
-    const id = normalName(name);
-    this.opening.add(id);
+  /** Logs an opening, unless an earlier one of that name would win anyway. The account exists once a block holds it. */
+  open({ id, home }: NewAccount, effects: LedgerEffects): void {
+    if (this.isTaken(id)) return;
+    this.opening.add(normalName(id));
     this.#consensus.append(openingOf({ id, home }), effects);
   }
 
@@ -170,7 +166,7 @@ export class LedgerState {
   #storeOpened(before: number, effects: LedgerEffects): void {
     if (this.accounts.openedCount === before) return;
     const accounts = this.accounts.opened(before);
-    for (const { id } of accounts) this.opening.delete(id);
+    for (const { id } of accounts) this.opening.delete(normalName(id));
     effects.put(ledgerKeys.opened(before), { kind: 'opened', accounts });
   }
 

@@ -99,13 +99,14 @@ export class Attempt<T> {
   }
 
   /** Phase 2 begins, with the value that it may ask for. Returns false if there is nothing to propose. */
-  propose({ chain, codec, change, members, mayDate = false }: ProposalContext<T>, now: Time): boolean {
+  propose({ chain, codec, change, members, mayDate = false, reconcile }: ProposalContext<T>, now: Time): boolean {
     const chosen = this.chooseValue((owner) => chain.committedSequence(owner), change);
     if (!chosen || (this.onlyFinishes && chosen.kind === 'fresh')) return false;
     const { ballot, height } = this;
     if (chosen.kind === 'accepted') this.proposal = { block: chosen.block, fresh: false };
     else {
-      const { entries, change: made } = chosen;
+      const { entries: gathered, change: made } = chosen;
+      const entries = reconcile ? reconcile(gathered) : gathered;
       const clocks = [...this.promises.values()].flatMap((promise) => promise.time ?? []);
       const time = blockTime({ clocks, quorum: quorumSize(members.length), previous: chain.time, mayDate });
       const content = { height, previous: chain.hash, ballot, entries, time, ...(made && { change: made }) };
@@ -163,6 +164,7 @@ interface ProposalContext<T> {
   readonly members: readonly NodeId[];
   /** Whether the block may be the first with a time. */
   readonly mayDate?: boolean;
+  readonly reconcile?: (entries: readonly Entry<T>[]) => readonly Entry<T>[];
 }
 
 export type ChosenValue<T> =

@@ -3,7 +3,7 @@ import type { PeerResponsiveness } from './peer-responsiveness.js';
 import { Attempt } from './attempt.js';
 import type { Ballot } from '../ballot.js';
 import { Ballots } from './ballots.js';
-import type { Block, ValueCodec } from '../block.js';
+import type { Block, Entry, ValueCodec } from '../block.js';
 import type { Chain } from '../log/chain.js';
 import { RoundRequests } from './round-requests.js';
 import { Gathering } from './gathering.js';
@@ -28,6 +28,8 @@ export interface ProposerContext<T> {
   ready(): boolean;
   /** Whether this server may propose the first block with a time. */
   mayDate(): boolean;
+  /** See `Application.reconcile`. */
+  readonly reconcile?: (entries: readonly Entry<T>[]) => readonly Entry<T>[];
   /** Peers whose links are up. */
   readonly linked: ReadonlySet<NodeId>;
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
@@ -272,11 +274,11 @@ export class Proposer<T> {
   }
 
   #propose(attempt: Attempt<T>, effects: PaxosEffects<T>, now: Time): void {
-    const { chain, codec, members, membership } = this.#context;
+    const { chain, codec, members, membership, reconcile } = this.#context;
     this.#requests.gathered(attempt, now);
     if (!attempt.onlyFinishes) this.shared.led(attempt, now);
     const mayDate = this.#context.mayDate();
-    if (!attempt.propose({ chain, codec, change: membership.wanted, members, mayDate }, now)) {
+    if (!attempt.propose({ chain, codec, change: membership.wanted, members, mayDate, reconcile }, now)) {
       this.#backoff.won();
       if (attempt.onlyFinishes) return this.#endWithNothingToFinish(attempt, effects, now);
       return this.#end({ kind: 'empty', ...this.shared.found(attempt) }, effects, now);
