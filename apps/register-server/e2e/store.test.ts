@@ -40,8 +40,8 @@ test('the store of another node, or of another cluster, is refused', async () =>
   expect(await refusal({ dataDirectory: workspace.dataOf('S2') })).toBe(
     'the store in …/data/S2/store belongs to node "S2", not "S1"',
   );
-  expect(await refusal({ config: { ...config, id: 'other' } })).toBe(
-    'the store in …/data/S1/store belongs to cluster "test", not "other"',
+  expect(await refusal({ config: { ...config, id: 'other' } })).toContain(
+    'the store in …/data/S1/store belongs to cluster "test", not "other": open it with `cluster: test`',
   );
 });
 

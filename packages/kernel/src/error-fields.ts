@@ -21,6 +21,8 @@ export interface ErrorFields {
   readonly garbledLine?: number;
   /** The directory of the store, if the message names it. */
   readonly store?: string;
+  /** The name of the cluster that a store belongs to, if it was opened for another. */
+  readonly storedCluster?: string;
   /** The peer which remembers that another disk has superseded this node's. */
   readonly supersededAccordingTo?: NodeId;
   /** One side has refused the other's certificate, or only one side uses TLS. */

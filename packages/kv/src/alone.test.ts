@@ -91,7 +91,7 @@ test('a store that began alone grows into a cluster with its history, which outl
 
   await (await openKv(place(0))).close();
   await expect(openKv({ dataDirectory })).rejects.toThrow('of the cluster "app", and cannot be opened alone');
-  await expect(openKv({ ...place(0), cluster: 'other' })).rejects.toThrow('belongs to cluster "app"');
+  await expect(openKv({ ...place(0), cluster: 'other' })).rejects.toThrow('not "other": open it with `--cluster=app`');
 
   const [second, third] = [keep(await openKv(place(1))), keep(await openKv(place(2)))];
   first = keep(await openKv(place(0)));

@@ -47,7 +47,12 @@ test('what was durable is there after the next start', async () => {
 });
 
 test.each([
-  ['another cluster', 'other', 'S1', 'belongs to cluster "test", not "other"'],
+  [
+    'another cluster',
+    'other',
+    'S1',
+    `belongs to cluster "test", not "other": open it with \`cluster: test\` in the file that \`--config\` names, or with the option \`cluster: 'test'\` in a program`,
+  ],
   ['another server', 'test', 'S7', 'belongs to node "S1", not "S7"'],
 ])('the store of %s is refused', async (_, name, id, why) => {
   await used();

@@ -8,7 +8,7 @@ import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
 import { logIn, openStore, refusedByStore, explainDamage } from './data-directory.js';
 import { Discovery } from './discovery.js';
-import { claimStore, isAlone } from './internal/alone.js';
+import { claimStore, isAlone, withNameAdvice } from './internal/alone.js';
 import { backupSources } from './internal/backup.js';
 import type { EventLog } from './observation/event-log.js';
 import { HealthPage } from './observation/health-page.js';
@@ -80,7 +80,10 @@ async function open<P extends ServedProtocol>(
   const page = own.admin === undefined ? undefined : opened.keep(await openPage(own.admin, assembly));
   if (isAlone(options) || application.dynamic?.instances) await claimStore(options, application.store);
   const owner = { cluster: cluster.id, node: id };
-  const storage = opened.keep(await openStore(dataDirectory, owner, application.store, diskIo));
+  const opening = openStore(dataDirectory, owner, application.store, diskIo).catch((error: unknown) => {
+    throw withNameAdvice(error, application.dynamic?.instances !== undefined);
+  });
+  const storage = opened.keep(await opening);
   const rotation = { maxBytes: options.logMaxBytes, files: options.logFiles };
   const log = opened.keep(
     openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto', ...rotation }),

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, SynodError, type NodeId } from '@synod/kernel';
+import { withFields } from '@synod/kernel/internal/error-fields';
 import { IDENTITY_KEY, LAYOUT } from './layout.js';
 import { seal, unseal } from './seal.js';
 
@@ -46,9 +47,8 @@ export function requireNames(directory: string, identity: StoreIdentity): void {
 export function requireIdentity(directory: string, found: StoreIdentity, wanted: StoreIdentity): void {
   for (const field of FIELDS) {
     if (found[field] === wanted[field]) continue;
-    throw new SynodError(
-      'config',
-      `the store in ${directory} belongs to ${field} "${found[field]}", not "${wanted[field]}"`,
-    );
+    const message = `the store in ${directory} belongs to ${field} "${found[field]}", not "${wanted[field]}"`;
+    const error = new SynodError('config', message);
+    throw field === 'cluster' ? withFields(error, { storedCluster: found.cluster }) : error;
   }
 }

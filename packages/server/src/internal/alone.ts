@@ -1,4 +1,5 @@
 // A server that runs alone is the only founder of a cluster with a reserved name, and opens no port.
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { LevelStorage } from '@synod/storage';
 import { DataDirectoryError, openStore, storeIn, type StoreConfiguration } from '../data-directory.js';
 import type { ServerOptions } from '../options.js';
@@ -21,9 +22,27 @@ export async function claimStore(options: ServerOptions, configuration: StoreCon
   if (!found || found.cluster === cluster.id) return;
   if (isAlone(options)) {
     const what = `${dataDirectory} belongs to ${found.node} of the cluster "${found.cluster}"`;
-    throw new DataDirectoryError('config', `${what}, and cannot be opened alone: give the options of that cluster`);
+    throw new DataDirectoryError(
+      'config',
+      `${what}, and cannot be opened alone: give the options of that cluster, with \`cluster: '${found.cluster}'\``,
+    );
   }
   if (found.cluster !== alone.cluster) return;
   const storage = await openStore(dataDirectory, { cluster: alone.cluster, node: id }, configuration);
   await storage.setCluster(cluster.id).finally(() => storage.close());
+}
+
+/** Says how to open a store that was refused for the name of its cluster. Returns any other error unchanged. */
+export function withNameAdvice(error: unknown, isInstance: boolean): unknown {
+  if (!(error instanceof DataDirectoryError)) return error;
+  const { storedCluster: name } = fieldsOf(error.cause);
+  if (name === undefined) return error;
+  return new DataDirectoryError(error.code, `${error.message}: ${howToOpen(name, isInstance)}`, { cause: error.cause });
+}
+
+function howToOpen(name: string, isInstance: boolean): string {
+  if (name === alone.cluster) return 'it has run alone, so open it without `servers` or `join`, or with `discover`';
+  const option = `the option \`cluster: '${name}'\` in a program`;
+  if (isInstance) return `open it with \`--cluster=${name}\`, or with ${option}`;
+  return `open it with \`cluster: ${name}\` in the file that \`--config\` names, or with ${option}`;
 }
