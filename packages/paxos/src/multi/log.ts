@@ -35,6 +35,8 @@ export class Log {
   #floor = 0;
   /** `later`: with the next write or flush. `now`: in this step. */
   #write: 'later' | 'now' | undefined;
+  /** What the disk has. Peers rely on it, so neither may ever fall. */
+  #saved = { promised: noBallot, height: 0 };
 
   constructor(context: Step, founders: MultiOptions['founders']) {
     this.#context = context;
@@ -49,6 +51,7 @@ export class Log {
     this.promised = promised;
     this.accepted = accepted && { ballot: accepted, block: this.block(head.height + 1) };
     this.applied = applied;
+    this.#saved = { promised, height: head.height };
   }
 
   /** A stored block. */
@@ -142,6 +145,11 @@ export class Log {
     if (this.#write !== 'now' && effects.persist.length === 0) return;
     this.#write = undefined;
     const { head, promised, accepted, applied } = this;
+    invariant(compareBallots(promised, this.#saved.promised) >= 0, 'a promise never falls');
+    invariant(head.height >= this.#saved.height, 'a committed block stays committed');
+    invariant(!accepted || compareBallots(accepted.ballot, promised) <= 0, 'a vote raises the promise to its ballot');
+    invariant(!accepted || accepted.block.height === head.height + 1, 'a vote is for the block after the head');
+    this.#saved = { promised, height: head.height };
     effects.put(multiKeys.log, { type: 'log', head, promised, accepted: accepted?.ballot, applied });
     if (this.#notes.size === 0) return;
     for (const [height, text] of this.#notes) {
