@@ -180,6 +180,22 @@ export const mutants = [
     killedBy: instances('hands all 3 votes'),
   },
   {
+    name: 'a stop that waits only for a successor with a link',
+    rule: 'stopping hands the vote over',
+    file: multi('roster'),
+    find: 'return !contact.wasStopping && now - contact.at < expectedBackMs;',
+    replace: 'return now - contact.at > expectedBackMs;',
+    killedBy: instances('of a sole voter with a learner waits through 2000 ms'),
+  },
+  {
+    name: 'a stop that ends as soon as the majority is out of reach',
+    rule: 'stopping hands the vote over',
+    file: multi('presence'),
+    find: 'lacksLeader && !roles.mayYetLoseVote',
+    replace: 'lacksLeader && roles.isNeeded',
+    killedBy: instances('of a voter of a growing pair waits through 2000 ms'),
+  },
+  {
     name: 'histories that are not told apart',
     rule: 'two histories refuse each other',
     file: '../kernel/src/disk/history.ts',

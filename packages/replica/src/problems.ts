@@ -38,6 +38,16 @@ export function soleVoterWarning(context: Context): string | undefined {
   return `${self} is the only voter, so its writes are on one disk. ${advice}`;
 }
 
+/** Warns of an instance that stops with a vote which the other members need. */
+export function neededVoteWarning({ self, options, roles }: Context): string | undefined {
+  const stranded = options.instance ? roles.strandedByStop : [];
+  if (stranded.length === 0) return undefined;
+  const names = stranded.map(({ id }) => id).sort(compareNatural);
+  const what = `${self} stops with its vote, and leaves ${names.join(', ')} without a majority`;
+  const advice = `Unless they stop too, start ${self} again on the same data directory, and do not delete that`;
+  return `${what}. ${advice}. If it is lost, see docs/operating/lost-majority.md`;
+}
+
 /** Whether this disk commits blocks without any peer. */
 export function isSoleVoter({ self, log, identity }: Context): boolean {
   const { config } = log.head;

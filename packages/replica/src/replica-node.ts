@@ -9,7 +9,7 @@ import { encodeCommand } from './commands.js';
 import type { CallOptions, SubmitOptions } from './options.js';
 import type { Ports, Settle } from './ports.js';
 import { overridden } from './overridden.js';
-import { isSoleVoter } from './problems.js';
+import { isSoleVoter, neededVoteWarning } from './problems.js';
 import { tagOf } from './provenance.js';
 import { isRemoval } from './rejoin.js';
 import { StatusTracker, type StatusOwner } from './status-tracker.js';
@@ -19,6 +19,8 @@ import { Submissions, type Sender } from './submissions.js';
 const maxIdLength = 256;
 /** How long an instance tries to hand over its vote. */
 const resignMs = 20_000;
+/** A longer wait causes a warning. */
+const quietResignMs = 5_000;
 
 export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' | 'report' | 'onMembership'> {
   readonly log: MultiOptions;
@@ -219,11 +221,19 @@ export class ReplicaNode<Command, Result> {
   resign(done: () => void): void {
     // The loop of a server that has learned of its removal no longer answers.
     if (!this.#options.log.instance || this.#hasEnded || this.#log.context.identity.end) return done();
-    const cancel = this.clock.at(this.clock.now() + resignMs, done);
-    this.#ports.invoke({ type: 'resign', isRevoked: false }, () => {
-      cancel();
+    let isWaiting = true;
+    const end = (): void => {
+      // The machine may still answer after the time limit.
+      if (!isWaiting) return;
+      isWaiting = false;
+      cancelWarning();
+      cancelLimit();
       done();
-    });
+    };
+    const now = this.clock.now();
+    const cancelWarning = this.clock.at(now + quietResignMs, () => this.#warnOfWait());
+    const cancelLimit = this.clock.at(now + resignMs, end);
+    this.#ports.invoke({ type: 'resign', isRevoked: false }, end);
   }
 
   stay(): void {
@@ -233,6 +243,9 @@ export class ReplicaNode<Command, Result> {
 
   /** Hands the leadership over, if this server has it. `done` may never be called if no other server takes it. */
   retire(done: () => void): void {
+    const isMember = !this.#hasEnded && !this.#log.context.identity.end;
+    const warning = isMember ? neededVoteWarning(this.#log.context) : undefined;
+    if (warning) this.report('warn', 'stopped-with-vote', warning);
     this.#ports.invoke({ type: 'retire' }, () => done());
   }
 
@@ -266,6 +279,12 @@ export class ReplicaNode<Command, Result> {
   /** Fails the calls that it has kept, if any, because no server follows. `cause`: why not, unless it was stopped. */
   cancelRejoin(cause?: Error): void {
     if (this.isRejoining) this.#endCalls(cause);
+  }
+
+  #warnOfWait(): void {
+    if (this.#hasEnded) return;
+    const message = `${this.#options.log.self} waits up to ${resignMs / 1000} s for another instance to take its vote`;
+    this.report('warn', 'stop-waiting', message);
   }
 
   #rejoinsAfter(error: Error | undefined): boolean {

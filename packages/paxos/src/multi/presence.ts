@@ -3,7 +3,7 @@ import type { Context } from './context.js';
 import { isMajority } from './model.js';
 import type { Body, Message } from './protocol.js';
 
-/** A stop does not wait for a leader that has been missing for so many election timeouts. */
+/** A stop expects no answer from a leader that has been missing for so many election timeouts. */
 const patience = 8;
 
 /** An instance's side of `Roster`: it reports its address to the leader, and asks before it becomes ready or stops. */
@@ -48,16 +48,17 @@ export class Presence {
 
   /** `leader`: only if this server hears it. */
   tick(leader: NodeId | undefined): void {
-    const { self, now, timeoutMs, linked, identity, options } = this.#context;
+    const { self, now, timeoutMs, linked, identity, options, roles } = this.#context;
     if (!options.instance) return;
     const { config } = identity;
     const isConnected = isMajority(config.members, (id) => id === self || linked.has(id));
     if (leader !== undefined) this.#ledAt = now;
-    if (!isConnected || now - this.#ledAt > patience * timeoutMs) this.#answer();
+    const lacksLeader = !isConnected || now - this.#ledAt > patience * timeoutMs;
+    if (this.hasResigned && lacksLeader && !roles.mayYetLoseVote) this.#answer();
     const own = identity.selfIn(config);
     const { address } = options.join!;
-    // Any instance may lead next, and must know by then which voters are stopping.
-    if (this.hasResigned && own?.role === 'voter') this.#context.send([self, ...linked], this.#report);
+    // Any instance may lead next, and must know by then which voters are stopping, and which learners not to wait for.
+    if (this.hasResigned && own) this.#context.send([self, ...linked], this.#report);
     else if (leader !== undefined && (this.#phase !== 'serving' || own?.address !== address))
       this.#context.send(leader, this.#report);
   }

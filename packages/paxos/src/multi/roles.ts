@@ -8,8 +8,8 @@ import { isVoter, type Member } from './model.js';
 export interface Condition {
   /** The leader has heard it recently. */
   readonly isLive: boolean;
-  /** The leader has a link to it. */
-  readonly isLinked: boolean;
+  /** The leader has a link to it, or has lost that link lately without hearing that it stops. */
+  readonly isWithinReach: boolean;
   /** It has been absent for long enough to lose its vote. */
   readonly isDead: boolean;
   /** It has been absent for `removeAfterMs`. */
@@ -68,8 +68,8 @@ export function mayBecomeReady(situation: Situation, member: Member): boolean {
 export function mayStop(situation: Situation, member: Member): boolean {
   if (!isVoter(member)) return true;
   const staying = situation.members.filter((other) => !conditionOf(situation, other).isStopping);
-  // A linked learner takes the vote as soon as it has caught up.
-  const hasSuccessor = staying.some((other) => !isVoter(other) && conditionOf(situation, other).isLinked);
+  // A learner takes the vote as soon as it is linked and has caught up.
+  const hasSuccessor = staying.some((other) => !isVoter(other) && conditionOf(situation, other).isWithinReach);
   // Enough voters stay, so this vote is dropped as soon as one of them can lead.
   const isSurplus = staying.filter(isVoter).length >= situation.wantedVoters;
   // The other voter goes on alone as soon as it has caught up.

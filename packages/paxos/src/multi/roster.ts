@@ -1,7 +1,7 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { Join } from './changes.js';
 import type { Log } from './log.js';
-import { isMajority, type Member } from './model.js';
+import { isMajority, isVoter, type Member } from './model.js';
 import type { Body } from './protocol.js';
 import { mayBecomeReady, mayStop, nextMembers, type Condition, type Situation } from './roles.js';
 import type { Step } from './step.js';
@@ -10,6 +10,15 @@ import type { Step } from './step.js';
 const deadAfter = 3;
 /** A report counts for so many election timeouts. */
 const reportLasts = 8;
+/** A member whose link is down is expected back for so long. It is as long as a stop waits for its vote to move. */
+const expectedBackMs = 20_000;
+
+/** The last moment at which this server had a link to a member. */
+interface Contact {
+  readonly at: Time;
+  /** The member had said that it stops. */
+  readonly wasStopping: boolean;
+}
 
 /** What an instance last said about itself. */
 interface Report extends Body<'presence'> {
@@ -27,6 +36,8 @@ export class Roster {
   readonly #context: Step & { readonly log: Log };
   /** How long each absent member has been so, by {@link keyOf}. */
   #absentMs = new Map<string, number>();
+  /** By {@link keyOf}. Unlike an absence, it also ages while there is no leader. */
+  #contacts = new Map<string, Contact>();
   #tickedAt: Time;
   readonly #reports = new Map<NodeId, Report>();
   readonly #joins = new Map<NodeId, Join>();
@@ -50,6 +61,7 @@ export class Roster {
     for (const [id, { at }] of this.#reports) {
       if (now - at > reportLasts * timeoutMs) this.#reports.delete(id);
     }
+    if (options.instance) this.#noteContacts();
     if (leader !== self) this.#joins.clear();
     // Without a leader, this server may be the one that is cut off.
     if (leader !== undefined && options.instance) this.#countAbsences(leader, elapsedMs);
@@ -60,6 +72,9 @@ export class Roster {
     const isOfEarlierStart = last !== undefined && last.since === since && last.session > presence.session;
     if (isOfEarlierStart) return;
     this.#reports.set(from, { ...presence, since, at: this.#context.now, isCleared: false });
+    // A stopping instance may be gone before the next tick.
+    const member = this.#context.log.head.config.members.find(({ id }) => id === from);
+    if (member && member.since === since) this.#contacts.set(keyOf(member), this.#contactWith(member));
   }
 
   join(request: Join): void {
@@ -80,6 +95,55 @@ export class Roster {
     }
     // Without a majority of the new voters, no further block could be committed.
     return isMajority(members, (id) => context.isLive(id)) ? members : undefined;
+  }
+
+  /**
+   * @internal Whether a leader could still move the vote of this server, which stops and hears none. That takes a
+   * majority, which may only be out of reach for a moment.
+   */
+  get mayYetLoseVote(): boolean {
+    const { self } = this.#context;
+    const situation = this.#situation(() => false);
+    const own = situation.members.find(({ id }) => id === self);
+    if (!own || mayStop(situation, own)) return false;
+    return isMajority(situation.members, (id) => id === self || situation.conditions.get(id)!.isWithinReach);
+  }
+
+  /** @internal The members that go on without a majority if this server stops now. */
+  get strandedByStop(): Member[] {
+    const { self, log, linked } = this.#context;
+    const { members } = log.head.config;
+    const isOwnVote = members.some((member) => member.id === self && isVoter(member));
+    const staying = members.filter((member) => member.id !== self && !this.#hasSaidThatItStops(member));
+    const haveMajority = isMajority(members, (id) => linked.has(id) && staying.some((member) => member.id === id));
+    return isOwnVote && !haveMajority ? staying : [];
+  }
+
+  #noteContacts(): void {
+    const { log, linked } = this.#context;
+    const contacts = new Map<string, Contact>();
+    for (const member of log.head.config.members) {
+      const last = this.#contacts.get(keyOf(member));
+      // A member that this server has only just learned of, or has had no time to reach since its start, is expected too.
+      contacts.set(keyOf(member), last && !linked.has(member.id) ? last : this.#contactWith(member));
+    }
+    this.#contacts = contacts;
+  }
+
+  #contactWith(member: Member): Contact {
+    return { at: this.#context.now, wasStopping: this.#reportOf(member)?.phase === 'stopping' };
+  }
+
+  #hasSaidThatItStops(member: Member): boolean {
+    return this.#contacts.get(keyOf(member))?.wasStopping === true;
+  }
+
+  #isWithinReach(member: Member): boolean {
+    const { now, linked } = this.#context;
+    if (linked.has(member.id)) return true;
+    const contact = this.#contacts.get(keyOf(member));
+    if (!contact) return true; // it was admitted since the last tick
+    return !contact.wasStopping && now - contact.at < expectedBackMs;
   }
 
   /** Followers count too, so that a new leader need not start from zero. */
@@ -117,7 +181,7 @@ export class Roster {
     const absentMs = this.#absentMs.get(keyOf(member)) ?? 0;
     return {
       isLive,
-      isLinked: context.linked.has(member.id),
+      isWithinReach: this.#isWithinReach(member),
       isDead: !isLive && absentMs >= deadAfter * context.timeoutMs,
       hasExpired: !isLive && absentMs >= (context.options.instance?.removeAfterMs ?? Infinity),
       hasCaughtUp,

@@ -166,6 +166,14 @@ describe('a stop', () => {
     return s;
   }
 
+  function soleVoterWithLearner() {
+    const s = setUp(1, { instance: () => ({ voters: 1, removeAfterMs: 300_000, found: true }) });
+    s.ready();
+    s.fleet.start('S2');
+    s.ready();
+    return s;
+  }
+
   test.each([
     ['the leader', 'S1', 'S2'],
     ['the follower', 'S2', 'S1'],
@@ -247,6 +255,58 @@ describe('a stop', () => {
     const { fleet, stop } = pair({ instance: () => ({ ...instance, voters: 2 }) });
     stop('S2');
     expect(fleet.voters).toEqual(['S1', 'S2']);
+  });
+
+  describe.each([
+    ['a sole voter with a learner', () => soleVoterWithLearner()],
+    ['a voter of a growing pair', () => pair()],
+  ])('of %s', (_, start) => {
+    test.each([500, 2_000, 9_000, 15_000])('waits through %i ms without a network, and hands over its vote', (ms) => {
+      const { fleet, simulation, run, until, submit, logged } = start();
+      simulation.partition([['S1'], ['S2']]);
+      run(100);
+      fleet.stop('S1');
+      run(ms);
+      simulation.heal();
+      until(() => !simulation.isUp('S1'));
+      submit('S2', 'b');
+      expect(fleet.voters).toEqual(['S2']);
+      expect([logged('stop-waiting').length, logged('stopped-with-vote')]).toEqual([Number(ms > 5_000), []]);
+    });
+
+    test('ends within 20 s if the other does not return, and says what to do about the vote', () => {
+      const { fleet, simulation, until, logged } = start();
+      simulation.partition([['S1'], ['S2']]);
+      fleet.stop('S1');
+      until(() => !simulation.isUp('S1'), 20_100);
+      const message = expect.stringMatching(/leaves S2 without a majority.*start S1 again on the same data directory/);
+      expect(logged('stopped-with-vote')).toMatchObject([{ node: 'S1', message }]);
+    });
+
+    test('does not wait for an instance that has been gone for long', () => {
+      const { fleet, simulation, run, until, logged } = start();
+      simulation.crash('S2');
+      run(21_000);
+      fleet.stop('S1');
+      until(() => !simulation.isUp('S1'), 1_000);
+      expect(logged('stopped-with-vote')).toHaveLength(1);
+    });
+
+    test('neither waits for an instance that has stopped before it, nor warns', () => {
+      const { fleet, simulation, run, stop, until, logged } = start();
+      stop('S2');
+      run(8_000);
+      fleet.stop('S1');
+      until(() => !simulation.isUp('S1'), 1_000);
+      expect(logged('stopped-with-vote')).toEqual([]);
+    });
+  });
+
+  test('of one of three voters warns only if the other two are no majority', () => {
+    const { ready, stop, logged } = setUp(3);
+    ready();
+    nodesUpTo(3).forEach(stop);
+    expect(logged('stopped-with-vote')).toMatchObject([{ node: 'S2', message: expect.stringContaining('leaves S3') }]);
   });
 
   test('of five instances, of which three return, ends in the advice to start the absent voters', () => {
