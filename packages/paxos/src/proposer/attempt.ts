@@ -164,7 +164,7 @@ interface ProposalContext<T> {
   readonly members: readonly NodeId[];
   /** Whether the block may be the first with a time. */
   readonly mayDate?: boolean;
-  readonly reconcile?: (entries: readonly Entry<T>[]) => readonly Entry<T>[];
+  reconcile?(this: void, entries: readonly Entry<T>[]): readonly Entry<T>[];
 }
 
 export type ChosenValue<T> =

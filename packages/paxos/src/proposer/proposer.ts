@@ -29,7 +29,7 @@ export interface ProposerContext<T> {
   /** Whether this server may propose the first block with a time. */
   mayDate(): boolean;
   /** See `Application.reconcile`. */
-  readonly reconcile?: (entries: readonly Entry<T>[]) => readonly Entry<T>[];
+  reconcile?(this: void, entries: readonly Entry<T>[]): readonly Entry<T>[];
   /** Peers whose links are up. */
   readonly linked: ReadonlySet<NodeId>;
   ended(end: RoundEnd, effects: PaxosEffects<T>, now: Time): void;
