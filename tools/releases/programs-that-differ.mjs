@@ -410,7 +410,13 @@ export const differences = {
       isRace: true,
     },
   ],
-  '5a8709b2': [],
+  '5a8709b2': [
+    {
+      file: 'packages/ledger/src/file/transaction-file.test.ts',
+      reason: 'Corrected: a new account keeps the spelling of its name, as in 0.3.0.',
+      tests: ['OpenAccount names its account as the ledger does, and refuses an invisible name unless it exists'],
+    },
+  ],
 };
 
 /**

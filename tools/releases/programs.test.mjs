@@ -129,9 +129,10 @@ function linkToToday(root, projects) {
     // With `exports`, a package would resolve its own name to itself.
     const manifest = join(root, project, 'package.json');
     writeFileSync(manifest, JSON.stringify({ ...JSON.parse(readFileSync(manifest, 'utf8')), exports: undefined }));
+    symlinkSync(join(repository, project, 'dist'), join(root, project, 'dist'));
     if (!existsSync(join(root, project, 'bin'))) continue;
     rmSync(join(root, project, 'bin'), { recursive: true });
-    for (const folder of ['bin', 'dist']) symlinkSync(join(repository, project, folder), join(root, project, folder));
+    symlinkSync(join(repository, project, 'bin'), join(root, project, 'bin'));
   }
 }
 
