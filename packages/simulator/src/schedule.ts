@@ -46,8 +46,10 @@ export function readSchedule(text: string): Schedule {
       );
       for (const field of ['node', 'server']) {
         const node = item[field];
+        // An operation may also concern `N1`, a server of a neighbouring deployment.
+        const isNeighbour = list === operations && typeof node === 'string' && /^N\d+$/.test(node);
         demand(
-          node === undefined || targets.includes(node),
+          node === undefined || isNeighbour || targets.includes(node),
           `${name}[${i}].${field}: ${JSON.stringify(node)} is not a node`,
         );
       }

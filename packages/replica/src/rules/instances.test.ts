@@ -1,7 +1,7 @@
 // The rules of identical instances, on simulated time.
 import { describe, expect, test } from '@jest/globals';
 import type { Message } from '@synod/paxos/multi';
-import { execute, nodesUpTo, simulate } from '@synod/simulator';
+import { execute, nodesUpTo, readSchedule, simulate, writeSchedule } from '@synod/simulator';
 import { instance, setUp } from '../../test/fleet.js';
 import { instancesSystem } from '../simulation/index.js';
 
@@ -346,6 +346,12 @@ test.each([
   const schedules = Array.from({ length: 200 }, (_, i) => instancesSystem.plan(1_000 + i));
   const chosen = schedules.filter(({ limits }) => limits[limit] === 1).slice(0, 20);
   expect(chosen.flatMap((schedule) => Object.keys(execute(instancesSystem, schedule).answers))).toContain(answer);
+});
+
+test('a schedule with another deployment can be saved and read again', () => {
+  const schedules = Array.from({ length: 20 }, (_, seed) => instancesSystem.plan(seed));
+  const schedule = schedules.find(({ limits }) => limits['otherDeployment'] === 1)!;
+  expect(readSchedule(writeSchedule(schedule)).operations).toEqual(schedule.operations);
 });
 
 test('instances keep their guarantees through all faults', () => {
