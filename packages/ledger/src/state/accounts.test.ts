@@ -3,7 +3,7 @@ import { makeBlock, type Entry } from '@synod/paxos';
 import { Accounts } from './accounts.js';
 import type { LedgerBlock } from '../protocol.js';
 import { transfer } from '../../test/lone-home.js';
-import { transferCodec, type Transfer } from '../transfer.js';
+import { openingOf, transferCodec, type Transfer } from '../transfer.js';
 
 const accounts = (): Accounts =>
   new Accounts(['S10', 'S2', 'S1'].map((id) => ({ id, home: id, initial: BigInt(id.slice(1)) * 10n })));
@@ -17,6 +17,13 @@ describe('Accounts', () => {
     expect([...accounts().all()].map(({ id }) => id)).toEqual(['S1', 'S2', 'S10']);
     expect(accounts().total).toBe(130n);
     expect(accounts().committed('S2')).toBe(20n);
+  });
+
+  test('adopt a snapshot that holds an own opening whose spelling has lost to another', () => {
+    const own = accounts();
+    own.open({ id: 'Ñ', home: 'S2' });
+    const lost = { owner: 'S1', sequence: 1, value: openingOf({ id: 'Ñ'.normalize('NFD'), home: 'S1' }) };
+    expect(own.adopt(own.balances(), [lost])).toEqual([]);
   });
 
   test('cover what is spendable: committed less what left in transfers no block holds', () => {

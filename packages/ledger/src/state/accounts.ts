@@ -193,8 +193,10 @@ export class Accounts {
       isOurs && sum === this.total,
       `a snapshot holds ${sum} in ${balances.size} accounts, not our ${this.total}`,
     );
-    for (const { value } of own) this.#holding(value.from).outgoing -= value.amount;
-    for (const { value } of own) this.#holding(value.from).ofHome.outgoing -= value.amount;
+    // An opening reserves nothing, and its spelling names no account if another one has won.
+    const transfers = own.filter(({ value }) => value.opensAt === undefined);
+    for (const { value } of transfers) this.#holding(value.from).outgoing -= value.amount;
+    for (const { value } of transfers) this.#holding(value.from).ofHome.outgoing -= value.amount;
     const changed: Balance[] = [];
     for (const holding of this.#holdings.values()) {
       const { id, committed, outgoing } = holding;
