@@ -66,6 +66,7 @@ export class Acceptor<T> {
 
   #promise(ballot: Ballot, height: number, effects: PaxosEffects<T>): void {
     if (sameBallot(ballot, this.#promised) && height === this.#promisedFor) return;
+    invariant(compareBallots(ballot, this.#promised) >= 0, 'a promise never falls');
     this.#promised = ballot;
     this.#promisedFor = height;
     effects.put(paxosKeys.promised, { kind: 'promised', ballot, height });

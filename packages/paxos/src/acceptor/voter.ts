@@ -31,6 +31,10 @@ export class Voter<T> {
     if (!acceptor.prepare(message, effects)) return this.#refuse(from, ballot, height, effects);
     proposer.yieldTo(ballot, height, now);
     const { accepted } = acceptor;
+    invariant(
+      !accepted || accepted.block.height === height,
+      'a server holds an accepted block only for the open height',
+    );
     if (!accepted) options.application.promising?.(effects);
     const { log, more } = accepted ? { log: [], more: false } : own.page(limits);
     const time = options.application.timeOfDay?.();

@@ -176,6 +176,7 @@ export class Chain<T> {
     sequences: Iterable<readonly [NodeId, number]>,
     effects: PaxosEffects<T>,
   ): void {
+    invariant(height > this.#height, 'the committed height only rises');
     this.#height = height;
     this.#hash = hash;
     this.#time = time;

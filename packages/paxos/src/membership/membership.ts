@@ -1,4 +1,4 @@
-import { SynodError, type NodeId } from '@synod/kernel';
+import { invariant, SynodError, type NodeId } from '@synod/kernel';
 import type { Block, Change } from '../block.js';
 import type { Member } from './member.js';
 import type { Snapshot } from '../messages.js';
@@ -97,6 +97,7 @@ export class Membership<T> {
   }
 
   #set(server: NodeId, member: Member, effects: PaxosEffects<T>): void {
+    invariant(member.height > (this.#replaced.get(server)?.height ?? 0), 'a server never returns to an earlier disk');
     this.#replaced.set(server, member);
     // Any other pending change of this server has lost. Its caller gets an error, and decides again.
     this.#wanted = this.#wanted.filter((wanted) => wanted.server !== server);

@@ -1,4 +1,4 @@
-import type { NodeId } from '@synod/kernel';
+import { invariant, type NodeId } from '@synod/kernel';
 import { compareBallots, noBallot, type Ballot } from '../ballot.js';
 import type { PaxosEffects } from '../options.js';
 import { paxosKeys } from '../encoding/records.js';
@@ -49,6 +49,7 @@ export class Ballots<T> {
       this.#reserved = this.#issued + roundsAhead - 1;
       effects.put(paxosKeys.round, { kind: 'round', round: this.#reserved });
     }
+    invariant(ballot.round <= this.#reserved, 'a ballot is used only once its round is reserved on disk');
     return ballot;
   }
 }

@@ -1,3 +1,4 @@
+import { invariant } from '@synod/kernel';
 import type { Layout } from './layout.js';
 
 /** What one disk has said in the Paxos instance that chooses the next layout. Ballots compare as text. */
@@ -45,6 +46,10 @@ export class Vote {
   }
 
   #change(number: number, change: Partial<VoteState>): void {
-    this.stored = { number, state: { ...this.after(number), ...change } };
+    const before = this.after(number);
+    const state = { ...before, ...change };
+    invariant(number >= (this.stored?.number ?? 0), 'a node never returns to the vote on an earlier layout');
+    invariant(state.promised >= before.promised, 'the promise for a layout never falls');
+    this.stored = { number, state };
   }
 }

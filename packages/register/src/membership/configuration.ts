@@ -1,4 +1,4 @@
-import { compareNatural, type NodeId } from '@synod/kernel';
+import { compareNatural, invariant, type NodeId } from '@synod/kernel';
 import { numberOf, stageOf, type Layout } from '../layout/layout.js';
 import type { StoredVote } from '../layout/vote.js';
 import type { Incarnation } from './incarnation.js';
@@ -63,6 +63,7 @@ export class Configuration {
   copiedLayout = 0;
 
   setLayout(layout: Layout, isInHistory: boolean): void {
+    invariant(stageOf(layout) >= stageOf(this.layout), 'a node never returns to an earlier layout');
     [this.layout, this.isInHistory] = [layout, isInHistory];
     this.#mark = configIdOf(this.#latest.values(), stageOf(layout));
   }
@@ -102,6 +103,7 @@ export class Configuration {
       const known = this.#latest.get(node);
       const merged = known ? greater(known, replacement) : replacement;
       if (merged === known) return [];
+      invariant(!known || merged.version >= known.version, 'the version of a node never falls');
       this.#latest.set(node, merged);
       return [merged];
     });

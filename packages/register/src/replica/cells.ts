@@ -1,6 +1,6 @@
-import { growArray } from '@synod/kernel';
+import { growArray, invariant } from '@synod/kernel';
 import type { Cell } from './cell.js';
-import type { Timestamp } from '../timestamp.js';
+import { isNewer, type Timestamp } from '../timestamp.js';
 import { Values } from './values.js';
 
 /** One incarnation of one writer, and the number of a replica set: what a million cells have in common. */
@@ -36,8 +36,9 @@ export class Cells {
     return this.#keys;
   }
 
-  /** Instead of the one that the key had. Its value is copied. Returns its place in the order of arrival. */
+  /** Instead of the one that the key had, which must be older. Its value is copied. Returns its place in the order of arrival. */
   keep(key: string, set: number, cell: Cell): number {
+    invariant(this.#rises(key, cell), 'the timestamp of a cell only rises');
     const place = this.#placeOf(key) ?? this.#add(key);
     this.#originNumbers[place] = this.#numberOf(set, cell, this.#originNumbers[place]!);
     this.#counters[place] = cell.counter;
@@ -68,6 +69,13 @@ export class Cells {
     if (place === undefined) return undefined;
     const { writer, incarnation } = this.#originAt(place);
     return { counter: this.#counters[place]!, writer, incarnation, value: this.#values.get(place) };
+  }
+
+  /** The counter nearly always decides, and needs no object. */
+  #rises(key: string, timestamp: Timestamp): boolean {
+    const place = this.#placeOf(key);
+    if (place === undefined || timestamp.counter > this.#counters[place]!) return true;
+    return isNewer(timestamp, this.timestamp(key));
   }
 
   #placeOf(key: string): number | undefined {
