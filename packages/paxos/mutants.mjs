@@ -541,7 +541,7 @@ export const mutants = [
     name: 'a replacement that takes part once its peers know it',
     rule: 'of two disks with one name, each height has one that votes',
     file: registrationSource,
-    find: "if (this.#state === 'new' && height > 0) return this.#save('replacement', effects);",
+    find: "if (height > 0) return this.#save('replacement', effects);",
     replace: '',
     killedBy: { file: registration, test: 'a block names' },
   },

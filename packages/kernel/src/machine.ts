@@ -80,7 +80,7 @@ export interface Completion<R> {
  *
  * - `invoke`: a local caller submitted a command.
  * - `deliver`: a message arrived. `disk` is set if the sender claims that this node admitted its disk under that
- *   identity. `unproven` is set while this disk has no history: those peers must not count towards admitting it.
+ *   identity. `unproven` names peers on empty disks, whose word must neither admit this disk nor end an admitted one.
  * - `link`: the connection to a peer came up or went down. This hints at liveness, never at what the peer knows.
  * - `wake`: the time in {@link Machine.wakeAt} has come.
  * - `turn`: the last input of a turn, for a machine that set {@link Machine.hasGathered}.

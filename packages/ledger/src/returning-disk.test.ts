@@ -1,6 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { execute } from '@synod/simulator';
+import { execute, type Flight } from '@synod/simulator';
+import type { LedgerProtocol } from './protocol.js';
 import { ledgerSystem } from './simulation/ledger-system.js';
+import { SimulatedBank } from './simulation/simulated-bank.js';
 
 test('a backup is refused after starts on empty disks and restarts of peers, and the real disk takes part again', () => {
   const nodes = ['S1', 'S2', 'S3'];
@@ -29,4 +31,23 @@ test('a backup is refused after starts on empty disks and restarts of peers, and
   expect(counts.faults['swapped-disk']).toBe(3);
   expect(counts.incidents.refuse).toBeGreaterThan(0);
   expect(counts.incidents['disk-lost']).toBeUndefined();
+});
+
+test('a late answer from one empty disk to another does not stop the real disk that gets it', () => {
+  const { simulation } = new SimulatedBank({ servers: ['S1', 'S2', 'S3'], network: { delayMs: [50, 50] } });
+  simulation.run({ for: 1000 });
+  for (const server of ['S1', 'S2', 'S3']) simulation.crash(server);
+  for (const server of ['S2', 'S3']) {
+    simulation.disk(server).swap(undefined);
+    simulation.restart(server);
+  }
+  const isAnswer = ({ to, message }: Flight): boolean =>
+    to === 'S3' && (message as LedgerProtocol['message']).type === 'acquainted';
+  simulation.runUntil(() => simulation.inFlight.some(isAnswer), { within: 1000, goal: 'that S2 answers S3' });
+
+  simulation.crash('S3');
+  simulation.disk('S3').swapBack();
+  simulation.restart('S3');
+  simulation.run({ for: 1000 });
+  expect(simulation.isUp('S3')).toBe(true);
 });

@@ -133,3 +133,17 @@ test('of the peers that have left, only the last few are remembered', () => {
   for (let i = 1; i <= 40; i++) greet(`gone${i}`);
   expect(detector.peers).toEqual(['S2', 'linked', 'gone37', 'gone38', 'gone39', 'gone40']);
 });
+
+test('a disk with a history is told which messages come from an empty disk', () => {
+  const { history } = setUp(viewOf(five));
+  const unprovenWith = (theirs: HistoryClaim) => {
+    const input = { kind: 'deliver', from: 'S2', message: 0 } as const;
+    let unproven;
+    history.accept('S2', theirs);
+    history.arrived('S2', input);
+    history.guard(input, (guarded) => (unproven = guarded.kind === 'deliver' ? guarded.unproven : undefined));
+    return unproven;
+  };
+  expect(unprovenWith(claim([], viewOf(five, 'empty founder')))).toEqual(['S2']);
+  expect(unprovenWith(claim(['a']))).toBeUndefined();
+});

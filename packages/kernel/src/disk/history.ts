@@ -59,7 +59,7 @@ export class History implements HistoryGate {
   #mayStore: boolean;
   /** The claim with which each peer's messages arrive, and whether it was judged after this disk got its history. */
   readonly #peers = new Map<NodeId, { readonly claim: HistoryClaim; isFinal: boolean }>();
-  /** Messages that wait for their step, with a claim that may have to be judged again. */
+  /** Messages that wait for their step, with a claim that may have to be judged again, or that of an empty disk. */
   readonly #waiting = new Map<Input<Protocol>, HistoryClaim>();
   /** The claim with which each peer admitted this disk. Another disk may have its name by now. */
   readonly #admitters = new Map<NodeId, Pick<HistoryClaim, 'disk'> & Partial<HistoryClaim>>();
@@ -119,7 +119,7 @@ export class History implements HistoryGate {
   /** A message has arrived, and waits for its step. */
   arrived(from: NodeId, input: Input<Protocol>): void {
     const peer = this.#peers.get(from);
-    if (peer && !peer.isFinal) this.#waiting.set(input, peer.claim);
+    if (peer && (!peer.isFinal || isEmpty(peer.claim))) this.#waiting.set(input, peer.claim);
   }
 
   /** Runs a step, unless its message comes from another history. It may, if this disk had none when the link began. */
@@ -128,7 +128,7 @@ export class History implements HistoryGate {
     const from = input.kind === 'deliver' ? input.from : undefined;
     this.#waiting.delete(input);
     if (claim && this.#isBound && this.#conflict(from!, claim) !== undefined) return;
-    const unproven = claim && !this.#isBound ? this.#unproven(from!, claim) : [];
+    const unproven = claim ? this.#unproven(from!, claim) : [];
     step(input.kind === 'deliver' && unproven.length > 0 ? { ...input, unproven } : input);
     if (this.#isBound || this.#staysUnnamed) return;
     for (const peer of unproven) if (!this.#options.view().admittedBy.includes(peer)) this.#admitters.delete(peer);
@@ -164,9 +164,11 @@ export class History implements HistoryGate {
 
   /**
    * The admitters, and the sender, that have no history and took no part in the founding that one of the others names.
-   * They may stand in for lost disks, and would not know whether this disk does.
+   * They may stand in for lost disks, and would not know whether this disk does. Once this disk has a history, only an
+   * empty sender is left to doubt.
    */
   #unproven(from: NodeId, claim: HistoryClaim): NodeId[] {
+    if (this.#isBound) return isEmpty(claim) ? [from] : [];
     const peers = [...new Map(this.#admitters).set(from, claim)];
     const founding = peers.flatMap(([, peer]) => peer.founding ?? []);
     if (founding.length === 0) return [];

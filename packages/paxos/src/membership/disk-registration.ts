@@ -1,4 +1,4 @@
-import { quorumSize, SynodError, type ClusterView, type NodeId, type Random } from '@synod/kernel';
+import { invariant, quorumSize, SynodError, type ClusterView, type NodeId, type Random } from '@synod/kernel';
 import { noBallot } from '../ballot.js';
 import type { Change } from '../block.js';
 import type { Member } from './member.js';
@@ -195,6 +195,8 @@ export class DiskRegistration<T> {
   ): void {
     if (identity !== this.#identity) {
       if (height < this.since) return; // the peer does not know of the replacement yet
+      // An empty disk records an admitted one as soon as that asks, so this is its late answer to an empty stand-in.
+      if (this.wasAdmitted && height === 0 && unproven.includes(from)) return;
       if (this.#state === 'established' && height > 0) throw this.#replacedBy(`disk ${identity}`, height);
       throw new SynodError(
         'disk_lost',
@@ -203,9 +205,10 @@ export class DiskRegistration<T> {
       );
     }
     this.#acquainted.add(from);
+    if (this.#state !== 'new') return;
     for (const peer of unproven) this.#acquainted.delete(peer); // they are asked again
-    if (this.#state === 'new' && height > 0) return this.#save('replacement', effects);
-    if (this.#state === 'new' && this.#acquainted.size >= this.#needed) this.#save('established', effects);
+    if (height > 0) return this.#save('replacement', effects);
+    if (this.#acquainted.size >= this.#needed) this.#save('established', effects);
   }
 
   /** The member that has replaced this disk, if any. */
@@ -223,6 +226,7 @@ export class DiskRegistration<T> {
   }
 
   #save(standing: MemberState, effects: PaxosEffects<T>): void {
+    invariant(!this.wasAdmitted, 'an admitted disk never changes its state');
     this.#state = standing;
     effects.put(paxosKeys.identity, { kind: 'identity', identity: this.#identity, standing });
   }

@@ -186,8 +186,8 @@ export class Identity {
     if (disk !== this.disk) throw unknownDisk(self, from);
     this.refusals.delete(from);
     this.#confirmedBy.add(from);
-    for (const peer of unproven) this.#confirmedBy.delete(peer); // they are asked again
     if (!this.isNew) return;
+    for (const peer of unproven) this.#confirmedBy.delete(peer); // they are asked again
     const otherFounders = log.head.config.members.length - 1;
     if (this.#confirmedBy.size >= quorumSize(otherFounders)) this.#admit(0);
   }
