@@ -91,6 +91,8 @@ export interface Introduce {
 export interface Acquainted {
   readonly type: 'acquainted';
   readonly identity: Incarnation;
+  /** The identity of the answering node's own disk. Releases up to 0.4.0 leave it out. */
+  readonly sender?: Incarnation | undefined;
 }
 
 /** A node that lost its disk, or has a new one, asks for a page of what its peer holds. */

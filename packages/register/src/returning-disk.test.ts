@@ -1,5 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { execute, type DiskStart, type Fault, type Timed } from '@synod/simulator';
+import { incarnationOf, LoneNode } from '../test/lone-node.js';
+import { initialConfigId } from './membership/configuration.js';
 import { registerKeys, registerRecordCodec } from './replica/records.js';
 import { RegisterCluster } from './simulation/register-cluster.js';
 import { registerSystem } from './simulation/register-system.js';
@@ -194,4 +196,17 @@ test('an empty disk recovers although all its peers have moved to other addresse
   startOn(cluster, 'S1', 'empty');
   cluster.simulation.run({ for: 2000 });
   expect(cluster.ask('S1', 'any', 'read')).toMatchObject({ type: 'value', tag: [1, 'S1'] });
+});
+
+test('a healed disk supplies pages to a lost one that has never confirmed it, and no other disk does', () => {
+  const answersWhen = (isHealed: boolean): string[] => {
+    const node = new LoneNode({ self: 'S1', members: nodes, replicaSetOf: () => undefined }).beKnown();
+    node.stored.delete(registerKeys.known('S2'));
+    if (isHealed) node.stored.set(registerKeys.healed, { kind: 'healed' });
+    const request = { incarnation: incarnationOf(20), number: 1 };
+    node.deliver('S2', { type: 'copy', request, mark: initialConfigId, from: 0, members: nodes });
+    return node.sent.map(({ message }) => message.type);
+  };
+  expect(answersWhen(true)).toEqual(['page']);
+  expect(answersWhen(false)).toEqual([]);
 });

@@ -59,7 +59,7 @@ export function parseMessage(line: string): RegisterMessage {
         replaces: words.has('replaces') ? words.incarnationOf() : undefined,
       };
     case 'acquainted':
-      return { type, identity: words.incarnationOf() };
+      return { type, identity: words.incarnationOf(), sender: words.has('from') ? words.incarnationOf() : undefined };
     case 'copy':
       return { type, ...words.question(), from: Number(words.take(/^from (\d+)/)[1]), members: words.rest() };
     case 'page': {

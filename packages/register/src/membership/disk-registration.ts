@@ -57,6 +57,17 @@ export class DiskRegistration {
     this.#allKnow = undefined;
   }
 
+  /** Takes the disks that a layout names in place of those on record, whose confirmations then no longer count. */
+  adoptNamed(nodes: readonly LayoutNode[], effects: Effects<RegisterProtocol>): void {
+    for (const { id, disk } of nodes) {
+      const recorded = this.#peers.get(id);
+      if (disk === undefined || recorded === undefined || recorded === disk) continue;
+      this.learn(id, disk, effects);
+      if (this.#knownTo.delete(id)) effects.put(registerKeys.known(id), undefined);
+    }
+    this.#allKnow = undefined;
+  }
+
   /** `key` is the key of the stored record. */
   recoverPeer(key: string, identity: Incarnation): void {
     if (key === registerKeys.superseded(identity)) this.#superseded.add(identity);
@@ -164,7 +175,7 @@ export class DiskRegistration {
     // The disk that knew this one under that name may have been another, which never introduced itself.
     if (known === undefined && this.#knownTo.has(from)) this.#renewed.add(from);
     if (known === undefined || known === replaces) this.learn(from, identity, effects);
-    effects.to(from, { type: 'acquainted', identity: this.#peers.get(from)! });
+    effects.to(from, { type: 'acquainted', identity: this.#peers.get(from)!, sender: this.#identity });
   }
 
   /** The identity of a peer's disk, from itself. */
@@ -175,16 +186,27 @@ export class DiskRegistration {
   }
 
   /** Returns whether the peer knew another disk of this node: that one is lost. */
-  acquainted(from: NodeId, { identity }: Acquainted, effects: Effects<RegisterProtocol>): boolean {
-    if (identity === this.#identity) this.#renewed.delete(from);
-    if (this.#knownTo.has(from)) return false;
+  acquainted(from: NodeId, { identity, sender }: Acquainted, effects: Effects<RegisterProtocol>): boolean {
     if (identity === this.#identity) {
-      this.#knownTo.add(from);
-      effects.put(registerKeys.known(from), { kind: 'known' });
+      this.#confirmed(from, sender, effects);
       return false;
     }
+    if (this.#knownTo.has(from)) return false;
     this.#former.set(from, identity);
     return true;
+  }
+
+  /**
+   * A confirmation counts only from the disk that is on record for its sender. An empty stand-in records any disk, so it
+   * would confirm a second one of this node. A peer of release 0.4.0 or earlier does not name its disk, and is believed.
+   */
+  #confirmed(from: NodeId, sender: Incarnation | undefined, effects: Effects<RegisterProtocol>): void {
+    const isFromOtherDisk = sender !== undefined && sender !== this.#peers.get(from);
+    if (isFromOtherDisk) return;
+    this.#renewed.delete(from);
+    if (this.#knownTo.has(from)) return;
+    this.#knownTo.add(from);
+    effects.put(registerKeys.known(from), { kind: 'known' });
   }
 
   /** A peer knows this node by another disk, whatever it said before. */

@@ -1,4 +1,4 @@
-import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
+import { invariant, SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import { replaced } from '../checks.js';
 import { nodesIn, type Layout } from '../layout/layout.js';
 import type { Acquainted, ConfigurationMessage, Copy, Introduce, Page } from '../messages.js';
@@ -11,6 +11,14 @@ import type { MembershipOptions } from './membership-options.js';
 import { Refill } from './refill.js';
 import { Replacements } from './replacements.js';
 import { Standing } from './standing.js';
+
+/** The states that may follow each one. A disk that the operator names again begins to copy again, whatever its state. */
+const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
+  member: ['lost', 'copying', 'member'],
+  lost: ['member', 'copying'],
+  waiting: ['member', 'copying'],
+  copying: ['member', 'copying'],
+};
 
 /**
  * Moves this node from one `MemberState` to the next. `Standing` says what it may do in each.
@@ -55,7 +63,10 @@ export class Membership {
 
   /** Stores what follows from the layout that was set. A node that has waited for it becomes a member. */
   meetLayout(layout: Layout, linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>): void {
-    this.registration.meet(nodesIn(layout, layout.previous), linked, effects);
+    const nodes = nodesIn(layout, layout.previous);
+    // A disk outside the history may have met only other empty disks, so the layout knows better.
+    if (!this.#configuration.isInHistory) this.registration.adoptNamed(nodes, effects);
+    this.registration.meet(nodes, linked, effects);
     const admissions = admissionsIn(layout);
     const isNews = ({ node, version }: Replacement): boolean => version > (this.#configuration.of(node)?.version ?? 0);
     this.#take(admissions.filter(isNews), effects);
@@ -213,6 +224,10 @@ export class Membership {
   }
 
   #enter(state: MemberState, effects: Effects<RegisterProtocol>): void {
+    invariant(
+      successors[this.standing.state].includes(state),
+      `a disk that is ${this.standing.state} cannot become ${state}`,
+    );
     this.registration.takeOver(false, effects);
     this.standing.state = state;
     this.#reportDisk();

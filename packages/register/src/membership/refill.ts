@@ -48,8 +48,11 @@ export class Refill {
   /** Answers unless something of this node's own may be lost, known already or still to be found out. */
   supply(to: NodeId, copy: Copy, effects: Effects<RegisterProtocol>): void {
     const standing = this.#standing;
-    const common = standing.others.filter((node) => node !== to && copy.members.includes(node));
-    const hasLostNothing = standing.isAdmitted && standing.isKnownTo(common);
+    const common = standing.others.filter((node) => copy.members.includes(node));
+    // The lost disk of the node that asks may have been the only one that knew another disk of this node. A healed disk has
+    // copied all that its predecessors held, so it can do without that confirmation.
+    const witnesses = standing.isHealed ? common.filter((node) => node !== to) : common;
+    const hasLostNothing = standing.isAdmitted && standing.isKnownTo(witnesses);
     // Two disks that are both newer than the layout have lost nothing, and must not wait for each other.
     const areBothNewer = !copy.onlySealed && this.#outdatedDiskOf(to) !== undefined;
     if (hasLostNothing || areBothNewer) effects.to(to, pageFor(to, copy, this.#options, this.#registration.peers));
@@ -115,12 +118,13 @@ export class Refill {
 
   /**
    * A page counts only if its sender had admitted this disk before, and so had stopped counting the lost one. This disk asks for
-   * that once all peers can send pages: until then the lost disk may come back, and may be needed.
+   * that once all peers can send pages: until then the lost disk may come back, and may be needed. A disk that is newer than
+   * the layout asks at once, because its predecessor is superseded already, and a new node sends no page before it is confirmed.
    */
   #isAdmittedBy(from: NodeId, { peers }: Page, effects: Effects<RegisterProtocol>): boolean {
     const known = peers.find(({ node }) => node === this.#options.self)?.identity ?? this.#options.identity;
     if (known !== this.#options.identity) this.#registration.knownAs(from, known, effects);
-    this.#registration.takeOver(this.#recovery.canCopyFromAll, effects);
+    this.#registration.takeOver(this.#recovery.canCopyFromAll || this.isNewerThanLayout, effects);
     return known === this.#options.identity;
   }
 

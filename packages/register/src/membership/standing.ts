@@ -14,6 +14,22 @@ import type { MembershipOptions } from './membership-options.js';
 /**
  * Where this node stands in its cluster, and what follows from that: what it may serve, what it claims, and which disks
  * it counts. It sends and stores nothing, and only `Membership` changes it.
+ *
+ * | state | stored as | serves | supplies pages | claims in its hello |
+ * | --- | --- | --- | --- | --- |
+ * | unconfirmed | `member` | sets whose other replicas have all confirmed it | if all shared peers have confirmed it | who has confirmed it |
+ * | outside the history | `member`, with a layout that no peer has sent | nothing | no | as if unconfirmed or named |
+ * | confirmed | `member` | all its sets | yes | who has confirmed it |
+ * | named | `member`, and the layout names it | all its sets | yes | also that it may serve with all nodes |
+ * | healed | `member`, after `lost` | as if unconfirmed or confirmed | the same, but the node that asks need not have confirmed it | also the disks of its peers |
+ * | replacement | `member`, after `copying` | all its sets | yes | nothing: the mark names it |
+ * | lost | `lost` | nothing | no, unless both are newer than the layout | nothing |
+ * | waiting | `waiting` | nothing | no | nothing |
+ * | copying | `copying` | nothing | no | nothing |
+ *
+ * No state serves a set that is sealed. A state that serves counts a peer's vote only under its own mark, and only from the
+ * disk that it has on record or that a replacement names. Every state but `waiting` counts a confirmation, and only from the
+ * disk on record. `lost` counts the pages of peers that have recorded it, and `copying` all pages under its mark.
  */
 export class Standing {
   state: MemberState;

@@ -45,7 +45,10 @@ const messages: Record<RegisterMessage['type'], fc.Arbitrary<RegisterMessage>> =
     identity: incarnation,
     replaces: fc.option(incarnation, { nil: undefined }),
   }),
-  acquainted: fc.record({ type: fc.constant('acquainted'), identity: incarnation }),
+  acquainted: fc.record(
+    { type: fc.constant('acquainted'), identity: incarnation, sender: incarnation },
+    { requiredKeys: ['type', 'identity'] },
+  ),
   copy: fc.record({
     type: fc.constant('copy'),
     request,

@@ -45,8 +45,10 @@ function toContent(message: Exclude<RegisterMessage, PackedMessage>): Content {
       const former = replaces === undefined ? undefined : writeIncarnation(replaces);
       return { $case: type, value: { identity: writeIncarnation(identity), replaces: former } };
     }
-    case 'acquainted':
-      return { $case: type, value: { identity: writeIncarnation(message.identity) } };
+    case 'acquainted': {
+      const sender = message.sender === undefined ? undefined : writeIncarnation(message.sender);
+      return { $case: type, value: { identity: writeIncarnation(message.identity), sender } };
+    }
     case 'copy': {
       const { request, from, members, mark, onlySealed } = message;
       const value = {
@@ -88,8 +90,11 @@ function fromContent({ $case: type, value }: Content): RegisterMessage {
       const former = replaces === undefined ? undefined : readIncarnation(replaces);
       return { type, identity: readIncarnation(identity), replaces: former };
     }
-    case 'acquainted':
-      return { type, identity: readIncarnation(value.identity) };
+    case 'acquainted': {
+      const identity = readIncarnation(value.identity);
+      if (value.sender === undefined) return { type, identity };
+      return { type, identity, sender: readIncarnation(value.sender) };
+    }
     case 'copy': {
       const { request, from, members, mark, onlySealed } = value;
       for (const member of members) nonEmpty(member, 'member');
