@@ -90,7 +90,7 @@ export class SimulatedDisk implements DiskFaults {
   /** What the running process has heard, and the part of it that a durable write followed. */
   #heard: HeardWrites = new Map();
   #heardDurably: HeardWrites = new Map();
-  #epochs = 0n;
+  #epochs: bigint;
   #number = 0;
   #busyUntil = 0;
   #unsynced: Unsynced | undefined;
@@ -102,8 +102,9 @@ export class SimulatedDisk implements DiskFaults {
   /** Called in the middle of the next write. */
   midWrite: (() => void) | undefined;
 
-  /** The disk is named after `owner`. */
-  constructor(owner: string, timeline: Timeline, random: Random, conditions: DiskConditions) {
+  /** The disk is named after `owner`. Its epochs follow the `earlierStarts`, because an epoch must never recur. */
+  constructor(owner: string, timeline: Timeline, random: Random, conditions: DiskConditions, earlierStarts = 0) {
+    this.#epochs = BigInt(earlierStarts);
     this.#owner = owner;
     this.#name = `${owner}/0`;
     this.#timeline = timeline;

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { counterSystem } from '../test/counter-system.js';
 import { noCoverage, type Coverage } from './coverage.js';
-import { countExcuse, overusedExcuses, type Ceiling } from './excuses.js';
+import { countExcuse, overusedExcuses } from './excuses.js';
 import { simulate } from './simulate.js';
-import type { System } from './system.js';
+import type { Ceiling, System } from './system.js';
 
 function systemWith(ceiling: Ceiling): System {
   return { ...counterSystem(), ceilings: { 'a clock jumped': ceiling } };

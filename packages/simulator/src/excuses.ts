@@ -1,15 +1,7 @@
 // An excuse is a check that a run leaves out because of its faults. Without a ceiling, a system that does nothing could
 // pass by being excused every time.
 import type { Coverage } from './coverage.js';
-import type { PlanOptions, System } from './system.js';
-
-/** How often a range of seeds may use one excuse. */
-export interface Ceiling {
-  /** The greatest ratio of its count to that of `per`. */
-  readonly atMost: number;
-  /** The seeds, the operations, or the sum of these answers. */
-  readonly per: 'seed' | 'operation' | readonly string[];
-}
+import type { Ceiling, PlanOptions, System } from './system.js';
 
 /** A run counts an excuse among its answers, under a name that begins like this. */
 const prefix = 'excused: ';

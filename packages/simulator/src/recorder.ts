@@ -1,4 +1,5 @@
 import type { Input, NodeId, Protocol, Time } from '@synod/kernel';
+import type { Disturbances } from './disturbances.js';
 import type { Fault, FaultKind } from './fault.js';
 import type { CrashPoint } from './crash-point.js';
 import { Trace, type IncidentKind, type TraceKind } from './trace.js';
@@ -21,8 +22,10 @@ export class Recorder {
   readonly trace: Trace;
   readonly counts: Counts = { faults: {}, points: {}, incidents: {}, inputs: {}, messages: {} };
   readonly #now: () => Time;
+  readonly #disturbances: Disturbances | undefined;
 
-  constructor(now: () => Time, traceLimit: number) {
+  constructor(now: () => Time, traceLimit: number, disturbances?: Disturbances) {
+    this.#disturbances = disturbances;
     this.trace = new Trace(traceLimit);
     this.#now = now;
   }
@@ -58,7 +61,9 @@ export class Recorder {
   }
 
   event(kind: TraceKind, node: NodeId, peer?: NodeId, what?: unknown): void {
-    this.trace.add({ time: this.#now(), node, kind, peer, what });
+    const event = { time: this.#now(), node, kind, peer, what };
+    this.trace.add(event);
+    this.#disturbances?.see(event);
   }
 }
 

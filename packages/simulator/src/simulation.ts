@@ -12,6 +12,7 @@ import type { CrashPoint } from './crash-point.js';
 import { Directory } from './directory.js';
 import type { DiskImage } from './disk-image.js';
 import { defaultDisk, SimulatedDisk, type DiskConditions, type DiskFaults } from './disk.js';
+import type { Disturbances } from './disturbances.js';
 import type { Fault } from './fault.js';
 import { defaultNetwork, SimulatedNetwork, type Flight, type NetworkConditions, type Topology } from './network.js';
 import { SimulatedNode } from './node.js';
@@ -46,6 +47,10 @@ export interface SimulationOptions<P extends Protocol> {
   readonly topology?: Topology | undefined;
   /** Overrides the default disk conditions. */
   readonly disk?: Partial<DiskConditions>;
+  /** @internal How often each node may have started in earlier simulations, whose disks this one mounts. */
+  readonly earlierStarts?: number;
+  /** @internal Is told of all that disturbs the nodes and their links. */
+  readonly disturbances?: Disturbances;
   /** Returns the observer of a node's loop. */
   readonly observer?: (node: NodeId) => Observer<P>;
   /** Checks invariants after every event. Throw to report a violation. */
@@ -120,7 +125,7 @@ export class Simulation<P extends Protocol> {
     this.seed = seed;
     this.#check = options.check;
     this.#afterEvent = probe.afterEvent;
-    this.#recorder = new Recorder(() => this.now, probe.traceLimit ?? 10_000);
+    this.#recorder = new Recorder(() => this.now, probe.traceLimit ?? 10_000, options.disturbances);
     this.#weather = { ...defaultNetwork, ...options.network };
     this.#network = new SimulatedNetwork(
       nodes,
@@ -133,10 +138,8 @@ export class Simulation<P extends Protocol> {
       options.topology,
     );
     const create = (id: NodeId): SimulatedNode<P> => {
-      const disk = new SimulatedDisk(id, this.#timeline, this.random(`disk ${id}`), {
-        ...defaultDisk,
-        ...options.disk,
-      });
+      const conditions = { ...defaultDisk, ...options.disk };
+      const disk = new SimulatedDisk(id, this.#timeline, this.random(`disk ${id}`), conditions, options.earlierStarts);
       const random = this.random(`node ${id}`);
       return new SimulatedNode<P>(id, {
         timeline: this.#timeline,

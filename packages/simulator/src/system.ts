@@ -1,5 +1,4 @@
 import type { NodeId } from '@synod/kernel';
-import type { Ceiling } from './excuses.js';
 import type { Fault, FaultKind } from './fault.js';
 import type { Schedule } from './schedule.js';
 import type { Probe, SimulationControls } from './simulation.js';
@@ -40,6 +39,14 @@ export interface System<O = unknown> {
   plan(seed: number, options?: PlanOptions): Schedule<O>;
   /** Builds and starts the system. Returns once all nodes are ready. */
   start(schedule: Schedule<O>, probe?: Probe): RunningSystem<O>;
+}
+
+/** @internal How often a range of seeds may use one excuse. */
+export interface Ceiling {
+  /** The greatest ratio of its count to that of `per`. */
+  readonly atMost: number;
+  /** The seeds, the operations, or the sum of these answers. */
+  readonly per: 'seed' | 'operation' | readonly string[];
 }
 
 /** Options for generating a schedule. */

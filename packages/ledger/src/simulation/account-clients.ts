@@ -54,7 +54,7 @@ export class AccountClients {
       if (isAnswered) return;
       const next = bank.servers[turn % bank.servers.length]!;
       const isUsable = bank.isUp(next) && !bank.isLost(next);
-      if (isUsable) bank.simulation.invoke(bank.nodeOf(next), { type: 'open', accounts: [account] }, take);
+      if (isUsable) bank.causes.invoke(next, { type: 'open', accounts: [account] }, take);
       bank.simulation.after(timeoutMs, () => ask(turn + 1));
     };
     this.#asked.set(name, (this.#asked.get(name) ?? new Set<AccountId>()).add(account.id));

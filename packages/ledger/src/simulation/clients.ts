@@ -72,7 +72,7 @@ export class Clients {
     const node = bank.nodeOf(home);
     if (!bank.simulation.isUp(node)) return false;
     submission.mayBeWithdrawn = true;
-    bank.simulation.invoke(node, { type: 'withdraw', account: submission.command.transfer.from, id }, (result) => {
+    bank.causes.invoke(home, { type: 'withdraw', account: submission.command.transfer.from, id }, (result) => {
       if (bank.nodeOf(home) !== node || bank.isLost(home) || result.type !== 'outcome') return;
       invariant(result.outcome.status !== 'pending', `${id} is pending after its withdrawal`);
       count(result.outcome.status === 'rejected' ? 'withdrawn' : 'too late');
@@ -144,7 +144,7 @@ export class Clients {
     else if (submission.life !== life && !submission.answer) submission.arrival = undefined;
     submission.life = life;
     const wasOpen = this.#bank.audit.homeOf(this.#transferOf(submission).to) !== undefined;
-    this.#bank.simulation.invoke(node, submission.command, (result) => {
+    this.#bank.causes.invoke(home, submission.command, (result) => {
       if (this.#bank.nodeOf(home) !== node) return; // answers of a replaced server are ignored
       if (this.#bank.isLost(home)) return; // so are those of a lost disk
       const code = result.type === 'error' ? result.error.code : undefined;

@@ -55,11 +55,7 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
         if (identity?.standing !== 'replacement') return;
         simulation.invoke(by, { type: 'replace', change: { server, disk: identity.identity, address: server } });
       },
-      restore(records) {
-        // A restore would rewrite the chain to leave its replacements out.
-        if (all(records).some(({ kind }) => kind === 'member' || kind === 'missing')) return undefined;
-        return new Map([...records].filter(([key]) => restoredKinds.includes(decode(records, key)?.kind ?? 'round')));
-      },
+      restore,
       wordsIn: (records) =>
         all(records).flatMap((record) =>
           record.kind === 'block' ? record.block.entries.map(({ value }) => value.id) : [],
@@ -72,6 +68,13 @@ export const ledgerLifecycle: System = lifecycleSystem<LedgerProtocol>({
   },
 });
 
+/** As `synod restore` does: the chain and the balances, and nothing about disks. */
+export function restore(records: Records): Records | undefined {
+  // A restore would rewrite the chain to leave its replacements out.
+  if (all(records).some(({ kind }) => kind === 'member' || kind === 'missing')) return undefined;
+  return new Map([...records].filter(([key]) => restoredKinds.includes(decode(records, key)?.kind ?? 'round')));
+}
+
 /** Whether a disk is admitted, and no other server knows a different one under its name. */
 function isPresent(id: NodeId, disks: ReadonlyMap<NodeId, Records>): boolean {
   const own = stored(disks.get(id)!, paxosKeys.identity, 'identity');
@@ -83,7 +86,7 @@ function isPresent(id: NodeId, disks: ReadonlyMap<NodeId, Records>): boolean {
   });
 }
 
-function stored<K extends LedgerRecord['kind']>(
+export function stored<K extends LedgerRecord['kind']>(
   records: Records,
   key: string,
   kind: K,
@@ -92,7 +95,7 @@ function stored<K extends LedgerRecord['kind']>(
   return record?.kind === kind ? (record as Extract<LedgerRecord, { kind: K }>) : undefined;
 }
 
-function all(records: Records): LedgerRecord[] {
+export function all(records: Records): LedgerRecord[] {
   return [...records.keys()].flatMap((key) => decode(records, key) ?? []);
 }
 

@@ -1,23 +1,26 @@
-import { quorumSize, type NodeId } from '@synod/kernel';
+import type { NodeId } from '@synod/kernel';
 import { messageTypes, showBallot } from '@synod/paxos';
 import {
   drawFrom,
   drawIndex,
   drawSchedule,
   faultKinds,
-  forgetfulFaults,
-  type Fault,
+  seededRandom,
   type OperationDraw,
   type RunningSystem,
   type System,
   type Timed,
 } from '@synod/simulator';
+import { countExcuse } from '@synod/simulator/internal/excuses';
 import type { Account } from '../state/accounts.js';
 import type { LedgerProtocol } from '../protocol.js';
 import type { AccountId, Durability, ShortPolicy } from '../transfer.js';
 import { AccountClients } from './account-clients.js';
 import { Clients } from './clients.js';
+import { demandService } from './demand-service.js';
 import { describeDisk } from './describe-disk.js';
+import { excuseFor } from './disk-faults.js';
+import { ledgerCeilings, type Excuse } from './excuses.js';
 import { Readers } from './readers.js';
 import { settle } from './settle.js';
 import { SimulatedBank } from './simulated-bank.js';
@@ -59,6 +62,7 @@ const judgeMs = 5000;
  * account's transfers are executed as they arrived; after healing all chains are equal, and no queue's head is covered.
  * An account has the home of its first opening and is never denied afterwards. Statements agree with the chain, and one
  * that does not warn holds every transfer committed before its call. Times never fall, and no single clock raises them.
+ * A call fails only for a cause among the faults, and after healing each kind of call succeeds.
  */
 export const ledgerSystem: System<LedgerOperation> = {
   name: 'ledger',
@@ -91,6 +95,7 @@ export const ledgerSystem: System<LedgerOperation> = {
     'withdrawn',
     'too late',
   ],
+  ceilings: ledgerCeilings,
   plan(seed, options = {}) {
     const pages: Record<string, number> = seed % 7 === 0 ? { gatherEntries: 3, pageEntries: 4 } : {};
     const snapshots: Record<string, number> = seed % 4 === 3 ? {} : { snapshotEntries: seed % 5 };
@@ -128,16 +133,28 @@ export const ledgerSystem: System<LedgerOperation> = {
     const customers = new AccountClients(bank, count);
     const readers = new Readers(bank, count);
     const { simulation } = bank;
+    const abandoned = serverToAbandon(seed, nodes);
+    // Repeats and withdrawals may come after the faults have ended.
+    const lastOperationAt = simulation.now + Math.max(0, ...operations.map(({ at }) => at));
+    const excuse = (reason: Excuse): void => countExcuse(answers, reason);
+    bank.causes.onExcuse = excuse;
+    bank.causes.watch();
     for (let ms = judgeMs; ms < forMs; ms += judgeMs) simulation.after(ms, () => clients.checkOrder());
     return {
       simulation,
       answers,
-      allows: (fault) => isPromised(fault, bank),
+      allows(fault) {
+        const reason = excuseFor(fault, bank);
+        if (reason) excuse(reason);
+        return reason === undefined;
+      },
       operate: (operation) =>
         operation.type === 'replace'
           ? bank.replace(operation.server, operation, () => count('replaced'))
           : operate(bank, { clients, customers, readers }, count, operation),
       settle() {
+        if (abandoned !== undefined && bank.abandon(abandoned)) count('abandoned');
+        simulation.run({ for: Math.max(0, lastOperationAt - simulation.now) });
         simulation.runUntil(() => bank.allReplaced, { within: 20_000, goal: 'that every replacement is ready' });
         simulation.runUntil(() => customers.allAnswered, { within: 20_000, goal: 'that every account is opened' });
         simulation.runUntil(() => clients.allAnswered, { within: 20_000, goal: 'that every client has an answer' });
@@ -145,35 +162,19 @@ export const ledgerSystem: System<LedgerOperation> = {
         clients.repeatAll();
         clients.checkOrder();
         readers.readAll([...nodes, ...customers.asked]);
+        demandService(bank, excuse);
+        settle(bank, 60_000);
+        bank.causes.checkAnswered();
       },
       describe: (node) => describeDisk(simulation.durable(node)),
     } satisfies RunningSystem<LedgerOperation>;
   },
 };
 
-/**
- * A server without its first disk never serves again; a majority must. One whose disk forgot is out as soon as a peer
- * remembers what is gone: nothing is promised where one does not.
- */
-function isPromised(fault: Fault, bank: SimulatedBank): boolean {
-  const { servers, firm, simulation } = bank;
-  if (!forgetfulFaults.includes(fault.kind)) return true;
-  // A peer with an empty disk would welcome a backup, and then refuse the real disk.
-  if (bank.runsBackup && !('node' in fault && simulation.disk(fault.node).swapped && simulation.disk(fault.node).cut))
-    return false;
-  if (fault.kind === 'swapped-disk') {
-    const others = firm.filter((server) => server !== fault.node).map((server) => bank.nodeOf(server));
-    if (!simulation.disk(fault.node).cut) return others.length >= quorumSize(servers.length);
-    const isAlone = simulation.nodes.every((node) => node === fault.node || !simulation.disk(node).swapped);
-    return (
-      isAlone &&
-      others.length === servers.length - 1 &&
-      bank.allReplaced &&
-      simulation.isKnownOutdated(fault.node, others)
-    );
-  }
-  if (firm.length <= quorumSize(servers.length)) return false;
-  return fault.kind !== 'lying-fsync' || simulation.isRollbackDetected(fault.node, fault.kept, firm);
+/** In every second run or so, one server stops for good when the faults end. */
+function serverToAbandon(seed: number, nodes: readonly NodeId[]): NodeId | undefined {
+  const random = seededRandom(seed, 'abandoned');
+  return random() < 0.5 ? nodes[drawIndex(random, nodes.length)] : undefined;
 }
 
 function operate(

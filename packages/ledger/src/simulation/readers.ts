@@ -105,7 +105,7 @@ export class Readers {
 
   /** Ignores what a disk answers that has lost data meanwhile. */
   #invoke(home: NodeId, command: LedgerCommand, take: (result: LedgerResult) => void): void {
-    this.#bank.simulation.invoke(this.#bank.nodeOf(home), command, (result) => {
+    this.#bank.causes.invoke(home, command, (result) => {
       if (!this.#bank.isLost(home)) take(result);
     });
   }

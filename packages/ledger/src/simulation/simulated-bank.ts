@@ -2,6 +2,7 @@ import { invariant, quorumSize, SynodError, type MachineDefinition, type NodeId,
 import { noBallot, paxosKeys } from '@synod/paxos';
 import { ledgerRecordCodec, type LedgerRecord } from '../encoding/records.js';
 import { nodesUpTo, Simulation, type SimulationOptions } from '@synod/simulator';
+import { Disturbances } from '@synod/simulator/internal/excuses';
 import type { Account } from '../state/accounts.js';
 import { LedgerAudit } from '../ledger-audit.js';
 import { ledgerMachine } from '../machine.js';
@@ -9,6 +10,7 @@ import type { LedgerOptions } from '../options.js';
 import type { LedgerBlock, LedgerCommand, LedgerProtocol, LedgerResult, LedgerStatus } from '../protocol.js';
 import type { AccountId } from '../transfer.js';
 import { asEarlierRelease } from './earlier-release.js';
+import { FailureCauses } from './failure-causes.js';
 import { WallClocks } from './wall-clocks.js';
 
 type Result<T extends LedgerResult['type']> = Extract<LedgerResult, { type: T }>;
@@ -40,6 +42,8 @@ export class SimulatedBank {
   readonly simulation: Simulation<LedgerProtocol>;
   readonly audit: LedgerAudit;
   readonly clocks: WallClocks;
+  readonly disturbances = new Disturbances();
+  readonly causes = new FailureCauses(this);
   /** How often each node has started. */
   readonly lives = new Map<NodeId, number>();
   /** Called when a block first replaces a server. */
@@ -57,6 +61,8 @@ export class SimulatedBank {
   readonly #spares: ReadonlyMap<NodeId, NodeId>;
   readonly #replacing = new Map<NodeId, NodeId>();
   readonly #random: Random;
+  /** The node that has stopped for good, if one has. */
+  #abandoned: NodeId | undefined;
 
   constructor({
     seed = 1,
@@ -80,6 +86,7 @@ export class SimulatedBank {
       seed,
       nodes: this.servers,
       spares: this.#spares,
+      disturbances: this.disturbances,
       network,
       disk,
       probe,
@@ -137,6 +144,11 @@ export class SimulatedBank {
     });
   }
 
+  /** Whether the last start of a node was with release 0.3.0. */
+  isOutdated(node: NodeId): boolean {
+    return this.#startedOutdated.has(node);
+  }
+
   /** Installs today's release on a server's first node, and restarts it if it runs. Returns whether it was outdated. */
   upgrade(server: NodeId): boolean {
     const { simulation } = this;
@@ -144,20 +156,21 @@ export class SimulatedBank {
     if (!simulation.isUp(server) || this.#isWorthless(server)) return true;
     this.#crash(server, upgradeMs);
     simulation.after(upgradeMs, () => {
-      if (simulation.isCrashed(server)) simulation.restart(server);
+      if (simulation.isCrashed(server) && server !== this.#abandoned) simulation.restart(server);
     });
     return true;
   }
 
   /**
-   * Whether the server's disk is gone, damaged or has lost writes. It no longer serves, and data held only there is
-   * lost.
+   * Whether the server's disk is gone, damaged, abandoned or has lost writes. It no longer serves, and data held only
+   * there is lost.
    */
   isLost(server: NodeId): boolean {
     return this.#isWorthless(this.nodeOf(server));
   }
 
   #isWorthless(node: NodeId): boolean {
+    if (node === this.#abandoned) return true;
     const { damaged, cut } = this.simulation.disk(node);
     return damaged || cut || (this.#identities.has(node) && this.#disk(node) !== this.#identities.get(node));
   }
@@ -207,10 +220,19 @@ export class SimulatedBank {
       if (!simulation.isUp(next)) return;
       this.#crash(next, how.rebootMs);
       simulation.after(how.rebootMs, () => {
-        if (simulation.isCrashed(next)) simulation.restart(next);
+        if (simulation.isCrashed(next) && next !== this.#abandoned) simulation.restart(next);
       });
     });
     this.#ask(server, next, done);
+    return true;
+  }
+
+  /** Stops a server for good, with all that it has promised and accepted. Returns whether a majority can do without it. */
+  abandon(server: NodeId): boolean {
+    const { firm } = this;
+    if (!this.allReplaced || !firm.includes(server) || firm.length <= quorumSize(this.servers.length)) return false;
+    this.#abandoned = this.nodeOf(server);
+    if (this.isUp(server)) this.simulation.crash(this.#abandoned);
     return true;
   }
 
@@ -273,15 +295,6 @@ export class SimulatedBank {
   #mayEnd(node: NodeId, code: string): boolean {
     const server = this.#nameOf(node);
     if (this.#isWorthless(node) && (code === 'disk_lost' || code === 'disk_cut')) return true;
-    const hadOthers = (one: NodeId): boolean => this.simulation.disk(one).former.length > 0 || this.#isWorthless(one);
-    const isOneOfTwo = hadOthers(node) && this.simulation.nodes.filter(hadOthers).length > 1;
-    if (code === 'disk_lost' && this.nodeOf(server) === node && isOneOfTwo) {
-      // A late answer from one empty disk to another has reached the real one. Nothing is recorded, and a restart helps.
-      this.simulation.after(50, () => {
-        if (!this.simulation.isUp(node)) this.simulation.restart(node);
-      });
-      return true;
-    }
     // To a peer that knows only the replacement, the former disk looks like a lost one.
     return this.nodeOf(server) !== node && (code === 'replaced' || code === 'disk_lost');
   }

@@ -63,6 +63,13 @@ export class DiskKeeper {
     return this.#superseded.has(identity);
   }
 
+  /** Whether the disk at this place has another disk on record for a peer than this superseded one, and so ignores its votes. */
+  knowsSuccessor(place: Place, peer: NodeId, identity: string): boolean {
+    if (!this.isSuperseded(identity)) return false;
+    const recorded = this.#record(place, registerKeys.peer(peer));
+    return recorded?.kind === 'peer' && recorded.identity !== identity;
+  }
+
   supersede(place: Place): void {
     this.#superseded.add(this.#identityAt(place) ?? '');
   }

@@ -104,6 +104,16 @@ export class LayoutOperator {
     return patternsIn(this.#chosen.at(random() < 0.25 ? -2 : -1) ?? this.#open)(key)!;
   }
 
+  /** The latest layout that any node has stored. */
+  get latest(): Layout {
+    return this.#chosen.at(-1)!;
+  }
+
+  /** The placements that are in force at some node, or may come to be. */
+  get possible(): Placement[] {
+    return [...this.#chosen.slice(numberOf(this.#open)), ...this.#proposed.map(({ target }) => target)];
+  }
+
   /** Whether some layout so far has left the node out of the key's replicas, so that it has to copy the key. */
   wasLeftOut(node: NodeId, key: string): boolean {
     return this.#chosen.some((layout) => !patternsIn(layout)(key)!.replicas.includes(node));

@@ -19,11 +19,13 @@ export function nodeAt(place: Place): NodeId {
 /** Plays a node's transport: it knows each peer's place from the node's own configuration, and which are reachable. */
 export class Neighbourhood {
   readonly #place: Place;
+  readonly #nodes: readonly NodeId[];
   readonly #spares: readonly Place[];
   readonly #addresses = new Map<NodeId, Place>();
   readonly #up = new Set<Place>();
 
-  constructor(place: Place, spares: readonly Place[]) {
+  constructor(place: Place, nodes: readonly NodeId[], spares: readonly Place[]) {
+    this.#nodes = nodes;
     this.#spares = spares.filter((spare) => spare !== place);
     this.#place = place;
   }
@@ -45,6 +47,7 @@ export class Neighbourhood {
   }
 
   #housed(machine: Machine<RegisterProtocol>): Machine<RegisterProtocol> {
+    const nodes = this.#nodes;
     return {
       get wakeAt() {
         return machine.wakeAt;
@@ -54,7 +57,11 @@ export class Neighbourhood {
       },
       get admission() {
         const { admission } = machine;
-        return admission && towardsBothPlaces(admission);
+        if (!admission) return undefined;
+        // A real link to an unknown node begins only once a layout lists it, with a hello that knows that layout.
+        const { members } = machine.clusterView!();
+        const unknown = nodes.filter((node) => !members.includes(node));
+        return towardsBothPlaces({ ...admission, namedTo: [...(admission.namedTo ?? []), ...unknown] });
       },
       isSuperseded: (place, identity, knownAs) => machine.isSuperseded?.(nodeAt(place), identity, knownAs) ?? false,
       get hasHistory() {

@@ -1,17 +1,18 @@
-import { invariant, quorumSize, SynodError, type NodeId, type Observer, type Random } from '@synod/kernel';
+import { SynodError, type NodeId, type Observer, type Random } from '@synod/kernel';
 import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { seededRandom, Simulation, type SimulationOptions } from '@synod/simulator';
-import { numberOf, stageOf, type Layout, type LayoutNode } from '../layout/layout.js';
+import { countExcuse, Disturbances } from '@synod/simulator/internal/excuses';
+import { numberOf, patternsIn, setsIn, stageOf, type LayoutNode } from '../layout/layout.js';
 import { registerMachine } from '../machine.js';
-import type { StoredLayouts } from '../membership/configuration.js';
-import { copiesNeeded } from '../membership/copies-needed.js';
-import type { RegisterOptions, Replication } from '../options.js';
+import { defaultTiming, type RegisterOptions, type Replication } from '../options.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
 import { tagOf } from '../timestamp.js';
-import { answerOf, show, valueOf, type RareAnswer, type registerAnswers } from './answers.js';
+import { answerOf, valueOf, type Excuse, type RareAnswer, type registerAnswers } from './answers.js';
 import { ColdKeys } from './cold-keys.js';
 import { readFromReplicas } from './consulting-client.js';
 import { DiskKeeper } from './disk-keeper.js';
+import { FailureCauses, type Call } from './failure-causes.js';
+import { Healing } from './healing.js';
 import { LayoutOperator } from './layout-operator.js';
 import { Moves } from './moves.js';
 import { Neighbourhood, nodeAt, sparePlace, type Place } from './place.js';
@@ -49,13 +50,16 @@ export class RegisterCluster {
   readonly simulation: Simulation<RegisterProtocol>;
   readonly history = new RegisterHistory();
   readonly answers: Partial<Record<Answer, number>> = {};
+  readonly disturbances = new Disturbances();
+  readonly #causes = new FailureCauses(this);
   readonly #replication: ReadonlyMap<string, Replication>;
   readonly #checker = new InvariantChecker();
   readonly #moves: Moves;
   readonly #layouts: LayoutOperator | undefined;
-  readonly #coldKeys: ColdKeys | undefined;
+  readonly #healing: Healing;
   readonly #disks: DiskKeeper;
   readonly #random: Random;
+  readonly #deleted = new Set<string>();
   #writes = 0;
 
   constructor({ seed, nodes, spares = [], changesLayout, limits, onConfirmed, ...conditions }: RegisterClusterOptions) {
@@ -74,9 +78,10 @@ export class RegisterCluster {
     this.simulation = new Simulation({
       ...conditions,
       seed,
+      disturbances: this.disturbances,
       nodes: [...nodes, ...spares.map(sparePlace)],
       definition: (place, random) => {
-        const neighbourhood = new Neighbourhood(place, spares.map(sparePlace));
+        const neighbourhood = new Neighbourhood(place, nodes, spares.map(sparePlace));
         const self = nodeAt(place);
         return neighbourhood.house(
           registerMachine({
@@ -109,9 +114,19 @@ export class RegisterCluster {
     this.#disks = new DiskKeeper(this, founders);
     this.simulation.start(nodes);
     this.simulation.run({ for: 300 }); // lets the nodes introduce themselves
-    if (!this.#layouts) return;
-    this.#coldKeys = new ColdKeys(this.simulation, replicationOf(founders));
-    for (const place of this.simulation.nodes) this.#layouts.finishAt(place, this.#random);
+    this.#causes.watch();
+    const coldKeys = this.#layouts && new ColdKeys(this.simulation, replicationOf(founders));
+    for (const place of this.simulation.nodes) this.#layouts?.finishAt(place, this.#random);
+    this.#healing = new Healing(this, {
+      replication: this.#replication,
+      moves: this.#moves,
+      disks: this.#disks,
+      checker: this.#checker,
+      layouts: this.#layouts,
+      coldKeys,
+      random: this.#random,
+      count: (answer) => this.#countAs(answer),
+    });
   }
 
   get keys(): readonly string[] {
@@ -127,11 +142,10 @@ export class RegisterCluster {
   }
 
   /** A read by a client that asks a majority of the replicas itself, this one first, with pauses in between. */
-  consult(node: NodeId, key: string, pauseMs: number): boolean {
+  consult(node: NodeId, key: string, pauseMs: number, { replicas } = this.#believed(key)): boolean {
     const place = this.#moves.placeFor(node);
     if (!this.simulation.isUp(place)) return false;
     const operation = this.history.begin('read', key);
-    const { replicas } = this.#layouts?.believed(key, this.#random) ?? this.#replication.get(key)!;
     const own = replicas.indexOf(node);
     const ring = [...replicas.slice(own), ...replicas.slice(0, own)];
     const reading = { key, replicas: ring, pauseMs, placeFor: (one: NodeId) => this.#moves.placeFor(one) };
@@ -145,6 +159,10 @@ export class RegisterCluster {
       this.answers.agreed = (this.answers.agreed ?? 0) + 1;
     });
     return true;
+  }
+
+  #believed(key: string): Replication {
+    return this.#layouts?.believed(key, this.#random) ?? this.#replication.get(key)!;
   }
 
   /** Writes a value of its own. */
@@ -195,8 +213,13 @@ export class RegisterCluster {
   }
 
   /** Deletes a key. Use it once per node and key, so that a reader's tag identifies the deletion that it saw. */
-  delete(node: NodeId, key: string): boolean {
-    return this.#change(node, { type: 'delete', key }, `deleted by ${node}`, () => {});
+  delete(node: NodeId, key: string, done: (result: RegisterResult) => void = () => {}): boolean {
+    this.#deleted.add(`${node} ${key}`);
+    return this.#change(node, { type: 'delete', key }, `deleted by ${node}`, done);
+  }
+
+  hasDeleted(node: NodeId, key: string): boolean {
+    return this.#deleted.has(`${node} ${key}`);
   }
 
   loseDisk(node: NodeId): void {
@@ -207,6 +230,7 @@ export class RegisterCluster {
 
   #observer(place: Place): Observer<RegisterProtocol> {
     const cannotRefuse = (peer: Place, claimedDisk: string | undefined): boolean => {
+      if (claimedDisk !== undefined && this.#disks.knowsSuccessor(place, nodeAt(peer), claimedDisk)) return true;
       const isLater = place !== nodeAt(place) || this.simulation.disk(place).former.length > 0;
       // The peer may have mounted another disk while the reply was in flight.
       if (isLater && claimedDisk !== undefined && this.#disks.isSuperseded(claimedDisk)) return true;
@@ -268,6 +292,27 @@ export class RegisterCluster {
     return this.nodes.length === 2 && this.nodes.some((other) => other !== node && this.wasReplaced(other));
   }
 
+  /** The set of a key, unless a replacement is under way or some node of the latest layout has yet to open it. */
+  settledSetOf(key: string): Replication | undefined {
+    if (this.isReplacing) return undefined;
+    const latest = this.#layouts?.latest;
+    if (!latest) return this.#replication.get(key);
+    const isOpenAt = ({ id }: LayoutNode): boolean =>
+      stageOf(this.#disks.layoutsOf(id)?.layout) === 2 * numberOf(latest);
+    return latest.nodes.every(isOpenAt) ? patternsIn(latest)(key) : undefined;
+  }
+
+  /** The replicas of every set that holds keys, or may come to. */
+  get replicaSets(): (readonly NodeId[])[] {
+    const sets = this.#layouts ? setsIn(...this.#layouts.possible) : [...this.#replication.values()];
+    return sets.map(({ replicas }) => replicas);
+  }
+
+  /** Counts that a fault or a check is left out. */
+  excuse(reason: Excuse): void {
+    countExcuse(this.answers, reason);
+  }
+
   /** See `DiskKeeper`. */
   isRecovering(node: NodeId): boolean {
     return this.#disks.isRecovering(node);
@@ -278,7 +323,7 @@ export class RegisterCluster {
   }
 
   #read(place: Place, operation: Recorded, done: (result: RegisterResult) => void = () => {}): void {
-    this.simulation.invoke(place, { type: 'read', key: operation.key }, (result) => {
+    this.#call(place, { type: 'read', key: operation.key }, (result) => {
       if (result.type === 'value') this.history.end(operation, result.tag, valueOf(result));
       this.#count(result);
       done(result);
@@ -294,13 +339,26 @@ export class RegisterCluster {
     const place = this.#moves.placeFor(node);
     if (!this.simulation.isUp(place)) return false;
     const operation = this.history.begin('write', command.key, value);
-    this.simulation.invoke(place, command, (result) => {
+    this.#call(place, command, (result) => {
       if (result.type === 'written') this.history.end(operation, result.tag);
       else if (result.type === 'error' && result.error.definite) this.history.forget(operation);
       this.#count(result);
       done(result);
     });
     return true;
+  }
+
+  #call(
+    place: Place,
+    command: RegisterCommand & Pick<Call, 'type' | 'key'>,
+    done: (result: RegisterResult) => void,
+  ): void {
+    const call = { type: command.type, key: command.key, node: nodeAt(place), place, beganAt: this.simulation.now };
+    this.#causes.began(call);
+    this.simulation.invoke(place, command, (result) => {
+      this.#causes.ended(call, result.type === 'error' ? result.error : undefined);
+      done(result);
+    });
   }
 
   #count(result: RegisterResult | { readonly type: 'replaced' }): void {
@@ -312,7 +370,7 @@ export class RegisterCluster {
   }
 
   /** Runs an operation on a node, and advances the simulation until it is answered. */
-  ask(node: NodeId, key: string, kind: 'read' | 'write', within = 3000): RegisterResult {
+  ask(node: NodeId, key: string, kind: Call['type'], within = 3000): RegisterResult {
     let answer: RegisterResult | undefined;
     const exchanges = this.#disks.exchanges.get(node);
     this[kind](node, key, (result) => (answer = result));
@@ -322,115 +380,15 @@ export class RegisterCluster {
     });
     if (answer) return answer;
     // A late message has superseded the node's disk, and the operator has given it another.
-    this.#heal();
+    this.#healing.heal();
     return this.ask(node, key, kind, within);
   }
 
-  /**
-   * Waits until every node is ready. Two lost disks wait for each other, so the operator replaces one. Returns the nodes that
-   * stay without a disk, because the faults have left too few to copy from.
-   */
-  #heal(): NodeId[] {
-    const struck = (): NodeId[] => this.nodes.filter((node) => this.#disks.isStruck(node));
-    const isReady = (): boolean => !this.nodes.some((node) => this.isRecovering(node));
-    for (;;) {
-      const giveUpAt = this.simulation.now + 8_000;
-      const isOver = (): boolean => isReady() || (struck().length > 1 && this.simulation.now > giveUpAt);
-      this.simulation.runUntil(() => !this.#moves.inProgress && isOver(), {
-        within: 10_000,
-        goal: 'that every node is ready',
-      });
-      const lost = struck();
-      const [first, ...others] = lost;
-      const canCopy = ({ replicas }: Replication): boolean =>
-        replicas.filter((node) => !lost.includes(node)).length >= copiesNeeded(replicas.length);
-      if (first === undefined || ![...this.#replication.values()].every(canCopy)) return lost;
-      const by = this.nodes.filter((node) => !others.includes(node));
-      this.#moves.begin(first, 'gone', by, () => this.#count({ type: 'replaced' }));
-      this.#checker.forget(this.#moves.placeOf(first));
-    }
-  }
-
-  /** Checks that the servers finish the latest change without a command, and that each new replica then has its keys. */
-  #awaitLastChange(layouts: LayoutOperator): void {
-    const storedAt = (node: NodeId): StoredLayouts | undefined => this.#disks.layoutsOf(node);
-    const latest = (): Layout | undefined => {
-      const known = this.nodes.flatMap((node) => (storedAt(node)?.isInHistory && storedAt(node)!.layout) || []);
-      return known.sort((a, b) => stageOf(b) - stageOf(a))[0];
-    };
-    const isFinished = (): boolean => {
-      const layout = latest();
-      if (!layout) return true;
-      return !layout.previous && layout.nodes.every(({ id }) => (storedAt(id)?.copiedLayout ?? 0) >= numberOf(layout));
-    };
-    this.simulation.runUntil(isFinished, { within: 10_000, goal: 'that the servers finish the change of layout' });
-    const layout = latest();
-    if (layout) this.#checkCopies(layouts, layout, layout.nodes);
-  }
-
-  #checkCopies(layouts: LayoutOperator, layout: Layout, nodes: readonly LayoutNode[]): void {
-    for (const { id } of nodes)
-      this.#coldKeys!.check(id, this.placeOf(id), layout, (key) => layouts.wasLeftOut(id, key));
-  }
-
-  /** Takes the cluster to the layout that has all nodes. */
-  #applyLast(layouts: LayoutOperator): void {
-    let isApplied = false;
-    const done = (layout: Layout): void => {
-      isApplied = true;
-      const gainers = layout.nodes.filter(({ gainsRole }) => gainsRole);
-      this.#checkCopies(layouts, layout, gainers);
-    };
-    for (let run = 0; !isApplied; run++) {
-      invariant(run < 3, 'a change of layout succeeds after healing');
-      layouts.apply(this.#replication, 20_000, this.#random, done);
-      this.simulation.runUntil(() => layouts.isIdle, { within: 30_000, goal: 'that the last command has ended' });
-    }
-    this.simulation.run({ for: 500 });
-  }
-
-  /** Returns the nodes that stay without a disk. No layout is applied if there are any. */
-  #settleLayouts(layouts: LayoutOperator): NodeId[] {
-    const steps = [
-      () => this.simulation.runUntil(() => layouts.isIdle, { within: 30_000, goal: 'that the commands have ended' }),
-      () => this.#awaitLastChange(layouts),
-      () => this.#applyLast(layouts),
-      () => this.#awaitLastChange(layouts),
-    ];
-    for (const step of steps) {
-      const lost = this.#heal();
-      if (lost.length > 0) return lost;
-      step();
-    }
-    return this.#heal();
-  }
-
-  /**
-   * Checks that after healing every node is ready, and all reads and writes succeed where a majority of disks is left.
-   */
-  settle(): void {
-    this.#moves.hurry();
-    // A disk that was superseded while it was linked is not refused: its peers only ignore it.
-    for (const node of this.nodes) this.#disks.giveUp(node);
-    // A message that is still on its way from a stand-in may supersede a disk that has just returned.
-    this.simulation.run({ for: 2000 });
-    for (const node of this.nodes) this.#disks.giveUp(node);
-    const lost = this.#layouts ? this.#settleLayouts(this.#layouts) : this.#heal();
-    if (lost.length > 0) this.#countAs('excused');
-    if (lost.length > 0 && this.#layouts) return this.history.check();
-    this.#moves.endFormer();
-    for (const key of this.keys) {
-      const { writer, replicas: all } = this.#replication.get(key)!;
-      const replicas = all.filter((node) => !lost.includes(node));
-      if (replicas.length < quorumSize(all.length) || lost.includes(writer)) continue;
-      const written = this.ask(writer === 'any' ? replicas[0]! : writer, key, 'write');
-      invariant(written.type === 'written', `${key} can be written after healing: ${show(written)}`);
-      for (const node of replicas) {
-        const read = this.ask(node, key, 'read');
-        // Not always this very one: a write of unknown outcome may still surface above it.
-        invariant(read.type === 'value' && read.tag, `${node} reads ${key} after healing: ${show(read)}`);
-      }
-    }
+  /** See `Healing.settle`. */
+  settle(abandoned?: NodeId): void {
+    this.#healing.settle(abandoned);
+    this.simulation.run({ for: defaultTiming.noQuorumMs + 500 });
+    this.#causes.checkAnswered();
     this.history.check();
   }
 }

@@ -48,7 +48,7 @@ export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
         if (own?.kind !== 'node' || own.standing !== 'waiting') return;
         simulation.invoke(by, { type: 'replace', node, disk: own.identity, address: node });
       },
-      restore: (records) => new Map([...records].filter(([key]) => /^state\/register\/(cell|set)\//.test(key))),
+      restore,
       wordsIn: (records) => [...records.keys()].filter((key) => key.startsWith(registerKeys.cell(''))).map(nameInKey),
       serverAmong(disks) {
         const present = [...disks.keys()].filter((id) => isPresent(id, disks, nodes));
@@ -57,6 +57,11 @@ export const registerLifecycle: System = lifecycleSystem<RegisterProtocol>({
     };
   },
 });
+
+/** As `synod restore` does: the cells and their sets, and nothing about disks. */
+export function restore(records: Records): Records {
+  return new Map([...records].filter(([key]) => /^state\/register\/(cell|set)\//.test(key)));
+}
 
 /** Whether a disk is admitted, and no other node knows a different one under its name. */
 function isPresent(id: NodeId, disks: ReadonlyMap<NodeId, Records>, nodes: readonly NodeId[]): boolean {

@@ -4,7 +4,6 @@ import {
   drawSchedule,
   seededRandom,
   faultKinds,
-  forgetfulFaults,
   type Fault,
   type OperationDraw,
   type PlanOptions,
@@ -17,8 +16,9 @@ import { numberOf } from '../layout/layout.js';
 import { liveKeys, nameInKey, registerKeys, registerRecordCodec } from '../replica/records.js';
 import type { RegisterMessage } from '../messages.js';
 import { subjectOf } from '../subject.js';
-import { nodeAt, sparePlace } from './place.js';
-import { registerAnswers } from './answers.js';
+import { sparePlace } from './place.js';
+import { registerAnswers, registerCeilings } from './answers.js';
+import { allowFault } from './disk-faults.js';
 import { RegisterCluster, replicationOf } from './register-cluster.js';
 
 /** What one client asks of one node, or the operator of all. */
@@ -73,7 +73,8 @@ const judgeMs = 5000;
 
 /**
  * Registers of one writer and of many. In all runs: every register is linearizable; tags never go back; no node shows
- * less than it acknowledged to another; after healing every node is ready, and every write and read succeeds.
+ * less than it acknowledged to another; a call fails only for a cause among the faults; after healing every node is ready,
+ * and each kind of call succeeds.
  */
 export const registerSystem: System<RegisterOperation> = {
   name: 'register',
@@ -91,6 +92,7 @@ export const registerSystem: System<RegisterOperation> = {
     'configuration',
   ] satisfies RegisterMessage['type'][],
   answers: registerAnswers,
+  ceilings: registerCeilings,
   subjectOf: (message) => subjectOf(message as RegisterMessage),
   plan(seed, options = {}) {
     const schedule = drawSchedule(
@@ -122,11 +124,7 @@ export const registerSystem: System<RegisterOperation> = {
     return {
       simulation,
       answers,
-      allows: (fault) => {
-        const isAllowed = isPromised(fault, cluster);
-        if (isAllowed && forgetfulFaults.includes(fault.kind) && 'node' in fault) cluster.strike(nodeAt(fault.node));
-        return isAllowed;
-      },
+      allows: (fault) => allowFault(fault, cluster),
       operate: (operation) => {
         if (operation.type === 'apply') return cluster.apply(operation.node, operation.variant, operation.forMs);
         const { node } = operation;
@@ -138,37 +136,16 @@ export const registerSystem: System<RegisterOperation> = {
         if (operation.type === 'consult') return cluster.consult(node, operation.key, operation.pauseMs);
         return cluster[operation.type](node, operation.key);
       },
-      settle: () => cluster.settle(),
+      settle: () => cluster.settle(nodeToAbandon(seed, nodes)),
       describe: (node) => describe(simulation.durable(cluster.placeOf(node))),
     };
   },
 };
 
-/**
- * A node that lost its disk copies from all others: until it has, none of them can do without its own. One whose disk
- * forgot is given up as soon as a peer remembers what is gone: nothing is promised where one does not. One whose disk
- * replaced another can only be replaced again.
- */
-function isPromised(fault: Fault, cluster: RegisterCluster): boolean {
-  if (!forgetfulFaults.includes(fault.kind) || !('node' in fault)) return true;
-  if (cluster.mustLast(nodeAt(fault.node)) || !cluster.isSettled(nodeAt(fault.node))) return false;
-  if (cluster.wasReplaced(nodeAt(fault.node))) return false;
-  const by = cluster.nodes.map((node) => cluster.placeOf(node));
-  if (fault.kind === 'swapped-disk') {
-    // Its own disk comes back, so this may happen while others recover. Former disks must not make up a majority of a replica set.
-    const { simulation } = cluster;
-    const others = by.filter((place) => place !== fault.node);
-    if (cluster.isReplacing || others.some((place) => cluster.isToBeGivenUp(place))) return false;
-    if (others.filter((place) => simulation.disk(place).swapped).length > (by.length < 5 ? 0 : 1)) return false;
-    const isAnotherRecovering = others.some((place) => cluster.isRecovering(nodeAt(place)));
-    // Of three nodes, two hold a register by themselves, and would take it for a new one.
-    if (!simulation.disk(fault.node).cut) return by.length > 3 || !isAnotherRecovering;
-    // A peer with an empty disk would welcome a backup, and then refuse the real disk.
-    const running = simulation.nodes.filter((place) => simulation.isUp(place) || simulation.isCrashed(place));
-    return !isAnotherRecovering && simulation.isKnownOutdated(fault.node, [...by, ...running]);
-  }
-  if (cluster.nodes.some((node) => cluster.isRecovering(node))) return false;
-  return fault.kind !== 'lying-fsync' || cluster.simulation.isRollbackDetected(fault.node, fault.kept, by);
+/** In every second run or so, one node stops for good when the faults end. */
+function nodeToAbandon(seed: number, nodes: readonly NodeId[]): NodeId | undefined {
+  const random = seededRandom(seed, 'abandoned');
+  return random() < 0.5 ? nodes[drawIndex(random, nodes.length)] : undefined;
 }
 
 function drawOperations({ random, nodes, scaled, moment }: OperationDraw): Timed<RegisterOperation>[] {

@@ -1,1 +1,3 @@
-export { countExcuse, overusedExcuses, type Ceiling } from '../excuses.js';
+export { countExcuse, overusedExcuses } from '../excuses.js';
+export type { Ceiling } from '../system.js';
+export { Disturbances } from '../disturbances.js';

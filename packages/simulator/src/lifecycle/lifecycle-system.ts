@@ -1,6 +1,8 @@
-import { historyRecord, SynodError, type NodeId, type Protocol, type Time } from '@synod/kernel';
+import { historyRecord, invariant, SynodError, type NodeId, type Protocol, type Time } from '@synod/kernel';
 import type { DiskImage } from '../disk-image.js';
+import { Disturbances } from '../disturbances.js';
 import { drawSchedule, withEnoughFaults } from '../draw-schedule.js';
+import { countExcuse } from '../excuses.js';
 import { faultKinds, forgetfulFaults } from '../fault.js';
 import type { Schedule } from '../schedule.js';
 import { Simulation, type Probe } from '../simulation.js';
@@ -10,12 +12,19 @@ import { drawOperations, type LifecycleOperation } from './plan.js';
 import type { LifecycleSubject, Records, StartOptions } from './subject.js';
 
 /** The codes with which a server may refuse to run on a disk. */
-const refusals = ['config', 'disk_lost', 'disk_cut', 'removed', 'replaced'];
+export const refusals = ['config', 'disk_lost', 'disk_cut', 'removed', 'replaced'];
+/** A server that has a majority answers within this many virtual ms. */
+const patienceMs = 3_000;
+/** How long a disturbance may go on delaying calls after its end: links must come up, and leaders be elected. */
+const aftermathMs = 3_000;
+
+const tooFewDisks = 'the operator has left a history without a certain majority';
 
 /**
  * Runs a system under an operator who errs: founds again under the same name, starts any server with any options and any
  * disk that it ever had, restores only some servers, and moves addresses. No history may lose a word, apply one twice or
- * mix with another. At the end each history gets its disks back, and must serve beside one disk of another.
+ * mix with another. A call may go unanswered only for a cause among the faults and the errors. At the end each history gets its
+ * disks back, and must serve without one that it can spare, or beside one disk of another history.
  */
 export function lifecycleSystem<P extends Protocol>(subject: LifecycleSubject<P>): System {
   const system: System<LifecycleOperation> = {
@@ -25,6 +34,7 @@ export function lifecycleSystem<P extends Protocol>(subject: LifecycleSubject<P>
     operations: ['write', 'read', 'start', 'stop', 'retry', 'back-up', 'replace', 'remove'],
     messages: [],
     answers: ['written', 'found', 'not found', 'refused', 'served again', 'served beside another'],
+    ceilings: { [tooFewDisks]: { atMost: 0.2, per: 'seed' } },
     subjectOf: (message) => subject.subjectOf(message),
     plan(seed, options = {}) {
       const limits = { founders: subject.isDynamic ? [5, 3, 1, 2][seed % 4]! : 99 };
@@ -50,6 +60,7 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
   readonly answers: Record<string, number> = {};
   readonly #servers: ReturnType<LifecycleSubject<P>['create']>;
   readonly #histories = new Histories();
+  readonly #disturbances = new Disturbances();
   /** All disks, oldest first. */
   readonly #disks: Disk[] = [];
   /** Which disk each node has had since when, the present one first. */
@@ -57,10 +68,12 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
   readonly #beganAt: Time;
   #backup: { readonly records: Records; readonly words: readonly string[] } | undefined;
   #backups = 0;
+  #lastWords = 0;
 
   constructor(subject: LifecycleSubject<P>, { seed, nodes, network, disk, limits }: Schedule, probe?: Probe) {
     const simulation = new Simulation<P>({
       ...{ seed, nodes, network, disk, probe },
+      disturbances: this.#disturbances,
       definition: (node, random, clock) => this.#servers.define(node, this.#diskAt(node).options, random, clock),
       observer: (node) => ({
         stepped: (...step) => this.#servers.observer(node).stepped?.(...step),
@@ -129,7 +142,7 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
     return [`disk ${image.name}, started as a ${options.role}`, `founding ${founding[0] ?? 'none'}`];
   }
 
-  /** Gives a history its last disks, and one server a disk of another history if it can be spared. */
+  /** Gives a history its last disks. If it can spare a server, that gets a disk of another history, or never returns. */
   #serveAgain(member: string): void {
     const { simulation } = this;
     const histories = this.#histories;
@@ -147,37 +160,75 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
     const other = this.#disks.find(
       (disk) => !isOwn(disk) && histories.isPlaced(disk.image.name) && serverWithout(disk.node),
     );
-    const server = serverWithout(other?.node);
-    if (server === undefined) return;
+    const absent = other?.node ?? [...own.keys()].find((node) => serverWithout(node));
+    const server = serverWithout(absent);
+    if (server === undefined) return countExcuse(this.answers, tooFewDisks);
+    if (absent !== undefined) own.delete(absent);
     if (other) own.set(other.node, other);
     for (const disk of own.values()) this.#start(disk);
     const words = histories.wordsOf(history);
     for (const word of new Set([words[0]!, words.at(-1)!])) {
-      let isRead = false;
-      for (const end = simulation.now + 60_000; !isRead; simulation.run({ for: 500 })) {
-        if (simulation.now > end || !simulation.isUp(server)) {
-          throw simulation.violation(`the history of ${own.get(server)!.image.name} does not serve on its own disks`);
-        }
-        this.#read(server, word, () => (isRead = true));
-      }
+      this.#demand(server, (done) => this.#read(server, word, done));
     }
+    this.#demand(server, (done) => this.#write(server, `last${++this.#lastWords}`, done));
     this.#count(other ? 'served beside another' : 'served again');
   }
 
-  #write(node: NodeId, word: string): void {
+  /** Repeats a call until it succeeds. */
+  #demand(server: NodeId, call: (done: () => void) => void): void {
+    const { simulation } = this;
+    let isDone = false;
+    for (const end = simulation.now + 60_000; !isDone; simulation.run({ for: 500 })) {
+      if (simulation.now > end || !simulation.isUp(server)) {
+        throw simulation.violation(`the history of ${this.#diskAt(server).image.name} does not serve on its own disks`);
+      }
+      call(() => (isDone = true));
+    }
+  }
+
+  #write(node: NodeId, word: string, done?: () => void): void {
     const { name } = this.#diskAt(node).image;
+    const answered = this.#expectAnswer(node, `the write of ${word}`);
     this.#servers.write(node, word, () => {
+      answered();
       this.#histories.acknowledged.set(word, name);
       this.#count('written');
+      done?.();
     });
   }
 
   #read(node: NodeId, word: string, done?: () => void): void {
     const { name } = this.#diskAt(node).image;
+    const answered = this.#expectAnswer(node, `a read of ${word}`);
     this.#servers.read(node, word, () => {
+      answered();
       this.#count(this.#histories.read(name, word) ? 'found' : 'not found');
       done?.();
     });
+  }
+
+  /** Returns what the answer to a call must call in time, unless the call has a cause to fail. */
+  #expectAnswer(node: NodeId, call: string): () => void {
+    const since = this.simulation.now - aftermathMs;
+    let isAnswered = false;
+    this.simulation.after(patienceMs, () => {
+      invariant(isAnswered || !this.#hadToServe(node, since), `${call} at ${node} fails without a cause`);
+    });
+    return () => (isAnswered = true);
+  }
+
+  /** Whether nothing has disturbed the running servers since then, and those of the node's history are its majority. */
+  #hadToServe(node: NodeId, since: Time): boolean {
+    const { simulation } = this;
+    const disturbances = this.#disturbances;
+    const running = simulation.nodes.filter((each) => simulation.isUp(each));
+    if (!running.includes(node) || simulation.nodes.some((each) => disturbances.hasStopped(each, since))) return false;
+    if (!running.every((a) => running.every((b) => disturbances.areConnected(a, b, since)))) return false;
+    const historyAt = (each: NodeId): string => this.#histories.historyOf(this.#diskAt(each).image.name);
+    const peers = running.filter((each) => each !== node && historyAt(each) === historyAt(node));
+    // Of several servers that must serve, the subject names the first.
+    const disks = new Map([node, ...peers].map((each) => [each, simulation.durable(each)]));
+    return this.#servers.serverAmong(disks) === node;
   }
 
   #backUp(node: NodeId, founders: readonly NodeId[]): void {

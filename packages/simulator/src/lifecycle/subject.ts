@@ -37,7 +37,7 @@ export interface LifecycleSubject<P extends Protocol> extends Pick<System, 'name
     restore(records: Records, founders: readonly NodeId[]): Records | undefined;
     /** The words that a restored disk must hold. */
     wordsIn(records: Records): string[];
-    /** A node that must serve if these disks of one history run. Undefined unless they are certainly its majority. */
+    /** The first node that must serve if these disks of one history run. Undefined unless they are certainly its majority. */
     serverAmong(disks: ReadonlyMap<NodeId, Records>): NodeId | undefined;
   };
 }

@@ -1,0 +1,69 @@
+import { invariant, type NodeId } from '@synod/kernel';
+import type { TransferOutcome } from '../protocol.js';
+import type { AccountId, Durability, ShortPolicy, Transfer } from '../transfer.js';
+import type { Excuse } from './excuses.js';
+import type { SimulatedBank } from './simulated-bank.js';
+
+/**
+ * Makes each kind of call once on a bank that has healed and is at rest, and throws unless it succeeds. It uses two new
+ * accounts, so that no queue is in the way.
+ */
+export function demandService(bank: SimulatedBank, excuse: (reason: Excuse) => void): void {
+  const homes = bank.surviving;
+  const first = open(bank, 'first', homes[0]!);
+  const second = open(bank, 'second', homes.at(-1)!);
+
+  const unpaid = { id: 'unpaid', from: first, to: second, amount: 1n };
+  demandStatus(transfer(bank, unpaid, 'queue', 'local'), 'pending');
+  withdraw(bank, unpaid);
+
+  const payer = payerIn(bank);
+  if (payer === undefined) return excuse('no surviving account has money');
+  demandStatus(transfer(bank, { id: 'in', from: payer, to: first, amount: 1n }, 'reject', 'local'), 'local');
+  // The money is only in the payer's log, so this transfer needs a round.
+  const onward = { id: 'onward', from: first, to: second, amount: 1n };
+  const outcome = transfer(bank, onward, 'reject', 'committed');
+  invariant(outcome.committed, `a transfer is committed after healing, and not ${outcome.status}: ${outcome.reason}`);
+
+  const lookup = { type: 'lookup', account: first, id: onward.id, requireMajority: true } as const;
+  invariant(bank.ask(bank.home(first), lookup, 'found').transfer?.committed, 'a transfer is found after healing');
+  for (const server of homes) {
+    const { balance } = bank.ask(server, { type: 'balance', account: second, requireMajority: true }, 'balance');
+    invariant(balance.committed === 1n, `${server} confirms a balance of ${balance.committed} in place of 1`);
+  }
+}
+
+function open(bank: SimulatedBank, id: AccountId, home: NodeId): AccountId {
+  bank.ask(home, { type: 'open', accounts: [{ id, home }] }, 'opened');
+  return id;
+}
+
+function transfer(bank: SimulatedBank, value: Transfer, short: ShortPolicy, durability: Durability): TransferOutcome {
+  const owner = bank.home(value.from);
+  const command = { type: 'transfer', transfer: value, short, durability, gather: undefined } as const;
+  const { outcome } = bank.ask(owner, command, 'outcome');
+  if (outcome.sequence > 0) bank.audit.acknowledged({ owner, sequence: outcome.sequence, value });
+  return outcome;
+}
+
+function demandStatus({ id, status, reason }: TransferOutcome, expected: TransferOutcome['status']): void {
+  invariant(status === expected, `after healing, the transfer ${id} is ${status} in place of ${expected}: ${reason}`);
+}
+
+/** An account of a surviving home that has money. Its queue is withdrawn, last first, so that nothing in it is paid. */
+function payerIn(bank: SimulatedBank): AccountId | undefined {
+  for (const server of bank.surviving) {
+    const payer = bank.ask(server, { type: 'own' }, 'own').own.find(({ spendable }) => spendable > 0n)?.account;
+    if (payer === undefined) continue;
+    const { pending } = bank.ask(server, { type: 'log' }, 'log').log;
+    for (const queued of pending.filter(({ from }) => from === payer).reverse()) withdraw(bank, queued);
+    return payer;
+  }
+  return undefined;
+}
+
+function withdraw(bank: SimulatedBank, queued: Transfer): void {
+  const { from: account, id } = queued;
+  demandStatus(bank.ask(bank.home(account), { type: 'withdraw', account, id }, 'outcome').outcome, 'rejected');
+  bank.audit.refused(queued);
+}

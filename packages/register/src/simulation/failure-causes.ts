@@ -1,0 +1,89 @@
+import { invariant, type NodeId, type SynodError, type Time } from '@synod/kernel';
+import type { Disturbances } from '@synod/simulator/internal/excuses';
+import type { Replication } from '../replica-set.js';
+import type { Place } from './place.js';
+
+/** How long a disturbance may go on delaying calls after its end, in virtual ms: links must come up, and retries back off. */
+const aftermathMs = 1_000;
+/** How often it looks at the disks and the layouts. */
+const watchMs = 100;
+
+export interface Call {
+  readonly type: 'read' | 'write' | 'delete';
+  readonly key: string;
+  readonly node: NodeId;
+  readonly place: Place;
+  readonly beganAt: Time;
+}
+
+interface Cluster {
+  readonly nodes: readonly NodeId[];
+  readonly disturbances: Disturbances;
+  readonly simulation: { readonly now: Time; after(ms: number, task: () => void): void };
+  placeOf(node: NodeId): Place;
+  isRecovering(node: NodeId): boolean;
+  /** The set of a key in the layout that all know, or undefined while a change or a replacement is under way. */
+  settledSetOf(key: string): Replication | undefined;
+}
+
+/** Demands that every call is answered, and that one fails only for a cause among the faults and the operator's acts. */
+export class FailureCauses {
+  readonly #cluster: Cluster;
+  readonly #open = new Set<Call>();
+  /** When each node was last seen without a filled disk. */
+  readonly #recoveringAt = new Map<NodeId, Time>();
+  /** When a change of layout or a replacement was last seen under way. */
+  #changingAt: Time = Number.NEGATIVE_INFINITY;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /** From now on it notes which nodes recover, and when the cluster changes. */
+  watch(): void {
+    this.#look();
+    this.#cluster.simulation.after(watchMs, () => this.watch());
+  }
+
+  began(call: Call): void {
+    this.#open.add(call);
+  }
+
+  ended(call: Call, error: SynodError | undefined): void {
+    this.#open.delete(call);
+    if (!error) return;
+    const { type, key, node } = call;
+    invariant(this.#hasCause(call, error), `a ${type} of ${key} at ${node} fails without a cause: ${error.message}`);
+  }
+
+  /** Only a crash may leave a call without an answer. Call this when all others have had their time. */
+  checkAnswered(): void {
+    for (const { type, key, node, place, beganAt } of this.#open) {
+      const hasCrashed = this.#cluster.disturbances.hasStopped(place, beganAt);
+      invariant(hasCrashed, `a ${type} of ${key} at ${node} is never answered`);
+    }
+  }
+
+  #hasCause({ type, key, node, place, beganAt }: Call, { code }: SynodError): boolean {
+    this.#look();
+    const cluster = this.#cluster;
+    const since = beganAt - aftermathMs;
+    const set = cluster.settledSetOf(key);
+    if (!set || this.#changingAt >= since) return true;
+    const isAble = (replica: NodeId): boolean => (this.#recoveringAt.get(replica) ?? -Infinity) < since;
+    if (place !== cluster.placeOf(node) || !isAble(node)) return true;
+    // The client has asked the wrong node, which may not even be part of the cluster.
+    if (!set.replicas.includes(node)) return true;
+    const mayWrite = set.writer === 'any' || set.writer === node;
+    if (type !== 'read' && !mayWrite) return code === 'unauthorised';
+    const able = set.replicas.filter(isAble).map((replica) => cluster.placeOf(replica));
+    return !cluster.disturbances.hasMajority(place, able, set.replicas.length, since);
+  }
+
+  #look(): void {
+    const cluster = this.#cluster;
+    const { now } = cluster.simulation;
+    for (const node of cluster.nodes) if (cluster.isRecovering(node)) this.#recoveringAt.set(node, now);
+    if (!cluster.settledSetOf('any')) this.#changingAt = now;
+  }
+}

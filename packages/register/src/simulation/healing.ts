@@ -1,0 +1,254 @@
+import { invariant, quorumSize, type NodeId, type Random } from '@synod/kernel';
+import type { Simulation } from '@synod/simulator';
+import { numberOf, stageOf, type Layout, type LayoutNode } from '../layout/layout.js';
+import type { StoredLayouts } from '../membership/configuration.js';
+import { copiesNeeded } from '../membership/copies-needed.js';
+import type { RegisterProtocol, RegisterResult } from '../protocol.js';
+import type { Replication } from '../replica-set.js';
+import { show, type Excuse } from './answers.js';
+import type { ColdKeys } from './cold-keys.js';
+import type { DiskKeeper } from './disk-keeper.js';
+import type { InvariantChecker } from './invariant-checker.js';
+import type { LayoutOperator } from './layout-operator.js';
+import type { Moves } from './moves.js';
+import type { Place } from './place.js';
+
+/** See `RegisterCluster`. */
+interface Cluster {
+  readonly nodes: readonly NodeId[];
+  readonly simulation: Simulation<RegisterProtocol>;
+  readonly answers: { readonly agreed?: number };
+  readonly isReplacing: boolean;
+  readonly replicaSets: readonly (readonly NodeId[])[];
+  placeOf(node: NodeId): Place;
+  isRecovering(node: NodeId): boolean;
+  mustLast(node: NodeId): boolean;
+  settledSetOf(key: string): Replication | undefined;
+  hasDeleted(node: NodeId, key: string): boolean;
+  ask(node: NodeId, key: string, kind: 'read' | 'write' | 'delete'): RegisterResult;
+  consult(node: NodeId, key: string, pauseMs: number, set: Replication): boolean;
+  excuse(reason: Excuse): void;
+}
+
+interface Parts {
+  /** The sets of the last layout, which has all nodes. */
+  readonly replication: ReadonlyMap<string, Replication>;
+  readonly moves: Moves;
+  readonly disks: DiskKeeper;
+  readonly checker: InvariantChecker;
+  /** Both are undefined in a run whose layout never changes. */
+  readonly layouts: LayoutOperator | undefined;
+  readonly coldKeys: ColdKeys | undefined;
+  readonly random: Random;
+  readonly count: (answer: 'replaced' | 'abandoned') => void;
+}
+
+/** What the operator does when the faults have ended, and what the cluster must then be able to do. */
+export class Healing {
+  readonly #cluster: Cluster;
+  readonly #replication: Parts['replication'];
+  readonly #moves: Moves;
+  readonly #disks: DiskKeeper;
+  readonly #checker: InvariantChecker;
+  readonly #layouts: LayoutOperator | undefined;
+  readonly #coldKeys: ColdKeys | undefined;
+  readonly #random: Random;
+  readonly #count: Parts['count'];
+
+  constructor(cluster: Cluster, parts: Parts) {
+    this.#cluster = cluster;
+    this.#replication = parts.replication;
+    this.#moves = parts.moves;
+    this.#disks = parts.disks;
+    this.#checker = parts.checker;
+    this.#layouts = parts.layouts;
+    this.#coldKeys = parts.coldKeys;
+    this.#random = parts.random;
+    this.#count = parts.count;
+  }
+
+  /**
+   * Waits until every node is ready. Two lost disks wait for each other, so the operator replaces one. Returns the nodes that
+   * stay without a disk, because the faults have left too few to copy from.
+   */
+  heal(): NodeId[] {
+    const struck = (): NodeId[] => this.#cluster.nodes.filter((node) => this.#disks.isStruck(node));
+    const isReady = (): boolean =>
+      !this.#cluster.isReplacing && !this.#cluster.nodes.some((node) => this.#cluster.isRecovering(node));
+    for (;;) {
+      const giveUpAt = this.#cluster.simulation.now + 8_000;
+      const isStuck = (): boolean => this.#cluster.simulation.now > giveUpAt && this.#waitForEachOther(struck());
+      this.#cluster.simulation.runUntil(() => isReady() || isStuck(), {
+        within: 10_000,
+        goal: 'that every node is ready',
+      });
+      const lost = struck();
+      const [first, ...others] = lost;
+      const canCopy = (replicas: readonly NodeId[]): boolean =>
+        replicas.filter((node) => !lost.includes(node)).length >= copiesNeeded(replicas.length);
+      if (first === undefined || !this.#cluster.replicaSets.every(canCopy)) return lost;
+      invariant(!this.#cluster.isReplacing, 'a replacement ends if it has a majority to copy from');
+      this.#cluster.excuse('two disks wait for each other until the operator replaces one');
+      const by = this.#cluster.nodes.filter((node) => !others.includes(node));
+      this.#replaceLost(first, by);
+    }
+  }
+
+  /** A node that was missing when it was added supplies nothing before all have confirmed it, like a second lost disk. */
+  #waitForEachOther(lost: readonly NodeId[]): boolean {
+    const added = this.#layouts?.latest.nodes ?? [];
+    const unconfirmed = added.filter(({ id, gainsRole, disk }) => gainsRole && !disk && this.#cluster.isRecovering(id));
+    return lost.length > 0 && new Set([...lost, ...unconfirmed.map(({ id }) => id)]).size > 1;
+  }
+
+  /** Checks that the servers finish the latest change without a command, and that each new replica then has its keys. */
+  #awaitLastChange(layouts: LayoutOperator): void {
+    const storedAt = (node: NodeId): StoredLayouts | undefined => this.#disks.layoutsOf(node);
+    const latest = (): Layout | undefined => {
+      const known = this.#cluster.nodes.flatMap(
+        (node) => (storedAt(node)?.isInHistory && storedAt(node)!.layout) || [],
+      );
+      return known.sort((a, b) => stageOf(b) - stageOf(a))[0];
+    };
+    const isFinished = (): boolean => {
+      const layout = latest();
+      if (!layout) return true;
+      return !layout.previous && layout.nodes.every(({ id }) => (storedAt(id)?.copiedLayout ?? 0) >= numberOf(layout));
+    };
+    this.#cluster.simulation.runUntil(isFinished, {
+      within: 10_000,
+      goal: 'that the servers finish the change of layout',
+    });
+    const layout = latest();
+    if (layout) this.#checkCopies(layouts, layout, layout.nodes);
+  }
+
+  #checkCopies(layouts: LayoutOperator, layout: Layout, nodes: readonly LayoutNode[]): void {
+    for (const { id } of nodes)
+      this.#coldKeys!.check(id, this.#cluster.placeOf(id), layout, (key) => layouts.wasLeftOut(id, key));
+  }
+
+  /** Takes the cluster to the layout that has all nodes. */
+  #applyLast(layouts: LayoutOperator): void {
+    let isApplied = false;
+    const done = (layout: Layout): void => {
+      isApplied = true;
+      const gainers = layout.nodes.filter(({ gainsRole }) => gainsRole);
+      this.#checkCopies(layouts, layout, gainers);
+    };
+    for (let run = 0; !isApplied; run++) {
+      invariant(run < 3, 'a change of layout succeeds after healing');
+      layouts.apply(this.#replication, 20_000, this.#random, done);
+      this.#cluster.simulation.runUntil(() => layouts.isIdle, {
+        within: 30_000,
+        goal: 'that the last command has ended',
+      });
+    }
+    this.#cluster.simulation.run({ for: 500 });
+  }
+
+  /** Returns the nodes that stay without a disk. No layout is applied if there are any. */
+  #settleLayouts(layouts: LayoutOperator): NodeId[] {
+    const steps = [
+      () =>
+        this.#cluster.simulation.runUntil(() => layouts.isIdle, {
+          within: 30_000,
+          goal: 'that the commands have ended',
+        }),
+      () => this.#awaitLastChange(layouts),
+      () => this.#applyLast(layouts),
+      () => this.#awaitLastChange(layouts),
+    ];
+    for (const step of steps) {
+      const lost = this.heal();
+      if (lost.length > 0) return lost;
+      step();
+    }
+    return this.heal();
+  }
+
+  /**
+   * Checks that after healing every node is ready, and that each kind of call succeeds where a majority of disks is left.
+   * With `abandoned`, that node first stops for good, and is replaced.
+   */
+  settle(abandoned?: NodeId): void {
+    this.#moves.hurry();
+    // If it is down as the faults end, it never runs again.
+    const isAbandonedAtOnce = abandoned !== undefined && !this.#layouts && this.#abandon(abandoned);
+    // A disk that was superseded while it was linked is not refused: its peers only ignore it.
+    for (const node of this.#cluster.nodes) this.#disks.giveUp(node);
+    // A message that is still on its way from a stand-in may supersede a disk that has just returned.
+    this.#cluster.simulation.run({ for: 2000 });
+    for (const node of this.#cluster.nodes) this.#disks.giveUp(node);
+    const lost = this.#layouts ? this.#settleLayouts(this.#layouts) : this.heal();
+    if (lost.length > 0) {
+      this.#cluster.excuse('too few disks are left to refill the others');
+      this.#demandService(lost);
+    } else {
+      this.#moves.endFormer();
+      if (abandoned !== undefined && !isAbandonedAtOnce) this.#abandon(abandoned);
+      this.#demandService([]);
+      this.#demandDeletions();
+    }
+  }
+
+  /** Stops a node for good, demands that the others serve without it, and replaces it. Returns whether the cluster can afford that. */
+  #abandon(node: NodeId): boolean {
+    const { simulation } = this.#cluster;
+    const isWhole =
+      !this.#cluster.isReplacing && !this.#cluster.nodes.some((other) => this.#cluster.isRecovering(other));
+    if (!isWhole || this.#cluster.mustLast(node)) return false;
+    if (simulation.isUp(this.#cluster.placeOf(node))) simulation.crash(this.#cluster.placeOf(node));
+    simulation.run({ for: 2000 });
+    this.#demandService([node, ...this.#cluster.nodes.filter((other) => this.#cluster.isRecovering(other))]);
+    this.#replaceLost(node, this.#cluster.nodes);
+    invariant(this.heal().length === 0, `${node} can be replaced after healing`);
+    this.#count('abandoned');
+    return true;
+  }
+
+  #replaceLost(node: NodeId, by: readonly NodeId[]): void {
+    this.#moves.begin(node, 'gone', by, () => this.#count('replaced'));
+    this.#checker.forget(this.#moves.placeOf(node));
+  }
+
+  /** Writes and reads every key that has its writer and a majority without the absent nodes. */
+  #demandService(absent: readonly NodeId[]): void {
+    for (const key of this.#replication.keys()) {
+      const set = this.#cluster.settledSetOf(key);
+      invariant(set || absent.length > 0, 'every node has the last layout after healing');
+      if (!set) continue;
+      const replicas = set.replicas.filter((node) => !absent.includes(node));
+      if (replicas.length < quorumSize(set.replicas.length)) continue;
+      const writer = set.writer === 'any' ? replicas[0]! : set.writer;
+      if (!absent.includes(writer)) {
+        const written = this.#cluster.ask(writer, key, 'write');
+        invariant(written.type === 'written', `${key} can be written after healing: ${show(written)}`);
+      }
+      for (const node of replicas) {
+        const read = this.#cluster.ask(node, key, 'read');
+        invariant(read.type === 'value', `${node} reads ${key} after healing: ${show(read)}`);
+      }
+    }
+  }
+
+  /** Deletes every key, and then reads it as a client that asks the replicas itself. */
+  #demandDeletions(): void {
+    const { simulation } = this.#cluster;
+    for (const [key, { writer, replicas }] of this.#replication) {
+      // A deletion is known by its node, so each node deletes a key only once.
+      const deleters = writer === 'any' ? replicas : [writer];
+      const deleter = deleters.find((node) => !this.#cluster.hasDeleted(node, key));
+      if (deleter !== undefined) {
+        const deleted = this.#cluster.ask(deleter, key, 'delete');
+        invariant(deleted.type === 'written', `${key} can be deleted after healing: ${show(deleted)}`);
+      }
+      const agreed = this.#cluster.answers.agreed;
+      // The replicas agree once the last write has reached them all.
+      simulation.run({ for: 500 });
+      this.#cluster.consult(replicas[0]!, key, 0, { writer, replicas });
+      const goal = `that the replicas of ${key} agree after healing`;
+      simulation.runUntil(() => this.#cluster.answers.agreed !== agreed, { within: 1000, goal });
+    }
+  }
+}
