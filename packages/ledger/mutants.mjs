@@ -6,13 +6,36 @@ const blockTimes = 'src/block-times.test.ts';
 const checks = 'src/checks.test.ts';
 const committed = 'src/committed.test.ts';
 const deciding = 'src/deciding.test.ts';
+const diskSearch = 'src/disk-search.test.ts';
 const gather = 'src/gather.test.ts';
+const lifecycle = 'src/lifecycle-simulation.test.ts';
 const majorityReads = 'src/majority-reads.test.ts';
 const opening = 'src/opening.test.ts';
 const pending = 'src/pending.test.ts';
+const returningDisk = 'src/returning-disk.test.ts';
+const simulation = 'src/simulation.test.ts';
 const snapshot = 'src/encoding/snapshot.test.ts';
 const sharedRounds = 'src/shared-rounds.test.ts';
 const statements = 'src/statements.test.ts';
+
+const refusedWithdrawal = {
+  rule: 'after healing each kind of call succeeds',
+  file: 'src/transfer-requests.ts',
+  find: 'const withdrawn = state.withdraw(account, transferId, effects);',
+  replace: "const withdrawn = account === '' ? state.withdraw(account, transferId, effects) : undefined;",
+};
+const readOfAll = {
+  rule: 'a call fails only for a cause among the faults',
+  file: '../paxos/src/learner/read-barrier.ts',
+  find: '.length >= quorumSize(options.members.length);',
+  replace: '.length > quorumSize(options.members.length);',
+};
+const neverConfirmed = {
+  rule: 'a call fails only for a cause among the faults',
+  file: 'src/account-requests.ts',
+  find: 'command.requireMajority && !isConfirmed ?',
+  replace: 'command.requireMajority ?',
+};
 
 export const mutants = [
   {
@@ -667,5 +690,54 @@ export const mutants = [
     find: 'if (this.#context.linked.has(message.promised.server)) ',
     replace: '',
     killedBy: { file: sharedRounds, test: 'the link between two homes that lead is broken' },
+  },
+  {
+    name: 'a late answer of an empty disk that stops the real one',
+    rule: 'an empty disk cannot stop an admitted one',
+    file: '../paxos/src/membership/disk-registration.ts',
+    find: '      if (this.wasAdmitted && height === 0 && unproven.includes(from)) return;\n',
+    replace: '',
+    killedBy: { file: returningDisk, test: 'a late answer from one empty disk to another' },
+  },
+  {
+    name: 'an empty disk that one peer admits, in the search',
+    rule: 'a server that finds its disk empty while any peer knows it refuses to start',
+    file: '../paxos/src/membership/disk-registration.ts',
+    find: 'this.#others.length === 0 ? 0 : quorumSize(this.#others.length)',
+    replace: 'quorumSize(members.length) - 1',
+    killedBy: { file: diskSearch, test: 'a replacement beside empty disks' },
+  },
+  {
+    name: 'a withdrawal that does nothing',
+    ...refusedWithdrawal,
+    killedBy: { file: pending, test: 'a transfer can be withdrawn' },
+  },
+  {
+    name: 'a withdrawal that does nothing, among others',
+    ...refusedWithdrawal,
+    killedBy: { file: simulation, test: '3 servers' },
+  },
+  {
+    name: 'a read that needs more than a majority',
+    ...readOfAll,
+    killedBy: { file: majorityReads, test: 'is confirmed by a majority without a write or a round' },
+  },
+  {
+    name: 'a read that needs more than a majority, among others',
+    ...readOfAll,
+    killedBy: { file: simulation, test: '3 servers' },
+  },
+  {
+    name: 'a balance that no majority ever confirms, among others',
+    ...neverConfirmed,
+    killedBy: { file: simulation, test: '3 servers' },
+  },
+  {
+    name: 'a round that needs all servers, under an erring operator',
+    rule: 'a call fails only for a cause among the faults',
+    file: '../kernel/src/quorum.ts',
+    find: 'this.size = quorumSize(this.#count);',
+    replace: 'this.size = this.#count;',
+    killedBy: { file: lifecycle, test: 'whatever the operator starts' },
   },
 ];

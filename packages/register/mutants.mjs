@@ -5,7 +5,10 @@
 const atomicity = 'src/atomicity.test.ts';
 const confirmed = 'src/confirmed.test.ts';
 const votes = 'src/coordinator/quorum-read-votes.test.ts';
+const diskPaths = 'src/disk-paths.test.ts';
+const diskSearch = 'src/disk-search.test.ts';
 const layouts = 'src/layout/layouts.test.ts';
+const lifecycle = 'src/lifecycle-simulation.test.ts';
 const machine = 'src/machine.test.ts';
 const replacement = 'src/replacement.test.ts';
 const returningDisk = 'src/returning-disk.test.ts';
@@ -14,7 +17,16 @@ const simulation = 'src/simulation.test.ts';
 const slowLinks = 'src/slow-links.test.ts';
 const timestamp = 'src/timestamp.test.ts';
 
-export const mutants = [
+/** The same mistake again, to show that another test finds it by itself. */
+function alsoKilledBy(name, suffix, killedBy) {
+  const mutant = directed.find((each) => each.name === name);
+  return { ...mutant, name: `${name}, ${suffix}`, killedBy };
+}
+
+const bySearch = (name, test) => alsoKilledBy(name, 'in the search', { file: diskSearch, test });
+const byChance = (name, test) => alsoKilledBy(name, 'among others', { file: simulation, test });
+
+const directed = [
   {
     name: 'a quorum of half the nodes',
     rule: 'known mistake: quorum N/2',
@@ -250,7 +262,7 @@ export const mutants = [
     name: 'a new disk that supersedes the lost one before it can recover',
     rule: 'until then the lost disk may come back, and may be needed',
     file: 'src/membership/refill.ts',
-    find: 'takeOver(this.#recovery.canCopyFromAll, effects);',
+    find: 'takeOver(this.#recovery.canCopyFromAll || this.isNewerThanLayout, effects);',
     replace: 'takeOver(true, effects);',
     killedBy: { file: returningDisk, test: 'a disk takes part again if its stand-in could not recover' },
   },
@@ -450,15 +462,15 @@ export const mutants = [
     name: 'a recovery from one that recovers itself',
     rule: 'none of them recovering itself',
     file: 'src/membership/refill.ts',
-    find: 'standing.isAdmitted && standing.isKnownTo(common);',
-    replace: 'standing.isKnownTo(common);',
+    find: 'standing.isAdmitted && standing.isKnownTo(witnesses);',
+    replace: 'standing.isKnownTo(witnesses);',
     killedBy: { file: scenarios, test: '09-lost-disk' },
   },
   {
     name: 'a recovery from one that does not know yet whether it must recover',
     rule: 'none of them recovering itself',
     file: 'src/membership/refill.ts',
-    find: 'standing.isAdmitted && standing.isKnownTo(common);',
+    find: 'standing.isAdmitted && standing.isKnownTo(witnesses);',
     replace: "standing.state === 'member';",
     killedBy: { file: scenarios, test: '08-stranger' },
   },
@@ -777,4 +789,110 @@ export const mutants = [
     replace: '',
     killedBy: { file: layouts, test: 'does not count a disk whose predecessor' },
   },
+  {
+    name: 'a confirmation from an empty stand-in',
+    rule: 'a confirmation counts only from the disk that is on record for its sender',
+    file: 'src/membership/disk-registration.ts',
+    find: '    if (isFromOtherDisk) return;\n',
+    replace: '    void isFromOtherDisk;\n',
+    killedBy: { file: diskPaths, test: 'through the confirmations of empty stand-ins' },
+  },
+  {
+    name: 'a confirmation that does not name its disk',
+    rule: 'a confirmation counts only from the disk that is on record for its sender',
+    file: 'src/membership/disk-registration.ts',
+    find: ', sender: this.#identity });',
+    replace: ' });',
+    killedBy: { file: diskPaths, test: 'through the confirmations of empty stand-ins' },
+  },
+  {
+    name: 'a first meeting that outweighs the layout',
+    rule: 'a disk without a history takes the disks that a layout names',
+    file: 'src/membership/membership.ts',
+    find: '    if (!this.#configuration.isInHistory) this.registration.adoptNamed(nodes, effects);\n',
+    replace: '',
+    killedBy: { file: diskPaths, test: 'that it has met before it knew the layout' },
+  },
+  {
+    name: 'pages from a disk that the lost one has never confirmed',
+    rule: 'a disk supplies pages only once all shared peers have confirmed it',
+    file: 'src/membership/refill.ts',
+    find: 'standing.isHealed ? common.filter((node) => node !== to) : common;',
+    replace: 'common.filter((node) => node !== to);',
+    killedBy: { file: diskPaths, test: 'helps no lost disk to recover' },
+  },
+  {
+    name: 'a healed disk that waits for the confirmation of a lost one',
+    rule: 'a healed disk supplies pages to a new node that has lost its disk',
+    file: 'src/membership/refill.ts',
+    find: 'standing.isHealed ? common.filter((node) => node !== to) : common;',
+    replace: 'common;',
+    killedBy: { file: returningDisk, test: 'a healed disk supplies pages' },
+  },
+  {
+    name: 'a disk that is newer than the layout and waits for all pages',
+    rule: 'a disk that is newer than the layout asks at once to be admitted',
+    file: 'src/membership/refill.ts',
+    find: ' || this.isNewerThanLayout, effects);',
+    replace: ', effects);',
+    killedBy: { file: layouts, test: 'and none for a new node opens' },
+  },
+  {
+    name: 'two lost disks that recover from each other',
+    rule: 'none of them recovering itself',
+    file: 'src/membership/refill.ts',
+    find: 'if (hasLostNothing || areBothNewer)',
+    replace: "if (hasLostNothing || areBothNewer || standing.state === 'lost')",
+    killedBy: { file: diskSearch, test: 'two nodes with further empty disks' },
+  },
+  {
+    name: 'a deletion that is always refused',
+    rule: 'after healing each kind of call succeeds',
+    file: 'src/checks.ts',
+    find: "    case 'delete':\n      return validateWriter(self, command.key, set);",
+    replace: "    case 'delete':\n      return unknownKey(command.key);",
+    killedBy: { file: scenarios, test: '05-combining' },
+  },
+  {
+    name: 'a read phase that never asks beyond its first quorum',
+    rule: 'a call fails only for a cause among the faults',
+    file: 'src/coordinator/coordinator.ts',
+    find: 'now - sentAt >= (asked === replicas ? this.#patienceIn(phase).ms : this.parts.timing.tickMs);',
+    replace: 'asked === replicas && now - sentAt >= this.#patienceIn(phase).ms;',
+    killedBy: { file: scenarios, test: '17-quorum-asked' },
+  },
+  {
+    name: 'calls that are given up too soon',
+    rule: 'a call fails only for a cause among the faults',
+    file: 'src/coordinator/coordinator.ts',
+    find: 'this.#failOverdue(lane, now - noQuorumMs, effects);',
+    replace: 'this.#failOverdue(lane, now - noQuorumMs / 100, effects);',
+    killedBy: { file: scenarios, test: '06-no-quorum' },
+  },
+  {
+    name: 'calls without a quorum that are never answered',
+    rule: 'a call fails in bounded time',
+    file: 'src/coordinator/coordinator.ts',
+    find: "for (const { id } of running) effects.answer(id, { type: 'error', error: this.noQuorum(lane.running, lane.key) });",
+    replace: 'void running;',
+    killedBy: { file: scenarios, test: '06-no-quorum' },
+  },
+];
+
+export const mutants = [
+  ...directed,
+  bySearch('a superseded disk that is welcome again', 'two nodes with further empty disks'),
+  bySearch('a superseded disk that refuses a recovered one', 'a node that is added after two recoveries'),
+  bySearch('a new disk that supersedes the lost one before it can recover', 'two nodes with further empty disks'),
+  bySearch('a former disk that goes on', 'a replacement beside empty disks'),
+  bySearch('a confirmation from an empty stand-in', 'a node that was added while it was missing'),
+  bySearch('pages from a disk that the lost one has never confirmed', 'a node that was added while it was missing'),
+  bySearch('a first meeting that outweighs the layout', 'empty disks that start with the new file'),
+  byChance('a deletion that is always refused', '3 nodes'),
+  byChance('a read phase that never asks beyond its first quorum', '3 nodes'),
+  byChance('calls without a quorum that are never answered', '3 nodes'),
+  alsoKilledBy('calls that are given up too soon', 'under an erring operator', {
+    file: lifecycle,
+    test: 'whatever the operator starts',
+  }),
 ];

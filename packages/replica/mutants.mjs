@@ -20,6 +20,14 @@ const options = (test) => ({ file: 'src/options.test.ts', test });
 
 export const mutants = [
   {
+    name: 'an empty founder that half of the others admit, in the search',
+    rule: 'a new disk votes only when a majority of the other founders has recorded it',
+    file: '../paxos/src/multi/identity.ts',
+    find: 'if (this.#confirmedBy.size >= quorumSize(otherFounders)) this.#admit(0);',
+    replace: 'if (this.#confirmedBy.size >= otherFounders / 2) this.#admit(0);',
+    killedBy: { file: 'src/disk-search.test.ts', test: 'a replacement beside empty disks' },
+  },
+  {
     name: 'an instance that joins any member that dials it',
     rule: 'an instance joins only a cluster that its own discover leads to',
     file: discovery('instance-discovery'),

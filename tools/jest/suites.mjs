@@ -24,12 +24,13 @@ const toolSuites = [
 export const tiers = {
   quick: ['test'],
   ci: ['compatibility', 'slow', 'e2e'],
-  long: ['large', 'processes', 'torture', 'tooling', 'mutants', 'benchmarks', ...toolSuites],
+  long: ['large', 'processes', 'torture', 'tooling', 'mutants', 'disks', 'benchmarks', ...toolSuites],
 };
 
 /** Patterns for paths relative to the repository. The first match wins, and the last one matches every path. */
 const rules = [
   { suite: 'mutants', path: /\/mutants\.test\./ },
+  { suite: 'disks', path: /\/disk-search\.test\./ },
   { suite: 'compatibility', path: /^tools\/(compatibility\/|install\/pack)/ },
   { suite: 'test', path: /^tools\/install\/footprint\./ },
   ...toolSuites.map((suite) => ({ suite, path: new RegExp(`^tools/(checks|docs|e2e|install)/${suite}\\b`) })),

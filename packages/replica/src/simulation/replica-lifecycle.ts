@@ -83,17 +83,20 @@ function wordList({ simulation, holds }: World, node: NodeId, clock: Clock, rand
   };
 }
 
-function stored<T extends 'identity' | 'log' | 'snapshots'>(records: Records, type: T): MultiRecord<T> | undefined {
+export function stored<T extends 'identity' | 'log' | 'snapshots'>(
+  records: Records,
+  type: T,
+): MultiRecord<T> | undefined {
   return decode(records, multiKeys[type]) as MultiRecord<T> | undefined;
 }
 
-function decode(records: Records, key: string): MultiRecord | undefined {
+export function decode(records: Records, key: string): MultiRecord | undefined {
   const bytes = records.get(key);
   return bytes && multiRecordCodec.decode(key, bytes);
 }
 
 /** As `synod restore` does: the log without its changes of membership and its sessions, and without an identity. */
-function restore(records: Records, founders: readonly NodeId[]): Records | undefined {
+export function restore(records: Records, founders: readonly NodeId[]): Records | undefined {
   const log = stored(records, 'log');
   if (!log || stored(records, 'identity')?.since === undefined) return undefined;
   const { config } = firstHead(founders.map((id) => ({ id, address: id })));
@@ -118,7 +121,7 @@ function restore(records: Records, founders: readonly NodeId[]): Records | undef
   return restored;
 }
 
-function wordsIn(records: Records): string[] {
+export function wordsIn(records: Records): string[] {
   const current = stored(records, 'snapshots')?.current;
   return [...records.keys()].flatMap((key) => {
     const record = decode(records, key);

@@ -1,0 +1,64 @@
+// Paths on which the search over disks has found a fault. `A1` is the second disk of the node A.
+import { describe, expect, test } from '@jest/globals';
+import { DiskSearch, type Bound, type SearchSubject, type Servers } from '@synod/simulator/internal/disk-search';
+import { registerSubject } from '../test/disk-search/register-subject.js';
+import type { RegisterProtocol } from './protocol.js';
+
+describe('a node that was missing when it was added', () => {
+  const bound: Bound = {
+    founders: ['A', 'B', 'C'],
+    disks: { A: ['empty'], C: ['empty'], D: ['empty', 'empty'] },
+    changes: ['ACD'],
+  };
+  const follow = (subject: SearchSubject<RegisterProtocol>, path: string): void => {
+    const steps = ['A0 B0 C0 apply ACD', ...path.split(' ; ')];
+    for (const seed of [1, 2, 3, 4]) expect(new DiskSearch(subject, { ...bound, seed }).follow(steps).changed).toBe(1);
+  };
+
+  test('gets no second disk through the confirmations of empty stand-ins', () => {
+    follow(registerSubject('last'), 'C0 D0 ; A1 D0 ; C0 D0 ; A0 D1 ; C1 D1 ; A0 D1');
+    follow(registerSubject(), 'A0 C1 D0 ; A1 C0 D1');
+  });
+
+  test('gets no second disk through stand-ins that it has met before it knew the layout', () => {
+    follow(registerSubject('last'), 'A1 D0 ; C1 D1 ; C0 D0 ; A0 D1');
+  });
+
+  test('helps no lost disk to recover before that node has confirmed it', () => {
+    follow(registerSubject(), 'A1 C0 D0 ; A0 C1 D1');
+  });
+});
+
+describe('the search over disks', () => {
+  const bound: Bound = { founders: ['A', 'B', 'C'], disks: { A: ['empty'] } };
+  type Change = (servers: Servers<RegisterProtocol>) => void;
+
+  function search(change: Change): DiskSearch<RegisterProtocol> {
+    const subject = registerSubject();
+    const create: typeof subject.create = (world) => {
+      const servers = subject.create(world);
+      change(servers);
+      return servers;
+    };
+    return new DiskSearch({ ...subject, create }, bound);
+  }
+
+  test('visits recoveries and refusals, and runs no step whose effect it knows', () => {
+    const report = search(() => {}).exhaust();
+    expect(report.admitted).toBeGreaterThan(0);
+    expect(report.refused).toBeGreaterThan(0);
+    expect(report.runs).toBeLessThan(report.steps);
+  });
+
+  test.each<[string, Change, string]>([
+    [
+      'no read is answered',
+      (servers) => (servers.read = () => {}),
+      'two nodes have no filled disk, which the bound does not allow',
+    ],
+    ['no write is answered', (servers) => (servers.write = () => {}), 'a write at A, where a read works'],
+    ['writes are not stored', (servers) => (servers.write = (_node, _value, done) => done()), 'reads 0 after'],
+  ])('fails if %s', (_, change, fault) => {
+    expect(() => search(change).exhaust()).toThrow(fault);
+  });
+});

@@ -1,0 +1,72 @@
+// `A1` is the second disk of the node A. A change lists the nodes of the next layout.
+import { describe, expect, test } from '@jest/globals';
+import { DiskSearch, type Bound } from '@synod/simulator/internal/disk-search';
+import type { LaterFile } from '../test/disk-search/register-servers.js';
+import { registerSubject } from '../test/disk-search/register-subject.js';
+
+type Search = Omit<Bound, 'founders'> & { readonly laterFile?: LaterFile };
+
+const longestMs = 1_800_000;
+/** A lost disk beside a node that has never started is such a pair too. */
+const twoLost = { 'two nodes have no filled disk': 0.05 };
+const afterMoveWithoutD = { changes: ['ACD'], after: ['A0 B0 C0 apply ACD'], retired: ['B'], ceilings: twoLost };
+
+const searches: [string, Search][] = [
+  ['two nodes with further empty disks', { disks: { A: ['empty', 'empty'], B: ['empty'] } }],
+  ['a power cut in the middle of a recovery', { disks: { A: ['empty'], B: ['empty'] }, cuts: 1, ceilings: twoLost }],
+  [
+    'a replacement beside empty disks',
+    {
+      disks: { A: ['empty', 'replacement'], B: ['empty'] },
+      // Two empty founders may replace a third that they have never met.
+      ceilings: { ...twoLost, 'empty disks found a second history': 0.002 },
+    },
+  ],
+  ['a snapshot of a volume', { disks: { A: ['empty', 'snapshot'], B: ['empty'] } }],
+  ['one node that is restored from a backup', { disks: { A: ['restored'], B: ['empty'], C: ['empty'] } }],
+  ['a move at any time', { disks: { A: ['empty'], D: ['empty'] }, changes: ['ACD'], ceilings: twoLost }],
+  [
+    'a move at any time, with the new file in use before it',
+    { disks: { A: ['empty'], D: ['empty'] }, changes: ['ACD'], laterFile: 'last', ceilings: twoLost },
+  ],
+  [
+    'a node that was added while it was missing, and an empty disk for each node',
+    { disks: { A: ['empty'], C: ['empty'], D: ['empty', 'empty'] }, ...afterMoveWithoutD },
+  ],
+  [
+    'a missing node, and empty disks that start with the new file',
+    { disks: { A: ['empty'], D: ['empty', 'empty'] }, laterFile: 'last', ...afterMoveWithoutD },
+  ],
+  ['a missing node, and a replacement', { disks: { C: ['replacement'], D: ['empty', 'empty'] }, ...afterMoveWithoutD }],
+  [
+    'a node that is added after two recoveries',
+    {
+      disks: { A: ['empty'], B: ['empty'], D: ['empty'] },
+      changes: ['ABCD'],
+      after: ['A1 B0 C0', 'A1 B1 C0', 'A1 B1 C0 D0 apply ABCD'],
+    },
+  ],
+  [
+    'a layout that is chosen after a recovery, and so names a superseded disk',
+    {
+      disks: { A: ['empty'], D: ['empty', 'empty'] },
+      changes: ['ABCD', 'ABCD'],
+      cuts: 1,
+      // The power fails when two nodes have accepted the layout. The command is repeated after A has recovered.
+      after: ['A0 B0 C0 D0 apply ABCD cut 8', 'A1 B0 C0', 'B0 C0 apply ABCD'],
+      ceilings: { ...twoLost, 'a lost disk takes a recovered one for lost': 0.05 },
+    },
+  ],
+];
+
+describe('no sequence of starts on the disks of three founders loses a write, refuses the latest disk or stops for good', () => {
+  test.each(searches)(
+    'with %s',
+    (name, { laterFile, ...bound }) => {
+      const report = new DiskSearch(registerSubject(laterFile), { founders: ['A', 'B', 'C'], ...bound }).exhaust();
+      process.stderr.write(`${name}: ${JSON.stringify(report)}\n`);
+      expect(report.refused).toBeGreaterThan(0);
+    },
+    longestMs,
+  );
+});

@@ -1,0 +1,53 @@
+import type { NodeId } from '@synod/kernel';
+import type { Records, SearchSubject } from '@synod/simulator/internal/disk-search';
+import { nodesIn, type Layout } from '../../src/layout/layout.js';
+import type { RegisterProtocol } from '../../src/protocol.js';
+import { registerKeys } from '../../src/replica/records.js';
+import { restore } from '../../src/simulation/register-lifecycle.js';
+import { RegisterServers, type LaterFile } from './register-servers.js';
+import { describe, key, latestLayoutIn, membersOf, nodeIn, valueIn } from './stored-disk.js';
+
+/** The registers, for the search over disks. */
+export function registerSubject(laterFile: LaterFile = 'first'): SearchSubject<RegisterProtocol> {
+  return {
+    quietMs: 300,
+    recovers: true,
+    create: (world) => new RegisterServers(world, laterFile),
+    identityIn: (records) => nodeIn(records)?.identity,
+    valueIn,
+    describe,
+    membersIn(disks, { founders }) {
+      const layout = latestLayoutIn(disks);
+      return layout ? membersOf(layout) : founders;
+    },
+    restore,
+    excuseFor,
+  };
+}
+
+/** Two disks that both need the other's keys wait for each other, until the operator replaces one. */
+function excuseFor(disks: ReadonlyMap<NodeId, Records>): string | undefined {
+  const layout = latestLayoutIn([...disks.values()]);
+  const members = layout ? membersOf({ nodes: nodesIn(layout, layout.previous) }) : [...disks.keys()];
+  const unfilled = members.filter((node) => disks.has(node) && !isFilled(disks.get(node)!));
+  if (unfilled.length > 1) return 'two nodes have no filled disk';
+  const others = [...disks].filter(([node]) => !unfilled.includes(node));
+  const isAnotherTakenForLost = others.some(([node, records]) => layout && isTakenForLost(node, records, layout));
+  return unfilled.length > 0 && isAnotherTakenForLost ? 'a lost disk takes a recovered one for lost' : undefined;
+}
+
+/** Whether the layout names an earlier disk of the node, and lists a peer that knows no better (docs/concepts/registers.md). */
+function isTakenForLost(node: NodeId, records: Records, layout: Layout): boolean {
+  const named = layout.nodes.find(({ id }) => id === node)?.disk;
+  if (named === undefined || named === nodeIn(records)!.identity || records.has(registerKeys.replacement(node)))
+    return false;
+  return membersOf(layout).some((peer) => peer !== node && !records.has(registerKeys.known(peer)));
+}
+
+/** Whether a disk is a member that holds the key, or that a layout names and that may therefore serve without it. */
+function isFilled(records: Records): boolean {
+  const own = nodeIn(records);
+  if (own?.standing !== 'member') return false;
+  const isNamed = own.layouts?.layout?.nodes.some(({ disk }) => disk === own.identity) === true;
+  return isNamed || records.has(registerKeys.cell(key));
+}

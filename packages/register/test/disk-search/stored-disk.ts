@@ -1,0 +1,84 @@
+// What the search reads from the records of a register node's disk.
+import type { NodeId } from '@synod/kernel';
+import type { Records } from '@synod/simulator/internal/disk-search';
+import { stageOf, type Layout } from '../../src/layout/layout.js';
+import type { StoredLayouts } from '../../src/membership/configuration.js';
+import { liveKeys, registerKeys, registerRecordCodec } from '../../src/replica/records.js';
+import type { NodeRecord, RegisterRecord } from '../../src/replica/records.js';
+
+/** The only register. */
+export const key = 'k';
+
+/** Most records outlast many steps, and that of the node is slow to decode. */
+const decoded = new WeakMap<Uint8Array, RegisterRecord>();
+
+function recordIn(records: Records, storageKey: string): RegisterRecord | undefined {
+  const bytes = records.get(storageKey);
+  if (!bytes) return undefined;
+  if (!decoded.has(bytes)) decoded.set(bytes, registerRecordCodec.decode(storageKey, bytes));
+  return decoded.get(bytes);
+}
+
+export function nodeIn(records: Records): NodeRecord | undefined {
+  const record = recordIn(records, registerKeys.node);
+  return record?.kind === 'node' ? record : undefined;
+}
+
+export function valueIn(records: Records): number {
+  const record = recordIn(records, registerKeys.cell(key));
+  return record?.kind === 'cell' ? record.value![0]! : 0;
+}
+
+/** The latest layout that any of these disks holds as part of the cluster's history. */
+export function latestLayoutIn(disks: readonly Records[]): Layout | undefined {
+  const stored = disks.map((records) => nodeIn(records)?.layouts);
+  const layouts = stored.flatMap((each) => (each?.isInHistory && each.layout ? [each.layout] : []));
+  return layouts.sort((a, b) => stageOf(b) - stageOf(a))[0];
+}
+
+export function membersOf({ nodes }: Pick<Layout, 'nodes'>): NodeId[] {
+  return nodes.map(({ id }) => id);
+}
+
+export function describe(records: Records): string {
+  const keys = [...records.keys()].filter((each) => each.startsWith(liveKeys.from)).sort();
+  return keys.flatMap((each) => describeRecord(each.slice(liveKeys.from.length), recordIn(records, each)!)).join(' ');
+}
+
+function describeRecord(name: string, record: RegisterRecord): string[] {
+  switch (record.kind) {
+    case 'set':
+      return [];
+    case 'node':
+      return [record.standing, ...describeLayouts(record.layouts)];
+    case 'peer':
+      return [`${name}=${record.identity}`];
+    case 'replacement':
+      return [`${name}=${record.disk}`, `version=${record.version}`, record.done ? 'done' : 'begun'];
+    case 'cell':
+    case 'known':
+    case 'healed':
+      return [name];
+  }
+}
+
+function describeLayouts(stored: StoredLayouts | undefined): string[] {
+  if (!stored) return [];
+  const { layout, isInHistory, copiedLayout, vote } = stored;
+  const words = layout ? [`layout=${describeLayout(layout)}`, `copied=${copiedLayout}`] : [];
+  if (layout && !isInHistory) words.push('outside-history');
+  // A node forgets nothing of a vote that has ended, but never looks at it again.
+  const isVoteOpen = vote !== undefined && 2 * vote.number >= stageOf(layout);
+  if (!isVoteOpen) return words;
+  const { promised, accepted, mayHaveForgotten } = vote.state;
+  if (promised !== '') words.push(`promised=${parseInt(promised)}`);
+  if (accepted) words.push(`accepted=${parseInt(accepted.ballot)}:${describeLayout(accepted.layout)}`);
+  if (mayHaveForgotten) words.push('may-have-forgotten');
+  return words;
+}
+
+function describeLayout(layout: Layout): string {
+  const nodes = [...layout.nodes, ...(layout.previous?.nodes ?? [])];
+  const disks = nodes.map(({ id, disk = id, version }) => (version === undefined ? disk : `${disk}v${version}`));
+  return `${stageOf(layout)}(${disks.join()})`;
+}

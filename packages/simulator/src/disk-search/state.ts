@@ -1,0 +1,99 @@
+import type { NodeId } from '@synod/kernel';
+import type { DiskImage } from '../disk-image.js';
+import type { Bound, SearchDisk } from './subject.js';
+
+/** What the search compares of a disk. */
+export interface DiskOutline {
+  /** Stands for the description of the disk. */
+  readonly description: number;
+  /** It holds the last acknowledged write. */
+  readonly isFresh: boolean;
+  /** `blank`: it has never been written. `condemned`: a peer has refused it for good, so no server starts on it. */
+  readonly condition: 'blank' | 'used' | 'condemned';
+  /** It holds, or has heard of, a write that the snapshot lacks. */
+  readonly isPastSnapshot: boolean;
+}
+
+/** What the search compares of a state. States with equal outlines are one. */
+export interface Outline {
+  /** By the name of the disk. */
+  readonly disks: ReadonlyMap<string, DiskOutline>;
+  /** The disk of each node that was admitted last. A node that has not been added yet has none. */
+  readonly latest: ReadonlyMap<NodeId, SearchDisk>;
+  /** The disk of which the snapshot was taken, once it is. */
+  readonly snapshotOf: string | undefined;
+  /** How many changes and cuts of the bound are used. */
+  readonly changes: number;
+  readonly cuts: number;
+}
+
+/** All disks while no server runs. */
+export interface State {
+  readonly outline: Outline;
+  /** By the name of the disk. */
+  readonly images: ReadonlyMap<string, DiskImage>;
+  /** The last acknowledged write. */
+  readonly value: number;
+  /** The steps that have led here. */
+  readonly path: readonly string[];
+}
+
+export interface Admission {
+  readonly disk: SearchDisk;
+  /** It takes the place of no other disk. */
+  readonly isFirst: boolean;
+}
+
+/** What one step has done to an outline. It depends only on the disks that ran, so it holds for other states too. */
+export interface Effect {
+  /** The disks that ran, by name. */
+  readonly disks: ReadonlyMap<string, DiskOutline>;
+  /** In the order in which they became durable. */
+  readonly admitted: readonly Admission[];
+  /** The disks whose servers have stopped because they were refused. */
+  readonly refused: readonly SearchDisk[];
+  readonly hasWritten: boolean;
+  readonly hasChanged: boolean;
+  readonly isCut: boolean;
+}
+
+/** All disks of a bound. The first one of each node comes before its others. */
+export function disksOf({ founders, disks }: Bound): SearchDisk[] {
+  const nodes = new Set([...founders, ...Object.keys(disks)]);
+  return [...nodes].flatMap((node) => {
+    const first = founders.includes(node) ? (['empty'] as const) : [];
+    const kinds = [...first, ...(disks[node] ?? [])];
+    return kinds.map((kind, number) => ({ name: `${node}${number}`, node, kind }));
+  });
+}
+
+export function outlineAfter(before: Outline, effect: Effect): Outline {
+  const disks = new Map<string, DiskOutline>();
+  for (const [name, disk] of before.disks) {
+    const missedWrite = effect.hasWritten && disk.isFresh;
+    const absent = missedWrite ? { ...disk, isFresh: false } : disk;
+    disks.set(name, effect.disks.get(name) ?? absent);
+  }
+  const latest = new Map(before.latest);
+  for (const { disk, isFirst } of effect.admitted) {
+    const former = latest.get(disk.node);
+    if (former && isFirst) continue;
+    // The operator's decision is final, although a peer that has missed it may still admit another disk.
+    if (former?.kind !== 'replacement') latest.set(disk.node, disk);
+  }
+  const changes = before.changes + Number(effect.hasChanged);
+  const cuts = before.cuts + Number(effect.isCut);
+  return { disks, latest, snapshotOf: before.snapshotOf, changes, cuts };
+}
+
+/** Equal for equal outlines. */
+export function keyOf({ disks, latest, snapshotOf, changes, cuts }: Outline): string {
+  const parts = [snapshotOf, changes, cuts];
+  parts.push(...[...latest.values()].map(({ name }) => name).sort());
+  for (const disk of disks.values()) parts.push(keyOfDisk(disk));
+  return parts.join();
+}
+
+export function keyOfDisk({ description, isFresh, isPastSnapshot }: DiskOutline): number {
+  return 4 * description + 2 * Number(isFresh) + Number(isPastSnapshot);
+}

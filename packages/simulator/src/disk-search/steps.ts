@@ -1,0 +1,96 @@
+import { keyOfDisk, type Outline } from './state.js';
+import type { Bound, SearchDisk } from './subject.js';
+
+/** Some servers start, talk until nothing changes, get the operator's command if there is one, are used, and stop. */
+export interface Step {
+  /** At most one for each node. */
+  readonly mounted: readonly SearchDisk[];
+  /** The waiting disk that the operator asks the others to accept. */
+  readonly replacement?: SearchDisk;
+  /** The one of `Bound.changes` that the operator applies. */
+  readonly change?: string;
+  /** Every node runs on its latest disk, or one on an empty disk that can recover, so all members must serve. */
+  readonly mustServe: boolean;
+  readonly mayBeCut: boolean;
+}
+
+/** All steps that the bound allows in a state. For `recovers` see `SearchSubject`. */
+export function* stepsFrom(
+  outline: Outline,
+  disks: readonly SearchDisk[],
+  bound: Bound,
+  recovers = false,
+): Generator<Step> {
+  const { changes = [], cuts = 0 } = bound;
+  const mayBeCut = outline.cuts < cuts;
+  const change = changes[outline.changes];
+  for (const mounted of selectionsOf(disks.filter((disk) => canStart(disk, outline, disks)))) {
+    // A server that runs alone learns nothing.
+    if (mounted.length < 2 || !isSnapshotDetectable(mounted, outline)) continue;
+    const step = { mounted, mustServe: false, mayBeCut };
+    yield step;
+    if (change !== undefined) yield { ...step, change };
+    for (const disk of mounted) {
+      const isWaiting = disk.kind === 'replacement' && outline.latest.get(disk.node) !== disk;
+      if (isWaiting) yield { ...step, replacement: disk };
+    }
+  }
+  const latest = disks.filter((disk) => isDiskToHealOn(disk, outline));
+  yield { mounted: latest, mustServe: true, mayBeCut: false };
+  if (!recovers) return;
+  for (const empty of disks.filter((disk) => mayRecoverOn(disk, outline) && canStart(disk, outline, disks))) {
+    const mounted = latest.map((disk) => (disk.node === empty.node ? empty : disk));
+    yield { mounted, mustServe: true, mayBeCut: false };
+  }
+}
+
+/** For example `A0 B1 C0`, `A0 B1 replace B` or `A0 B0 apply ABD`. */
+export function labelOf({ mounted, replacement, change, mustServe }: Step): string {
+  const words = mounted.map(({ name }) => name);
+  if (replacement) words.push('replace', replacement.node);
+  if (change !== undefined) words.push('apply', change);
+  if (mustServe) words.push('heal');
+  return words.join(' ');
+}
+
+/** Equal for steps that have the same effects. */
+export function keyOfStep(step: Step, outline: Outline): string {
+  const disks = step.mounted.map(({ name }) => keyOfDisk(outline.disks.get(name)!));
+  return [labelOf(step), step.mayBeCut, outline.snapshotOf, ...disks].join();
+}
+
+/** A node that has never been admitted runs on its first disk. */
+function isDiskToHealOn({ name, node }: SearchDisk, { latest }: Outline): boolean {
+  return name === (latest.get(node)?.name ?? `${node}0`);
+}
+
+function mayRecoverOn({ name, node, kind }: SearchDisk, { disks, latest }: Outline): boolean {
+  const isEmpty = kind === 'empty' && disks.get(name)!.condition === 'blank';
+  return isEmpty && latest.get(node)?.kind !== 'replacement';
+}
+
+function canStart(disk: SearchDisk, outline: Outline, disks: readonly SearchDisk[]): boolean {
+  const conditionOf = ({ name }: SearchDisk): string => outline.disks.get(name)!.condition;
+  if (conditionOf(disk) !== 'blank') return conditionOf(disk) === 'used';
+  if (disk.kind === 'snapshot') return false;
+  // Two blank disks of one node and kind are alike, so the first stands for both.
+  const isAlike = (other: SearchDisk): boolean => other.node === disk.node && other.kind === disk.kind;
+  return disks.find((other) => isAlike(other) && conditionOf(other) === 'blank') === disk;
+}
+
+/** Nothing is promised for a snapshot that meets a peer which remembers no later write (docs/concepts/disks.md). */
+function isSnapshotDetectable(mounted: readonly SearchDisk[], outline: Outline): boolean {
+  const peers = mounted.filter(({ kind }) => kind !== 'snapshot');
+  if (peers.length === mounted.length) return true;
+  return peers.every(({ name }) => outline.disks.get(name)!.isPastSnapshot);
+}
+
+/** All ways to pick at most one disk of each node. */
+function selectionsOf(disks: readonly SearchDisk[]): SearchDisk[][] {
+  const selections: SearchDisk[][] = [[]];
+  for (const disk of disks) {
+    const without = selections.filter((selection) => selection.every(({ node }) => node !== disk.node));
+    for (const selection of without) selections.push([...selection, disk]);
+  }
+  return selections;
+}

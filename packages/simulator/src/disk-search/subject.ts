@@ -1,0 +1,91 @@
+import type { Clock, MachineDefinition, NodeId, Observer, Protocol, Random } from '@synod/kernel';
+import type { Records } from '../lifecycle/subject.js';
+import type { Simulation } from '../simulation.js';
+
+/**
+ * How a disk comes into being.
+ *
+ * - `empty`: the server starts on an empty directory, with its usual options.
+ * - `replacement`: the same, with the option that makes it wait for the operator.
+ * - `restored`: it is restored from a backup of the founded cluster.
+ * - `snapshot`: it is a copy of the server's volume, taken at any time.
+ */
+export type DiskKind = 'empty' | 'replacement' | 'restored' | 'snapshot';
+
+export interface SearchDisk {
+  /** Its node and its number there: `A0` is the first disk of A, and `A1` the second. */
+  readonly name: string;
+  readonly node: NodeId;
+  readonly kind: DiskKind;
+}
+
+/** Where a search ends. Within these limits it takes any number of steps. */
+export interface Bound {
+  /** The servers that found the cluster, each on an empty disk. */
+  readonly founders: readonly NodeId[];
+  /** All further disks, by node. A node has at most one replacement, and the cluster at most one snapshot. */
+  readonly disks: Readonly<Record<NodeId, readonly DiskKind[]>>;
+  /** The changes of layout or membership that the operator may apply, in this order. The subject reads them. */
+  readonly changes?: readonly string[];
+  /** How often the power may fail in the middle of a step. */
+  readonly cuts?: number;
+  /** The steps after which the search begins, such as `A0 B0 apply ABD`. By default it begins after the founding. */
+  readonly after?: readonly string[];
+  /** The nodes that never start again after those steps. */
+  readonly retired?: readonly NodeId[];
+  /** Selects the order of messages within each step. Default 0. */
+  readonly seed?: number;
+  /** The greatest share of the runs that may leave out a check, by the reason. Any other reason fails the search. */
+  readonly ceilings?: Readonly<Record<string, number>>;
+}
+
+/** What the servers of one step can use. */
+export interface World<P extends Protocol> {
+  readonly bound: Bound;
+  readonly simulation: Simulation<P>;
+  /** The disks that run in this step. */
+  readonly mounted: ReadonlyMap<NodeId, SearchDisk>;
+  /** Reports that the disk with this identity has durably taken the place of its node's other disks. */
+  readonly admit: (identity: string) => void;
+  /** The same for a disk that counts only if its node has had no admitted one. */
+  readonly admitFirst: (identity: string) => void;
+  /** Has the links of a node judged again, after `Servers.mayLink` has changed for it. */
+  readonly reviewLinks: (node: NodeId) => void;
+}
+
+/** The running servers of one step, which store one number. A call that fails need not be answered. */
+export interface Servers<P extends Protocol> {
+  define(node: NodeId, random: Random, clock: Clock): MachineDefinition<P>;
+  observer(node: NodeId): Observer<P>;
+  read(node: NodeId, done: (value: number) => void): void;
+  /** `value` is always one more than the last. */
+  write(node: NodeId, value: number, done: () => void): void;
+  /** Asks the node `by` to give a node's name to the disk with this identity. */
+  replace(by: NodeId, node: NodeId, identity: string): void;
+  /** Runs the operator's command for one of `Bound.changes`. It may advance the simulation. */
+  change?(change: string): void;
+  /** Does the work that real servers do in the background, outside their machines. It may advance the simulation. */
+  tend?(): void;
+  mayLink?(node: NodeId, peer: NodeId): boolean;
+}
+
+/** A system whose disks are searched. */
+export interface SearchSubject<P extends Protocol> {
+  /** The servers count as at rest when no disk has changed for this many virtual ms. */
+  readonly quietMs: number;
+  /** Whether a server that has lost its disk recovers on an empty one by itself, unless the operator has replaced it. */
+  readonly recovers?: boolean;
+  create(world: World<P>): Servers<P>;
+  /** The identity that a disk has in the protocol. Undefined before its first start. */
+  identityIn(records: Records): string | undefined;
+  /** The latest number that a disk holds, or 0. */
+  valueIn(records: Records): number;
+  /** All that a disk knows about disks and members, without counters. Disks with equal descriptions must behave alike. */
+  describe(records: Records): string;
+  /** The servers that belong to the cluster, going by the latest of these disks. */
+  membersIn(disks: readonly Records[], bound: Bound): readonly NodeId[];
+  /** What a restore makes of one disk's records. */
+  restore(records: Records, founders: readonly NodeId[]): Records | undefined;
+  /** Why the cluster need not serve when it starts on these disks, if there is a documented reason. */
+  excuseFor?(disks: ReadonlyMap<NodeId, Records>): string | undefined;
+}
