@@ -188,7 +188,7 @@ export interface Held {
  * are called without a check: TypeScript does not add `undefined` to an optional member of a mapped type whose type
  * mentions `void`.
  */
-type Added<Members> = { readonly [Name in keyof Partial<Members>]: Members[Name] | (Members[Name] & void) };
+type Added<Members> = { [Name in keyof Partial<Members>]: Members[Name] | (Members[Name] & void) };
 
 /** What the function of `lock` or `elect` is called with. */
 export interface Holding extends Held, Added<HoldingMethods> {}

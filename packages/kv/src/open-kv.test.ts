@@ -29,3 +29,10 @@ test('inherited options count when the store is opened and in its calls, and `tl
     rmSync(dataDirectory, { recursive: true });
   }
 });
+
+test('a test can replace a method of its store', async () => {
+  await using kv = await openKv({ memory: true });
+  // The type checker must take this assignment.
+  kv.register = () => Promise.reject(new Error('the store is down'));
+  await expect(kv.register('k', '')).rejects.toThrow('the store is down');
+});
