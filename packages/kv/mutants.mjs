@@ -897,8 +897,8 @@ export const mutants = [
     name: 'a lease whose keys go one by one',
     rule: 'a command takes one revision',
     file: 'src/store/kv-machine.ts',
-    find: 'store.get(key)!, revision);',
-    replace: 'store.get(key)!, store.revision + 1);',
+    find: 'this.#delete(current, revision);',
+    replace: 'this.#delete(current, store.revision + 1);',
     killedBy: machine('a lease takes the keys that it has'),
   },
   {

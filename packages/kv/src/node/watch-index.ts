@@ -1,3 +1,4 @@
+import { invariant } from '@synod/kernel';
 import type { Span } from '../protocol.js';
 import { countBefore } from '../store/index-node.js';
 import type { Revisions } from '../store/revisions.js';
@@ -47,6 +48,7 @@ export class WatchIndex {
   /** Notifies the subscribers of what has changed. It must run before every compaction. */
   readonly notify = (): void => {
     const { store, revision } = this;
+    invariant(store.revision >= revision, 'watchers have heard of no revision that the store lacks');
     this.revision = store.revision;
     if (this.#ofKey.size + this.#ofRange.size === 0) return;
     const touched = new Set<Subscriber['flush']>();

@@ -148,3 +148,17 @@ test('at the quota only what grows the store is refused, and a delete with a com
   machine.run(put('c', '1', 0n, quota));
   expect([machine.contents(), machine.bytes]).toEqual([['b=1', 'c=1'], quota]);
 });
+
+test('a machine stops if a lease would end a key that is not under it', () => {
+  const machine = new TestMachine();
+  machine.run(grant(1n));
+  machine.run(put('k', 'without a lease'));
+  machine.state.leases.get(1n)!.keys.add('k');
+  expect(() => machine.run(revoke(1n))).toThrow('a lease ends only the keys that are under it');
+});
+
+test('a machine stops if its history is compacted beyond its revision', () => {
+  const machine = new TestMachine();
+  machine.state.store.compact(5);
+  expect(() => machine.run(put('k', ''))).toThrow('no revision is compacted before it exists');
+});

@@ -1,4 +1,4 @@
-import { SynodError } from '@synod/kernel';
+import { invariant, SynodError } from '@synod/kernel';
 import type { FullPosition } from '@synod/replica';
 import type { Refusal } from '../errors.js';
 import { headerAt, isTtlLease, spanOf, type KeyValue, type pb, type Response } from '../protocol.js';
@@ -37,12 +37,23 @@ export class KvMachine {
   }
 
   apply(command: Command, { index }: Pick<FullPosition, 'index'>): Response<LoggedMethod> | Refusal | undefined {
+    const { revision, compacted } = this.state.store;
     const result = this.#apply(command, index);
+    this.#checkRevisions(command, revision, compacted);
     if (this.#left.size === 0) return result;
     const emptied = [...this.#left].filter(({ id, keys }) => keys.size === 0 && this.state.leases.has(id));
     markEmptied(this.state, emptied, index);
     this.#left.clear();
     return result;
+  }
+
+  /** Watches resume by revision, and revisions are the fencing tokens of locks. */
+  #checkRevisions({ type }: Command, revisionBefore: number, compactedBefore: number): void {
+    const { revision, compacted } = this.state.store;
+    invariant(revision >= revisionBefore, 'the revision never falls');
+    invariant(revision <= revisionBefore + 1 || type === 'import', 'a command takes at most one revision');
+    invariant(compacted >= compactedBefore, 'the compacted revision never falls');
+    invariant(compacted <= revision, 'no revision is compacted before it exists');
   }
 
   #apply(command: Command, index: number): ReturnType<KvMachine['apply']> {
@@ -216,7 +227,11 @@ export class KvMachine {
 
   #revoke(lease: Lease, revision: number): pb.LeaseRevokeResponse {
     const { store, leases } = this.state;
-    for (const key of [...lease.keys].sort()) this.#delete(store.get(key)!, revision);
+    for (const key of [...lease.keys].sort()) {
+      const current = store.get(key);
+      invariant(current?.lease === lease.id, 'a lease ends only the keys that are under it');
+      this.#delete(current, revision);
+    }
     leases.delete(lease.id);
     this.state.emptied?.delete(lease.id);
     return { header: headerAt(store.revision) };
@@ -227,6 +242,7 @@ export class KvMachine {
   }
 
   #record(change: Change, previous: Change | undefined): void {
+    invariant(change.mod >= this.state.store.revision, 'changes are logged in the order of their revisions');
     this.#leaseLeftBy(previous);
     if (change.lease) this.state.emptied?.delete(change.lease);
     record(this.state, change, previous);
