@@ -27,6 +27,8 @@ type Handlers = { readonly [M in Method]: (request: Request<M>, options: NodeOpt
 
 export interface KvNodeOptions extends UpkeepOptions {
   readonly cluster: string;
+  /** A store in memory has none. */
+  readonly dataDirectory?: string;
   /** Draws the ids of leases. Default: the system's random numbers. */
   readonly random?: Random;
   /** Times leases and upkeep. Default: the process's own clock. */
@@ -54,6 +56,10 @@ export class KvNode implements Omit<Backend, 'close'> {
     this.#upkeep = new Upkeep(this, options);
     this.#ids = { clusterId: this.#idOf(''), memberId: this.#idOf(options.id) };
     this.#sweepInSlices();
+  }
+
+  get dataDirectory(): string | undefined {
+    return this.#options.dataDirectory;
   }
 
   get replica(): Replica<Command, Result> {

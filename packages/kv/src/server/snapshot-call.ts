@@ -1,33 +1,65 @@
 import { once } from 'node:events';
-import type { handleServerStreamingCall } from '@grpc/grpc-js';
+import type { FileHandle } from 'node:fs/promises';
+import { status, type handleServerStreamingCall } from '@grpc/grpc-js';
 import { BackupEncoder, backupSources } from '@synod/server/internal/backup';
-import { statusOf } from '../errors.js';
+import { hasCode, statusOf } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { pb } from '../protocol.js';
+import { spoolBackup } from './backup-spool.js';
 
 /** etcdctl keeps a file only if it consists of blocks of this size and a SHA-256. */
 const blockBytes = 512;
+const checksumBytes = 32;
 const messageBytes = 256 << 10;
 
-/** Serves `etcdctl snapshot save` with a backup file, as fast as the client reads it. */
+/**
+ * Serves `etcdctl snapshot save` with a backup file, as fast as the client reads it. Each message says how much follows, so
+ * the file is first written to disk.
+ */
 export function snapshotCall(node: KvNode): handleServerStreamingCall<object, pb.SnapshotResponse> {
   return (call) => {
     const cancelled = new AbortController();
+    const { signal } = cancelled;
     call.once('cancelled', () => cancelled.abort());
     const send = async (): Promise<void> => {
-      for await (const bytes of backupOf(node)) {
-        for (let at = 0; at < bytes.length; at += messageBytes) {
-          cancelled.signal.throwIfAborted();
-          const blob = bytes.subarray(at, at + messageBytes);
-          if (!call.write({ blob })) await once(call, 'drain', { signal: cancelled.signal });
+      const file = await spoolBackup(backupOf(node), node.dataDirectory!, signal);
+      try {
+        for await (const message of messagesOf(file)) {
+          signal.throwIfAborted();
+          if (!call.write(message)) await once(call, 'drain', { signal });
         }
+      } finally {
+        await file.close();
       }
       call.end();
     };
     send().catch((error: unknown) => {
-      if (!call.cancelled) call.emit('error', statusOf(error));
+      if (!call.cancelled) call.emit('error', statusOfFailure(error));
     });
   };
+}
+
+/** etcd has no text for a disk without room, and the nearest one would blame the lack of a leader. */
+function statusOfFailure(error: unknown): ReturnType<typeof statusOf> {
+  if (!hasCode(error, 'resource_exhausted')) return statusOf(error);
+  return { code: status.RESOURCE_EXHAUSTED, details: `etcdserver: ${(error as Error).message}` };
+}
+
+/** Unlike etcd's, the count includes the checksum. A program that stops reading at 0 then has a file that can be restored. */
+async function* messagesOf(file: FileHandle): AsyncGenerator<pb.SnapshotResponse> {
+  const { size } = await file.stat();
+  let sent = 0;
+  // As in etcd, the checksum has a message of its own.
+  for (const end of [size - checksumBytes, size]) {
+    while (sent < end) {
+      const room = Buffer.allocUnsafe(Math.min(messageBytes, end - sent));
+      const { bytesRead } = await file.read(room, 0, room.length, sent);
+      if (bytesRead === 0) throw new Error('the temporary file of the snapshot has lost what was written to it');
+      sent += bytesRead;
+      const blob = room.subarray(0, bytesRead);
+      yield sent < size ? { blob, remainingBytes: BigInt(size - sent) } : { blob };
+    }
+  }
 }
 
 async function* backupOf({ replica }: KvNode): AsyncGenerator<Buffer> {

@@ -1,5 +1,6 @@
 import { chmod } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import { resolve } from 'node:path';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import { startReplica, type InstanceOptions } from '@synod/replica';
@@ -50,7 +51,13 @@ export async function startNode(options: NodeOptions, socket?: string): Promise<
   const namesItself = isAlone(options) || discover !== undefined;
   const id = namesItself ? (options.id ?? (await instanceIdIn(dataDirectory))) : options.id;
   const place = replicaOptionsOf(options, id);
-  const node = new KvNode({ cluster: place.cluster, id, quotaBytes, keepRevisions });
+  const node = new KvNode({
+    cluster: place.cluster,
+    id,
+    dataDirectory: resolve(dataDirectory),
+    quotaBytes,
+    keepRevisions,
+  });
   const { apply, snapshot, restore } = node;
   const replica = await startReplica({ ...place, apply, snapshot, restore }).catch(async (error: unknown) => {
     throw await withSharingAdvice(error, dataDirectory);
