@@ -1,77 +1,45 @@
 import { status } from '@grpc/grpc-js';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
-import { outcomes, withFields } from '@synod/kernel/internal/error-fields';
+import { outcomes, withFields, type Outcome } from '@synod/kernel/internal/error-fields';
+import { errorNames, rowOf, type ErrorName, type ErrorRow, type Origin, type Refusal } from './error-table.js';
 
-type Row = readonly [status: status, text: string, code: ErrorCode, advice?: string];
+export type { Refusal };
 
-/** etcd's errors. Its clients match the status and the text, so neither may change. */
-const rows = {
-  emptyKey: [status.INVALID_ARGUMENT, 'key is not provided', 'invalid_argument'],
-  keyNotFound: [status.INVALID_ARGUMENT, 'key not found', 'unknown_key'],
-  valueProvided: [status.INVALID_ARGUMENT, 'value is provided', 'invalid_argument'],
-  leaseProvided: [status.INVALID_ARGUMENT, 'lease is provided', 'invalid_argument'],
-  invalidSort: [status.INVALID_ARGUMENT, 'invalid sort option', 'invalid_argument'],
-  duplicateKey: [status.INVALID_ARGUMENT, 'duplicate key given in txn request', 'invalid_argument'],
-  tooManyOps: [status.INVALID_ARGUMENT, 'too many operations in txn request', 'invalid_argument', 'the limit is 128'],
-  tooLarge: [status.INVALID_ARGUMENT, 'request is too large', 'invalid_argument', "Synod's limit is 1.5 MiB"],
-  // These three are Synod's own.
-  tooDeep: [status.INVALID_ARGUMENT, 'txn is nested too deeply', 'invalid_argument', 'the limit is 49 levels'],
-  tooManyKeys: [status.INVALID_ARGUMENT, 'txn scans too many keys', 'invalid_argument', 'the limit is 10 million'],
-  resultTooLarge: [
-    status.INVALID_ARGUMENT,
-    'txn response is too large',
-    'invalid_argument',
-    'read less in one transaction',
-  ],
-  compacted: [status.OUT_OF_RANGE, 'mvcc: required revision has been compacted', 'compacted'],
-  futureRevision: [status.OUT_OF_RANGE, 'mvcc: required revision is a future revision', 'invalid_argument'],
-  noSpace: [
-    status.RESOURCE_EXHAUSTED,
-    'mvcc: database space exceeded',
-    'resource_exhausted',
-    'delete keys and compact, or raise the quota',
-  ],
-  // These five, about imports, are Synod's own too.
-  importing: [status.UNAVAILABLE, 'an import is unfinished', 'not_ready', 'wait for synod kv import, or run it again'],
-  oldMember: [
-    status.FAILED_PRECONDITION,
-    'not all members are known to support imports',
-    'refused',
-    'upgrade and start all servers',
-  ],
-  notEmpty: [status.FAILED_PRECONDITION, 'the store has been written to', 'refused', 'import into a new cluster'],
-  importReplaced: [status.FAILED_PRECONDITION, 'another import has replaced this one', 'refused'],
-  badCopy: [status.FAILED_PRECONDITION, 'the copy does not match its source', 'corrupt'],
-  leaseNotFound: [status.NOT_FOUND, 'requested lease not found', 'unknown_lease'],
-  leaseExists: [status.FAILED_PRECONDITION, 'lease already exists', 'exists'],
-  ttlTooLarge: [status.OUT_OF_RANGE, 'too large lease TTL', 'invalid_argument'],
-  permissionDenied: [status.PERMISSION_DENIED, 'permission denied', 'permission_denied'],
-  tooManyRequests: [status.RESOURCE_EXHAUSTED, 'too many requests', 'resource_exhausted'],
-  authFailed: [status.INVALID_ARGUMENT, 'authentication failed, invalid user ID or password', 'permission_denied'],
-  noUser: [
-    status.INVALID_ARGUMENT,
-    'user name is empty',
-    'permission_denied',
-    'the server requires a user and a password',
-  ],
-  noLeader: [status.UNAVAILABLE, 'no leader', 'no_quorum', outcomes.nothingDone],
-  timedOut: [status.UNAVAILABLE, 'request timed out', 'unavailable', outcomes.unknown],
-} as const satisfies Record<string, Row>;
-
-/** Why the store refuses a request. */
-export type Refusal = keyof typeof rows;
+const prefix = 'etcdserver: ';
+const namesByText = new Map(errorNames.map((name) => [prefix + rowOf(name, 'unknown').text, name]));
 
 /** An error that etcd's protocol has a text for. */
 export class EtcdError extends SynodError {
-  readonly refusal: Refusal;
+  readonly refusal: ErrorName;
+  readonly #row: ErrorRow;
+  readonly #origin: Origin;
 
-  constructor(refusal: Refusal) {
-    const [, text, code, advice]: Row = rows[refusal];
-    super(code, `etcdserver: ${text}${advice ? `; ${advice}` : ''}`, { definite: refusal !== 'timedOut' });
+  /** `definite`: for a caller that knows more than the error tells, for example that its request only reads. */
+  constructor(refusal: ErrorName, origin: Origin = 'synod', definite = rowOf(refusal, origin).effect === 'none') {
+    const row = rowOf(refusal, origin);
+    const summary = row.advice ? `${prefix}${row.text}; ${row.advice}` : prefix + row.text;
+    const outcome = outcomeOf(row, definite);
+    super(row.code, outcome ? `${summary}; ${outcome}` : summary, { definite });
     this.refusal = refusal;
-    const outcome = Object.values(outcomes).find((words) => words === advice);
-    if (outcome) withFields(this, { outcome, summary: `etcdserver: ${text}` });
+    this.#row = row;
+    this.#origin = origin;
+    if (outcome) withFields(this, { outcome, summary });
   }
+
+  /** Whether another endpoint may serve the request. */
+  get isOfMember(): boolean {
+    return this.#row.scope === 'member';
+  }
+
+  withOutcome(definite: boolean): EtcdError {
+    return definite === this.definite ? this : new EtcdError(this.refusal, this.#origin, definite);
+  }
+}
+
+/** A plain refusal needs no words about its outcome. The lack of a leader does, because it may sound like a timeout. */
+function outcomeOf({ code }: ErrorRow, definite: boolean): Outcome | undefined {
+  if (!definite) return outcomes.unknown;
+  return code === 'no_quorum' ? outcomes.nothingDone : undefined;
 }
 
 /** Ends a call with a status that etcd has no text for. */
@@ -103,12 +71,12 @@ export function statusOf(error: unknown): { code: status; details: string } {
   if (error instanceof StatusError) return { code: error.code, details: error.message };
   const refusal = error instanceof SynodError ? refusalOf(error) : undefined;
   if (!refusal) return { code: status.INTERNAL, details: String(error) };
-  const [code, text] = rows[refusal];
-  return { code, details: `etcdserver: ${text}` };
+  const row = rowOf(refusal, 'synod');
+  return { code: row.status, details: prefix + row.text };
 }
 
 /** The refusal of etcd's that a server sends for an error. */
-export function refusalOf(error: SynodError): Refusal {
+export function refusalOf(error: SynodError): ErrorName {
   if (error instanceof EtcdError) return error.refusal;
   if (error.code === 'permission_denied') return 'permissionDenied';
   return error.definite ? 'noLeader' : 'timedOut';
@@ -116,8 +84,8 @@ export function refusalOf(error: SynodError): Refusal {
 
 /** The error that a server's text stands for, if it is one of etcd's. etcd's protocol tells them apart by text alone. */
 export function errorIn(details: string): EtcdError | undefined {
-  const refusal = (Object.keys(rows) as Refusal[]).find((name) => details === `etcdserver: ${rows[name][1]}`);
-  return refusal && new EtcdError(refusal);
+  const name = namesByText.get(details);
+  return name && new EtcdError(name, 'unknown');
 }
 
 /** Whether the cluster was out of reach, so that another attempt may succeed. */

@@ -45,6 +45,8 @@ export interface Backend {
   watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen?: number): AsyncIterable<pb.Event[]>;
   /** True if the store is known to end the lease of a `ttl` by itself once that has lost its keys. */
   endsTtlLeases?(): boolean;
+  /** True if the store may be an etcd that leaves the leases out of a range with `keysOnly`. */
+  mayOmitLeases?(): boolean;
   close(): Promise<void>;
 }
 

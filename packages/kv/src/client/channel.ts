@@ -1,4 +1,5 @@
 import type { KvClock } from '../clock.js';
+import { EtcdError } from '../errors.js';
 import type { Method, pb, Request, Response } from '../protocol.js';
 import { BatchOffer } from './batch-stream.js';
 import { CallQueue, type CallKind } from './call-queue.js';
@@ -34,7 +35,8 @@ export class Channel {
   call<M extends Method>(method: M, request: Request<M>, attempt: Attempt): Promise<Response<M>> {
     this.#use();
     const response = new Promise<Response<M>>((resolve, reject) => {
-      const call = new PendingCall(method, request, attempt, { resolve, reject });
+      const fail = (error: Error): void => reject(this.#attributed(error));
+      const call = new PendingCall(method, request, attempt, { resolve, reject: fail });
       this.#queueFor(call).add(call);
     });
     response.then(this.#release, this.#release);
@@ -58,6 +60,14 @@ export class Channel {
   /** Ends all calls with `cancelled`. */
   close(): void {
     this.#transport.close();
+  }
+
+  /** An error of etcd's protocol says more if the server is known to be Synod. */
+  #attributed(error: Error): Error {
+    if (!(error instanceof EtcdError) || !this.hasBatches) return error;
+    const ofSynod = new EtcdError(error.refusal, 'synod');
+    // A call that was never sent has had no effect, whatever has ended its stream.
+    return error.definite ? ofSynod.withOutcome(true) : ofSynod;
   }
 
   #queueFor(call: PendingCall): CallQueue {

@@ -196,7 +196,7 @@ export class Contender {
     const keys = keysOf(this.#key);
     while (!signal.aborted) {
       try {
-        const response = await backend.call('range', rangeOf(keys, { keysOnly: true }), { signal });
+        const response = await backend.call('range', rangeOf(keys), { signal });
         const [kv] = response.kvs;
         const isIntact = kv?.createRevision === BigInt(this.#token) && kv.lease === this.#lease.id;
         if (isIntact) await untilChanged(backend, keys, revisionOf(response), signal);

@@ -1,6 +1,7 @@
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
 import { sleep, type KvClock } from '../clock.js';
+import { EtcdError, hasCode, isTransient } from '../errors.js';
 import type { RemoteOptions } from '../options.js';
 import type { Channel } from './channel.js';
 
@@ -157,20 +158,26 @@ export class Endpoints {
       this.#addresses = [...new Set([...this.#given, ...usable])];
       for (const open of this.#open) this.#closeIfUnused(open);
     };
+    // Some releases of etcd show their members only to an administrator. Such a refusal is not worth a quick repeat.
+    const failed = (error: unknown): void => {
+      if (isTransient(error)) this.#learnedAt = -Infinity;
+    };
     this.#learnedAt = this.#clock.now();
-    link.channel.clientUrls().then(take, () => (this.#learnedAt = -Infinity));
+    link.channel.clientUrls().then(take, failed);
   }
 }
 
-/** Counts the endpoints that have refused one request for good, for a certificate or as the wrong kind of port. */
+/** Counts the endpoints that have refused one request for good, for a reason that the others may not share. */
 export class Refusals {
   last: SynodError | undefined;
   readonly #addresses = new Set<string>();
 
   /** Whether the error is such a refusal, and another endpoint may still take the request. */
   leavesOthers(error: unknown, { address }: Link, { count }: Endpoints): boolean {
-    if (!(error instanceof SynodError && error.code === 'refused')) return false;
-    this.last = error;
+    // Outside etcd's protocol, an endpoint refuses for a certificate or as the wrong kind of port.
+    const isOfEndpoint = error instanceof EtcdError ? error.isOfMember : hasCode(error, 'refused');
+    if (!isOfEndpoint || isTransient(error)) return false;
+    this.last = error as SynodError;
     return this.#addresses.add(address).size < count;
   }
 }

@@ -98,6 +98,7 @@ export class KvClient implements api.FullKv {
     this.#backend = {
       watch: (...given) => backend.watch(...given),
       endsTtlLeases: () => backend.endsTtlLeases?.() === true,
+      mayOmitLeases: () => backend.mayOmitLeases?.() === true,
       close: () => backend.close(),
       call: (method, request, options) => {
         if (this.#order.isFree || !changesKeys.includes(method))
@@ -240,8 +241,10 @@ export class KvClient implements api.FullKv {
   }
 
   async revision(options: Omit<api.ReadOptions, 'revision'> = {}): Promise<number> {
-    if (options.stale) return revisionOf(await this.#backend.call('status', {}, options));
-    return (await this.transaction({}, options)).revision;
+    if (!options.stale) return (await this.transaction({}, options)).revision;
+    const status = await this.#backend.call('status', {}, options).catch(ignoring('permission_denied'));
+    // Some releases of etcd show their status only to an administrator. An empty transaction needs no right.
+    return revisionOf(status ?? (await this.#backend.call('txn', txnOf({}), options)));
   }
 
   async compact(revision: number, options: CallOptions = {}): Promise<void> {

@@ -2,6 +2,7 @@
 import { SynodError } from '@synod/kernel';
 import { restate } from '@synod/kernel/internal/error-fields';
 import type { KvClock } from '../clock.js';
+import { EtcdError } from '../errors.js';
 import { isRead, type Method, type Request, type Response } from '../protocol.js';
 import { wireOf } from '../wire.js';
 import type { Transport } from './transport.js';
@@ -60,7 +61,8 @@ export class PendingCall {
   fail(error: SynodError): void {
     const definite = error.definite || this.readOnly || this.state === 'waiting';
     if (!this.#end()) return;
-    this.#outcome.reject(definite === error.definite ? error : restate(error, error.code, { cause: error }));
+    if (error instanceof EtcdError) this.#outcome.reject(error.withOutcome(definite));
+    else this.#outcome.reject(definite === error.definite ? error : restate(error, error.code, { cause: error }));
   }
 
   /** Sends the request by etcd's own method. */

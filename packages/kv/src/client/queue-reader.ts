@@ -1,6 +1,6 @@
 import { pb, type Backend, type Event } from '../protocol.js';
 import { QueueView, type Place, type QueueListing, type Standing } from './queue-view.js';
-import { isQueued, keysBelow, newestOf } from './queue.js';
+import { isQueued, keysBelow, lacksItsLease, newestOf } from './queue.js';
 import { keysOf, rangeOf, revisionOf } from './requests.js';
 import { scan, untilChanged, untilEvents } from './scans.js';
 
@@ -59,8 +59,10 @@ export class QueueReader {
   /** Asks for the leases that have lost their keys, because the end of such a lease causes no event. */
   async removeEnded(view: QueueView, signal: AbortSignal): Promise<void> {
     for (const [key, ID] of view.offLease) {
-      const { grantedTTL } = await this.#backend.call('leaseTimeToLive', { ID, keys: false }, { signal });
-      if (grantedTTL <= 0n) view.remove(key);
+      const { TTL, grantedTTL } = await this.#backend.call('leaseTimeToLive', { ID, keys: false }, { signal });
+      // The TTL of an unknown lease is -1. A field that is merely absent reads as 0, and must not let a waiter in.
+      const hasEnded = grantedTTL <= 0n && TTL < 0n;
+      if (hasEnded) view.remove(key);
     }
   }
 
@@ -79,7 +81,7 @@ export class QueueReader {
   async #keyAhead(view: QueueView, place: Place, signal: AbortSignal): Promise<{ key: string; revision: number }> {
     const { wakeAhead } = this.#limits;
     if (!view.covers(place)) {
-      const fields = { maxCreateRevision: BigInt(place.token - 1), limit: BigInt(wakeAhead), keysOnly: true };
+      const fields = { maxCreateRevision: BigInt(place.token - 1), limit: BigInt(wakeAhead) };
       const response = await this.#backend.call('range', newestOf(this.#name, fields), { signal });
       const found = response.kvs.findLast((kv) => isQueued(this.#name, kv));
       if (found) return { key: found.key.toString(), revision: revisionOf(response) };
@@ -89,7 +91,14 @@ export class QueueReader {
   }
 
   async #list({ window, hasValues }: ViewRequest, signal: AbortSignal): Promise<QueueListing> {
-    const keysOnly = !hasValues;
+    const listing = await this.#listKeys(window, !hasValues, signal);
+    // etcd 3.7 leaves out the leases together with the values. A contender would then pass for data, and block nobody.
+    const isInDoubt = !hasValues && listing.kvs.some((kv) => lacksItsLease(this.#name, kv));
+    return isInDoubt ? this.#listKeys(window, false, signal) : listing;
+  }
+
+  async #listKeys(window: number, keysOnly: boolean, signal: AbortSignal): Promise<QueueListing> {
+    const hasValues = !keysOnly;
     if (window === Infinity) {
       // Only a range in the order of its keys can be read in pages.
       const { kvs, revision } = await scan(this.#backend, rangeOf(keysBelow(this.#name), { keysOnly }), { signal });

@@ -61,6 +61,11 @@ export function isQueued(name: string, { key, lease }: { key: Buffer | string; l
   return Boolean(lease) && key.toString() === contenderKeyOf(name, lease!);
 }
 
+/** Whether a key is named as a contender's is, and shows no lease. */
+export function lacksItsLease(name: string, { key, lease }: KeyValue): boolean {
+  return lease === 0n && /^-?[\da-f]{1,16}$/.test(key.toString().slice(name.length + 1));
+}
+
 /** The contenders that hold a lock, oldest first, and at most so many. */
 export async function holdersOf(backend: Backend, name: string, most: number, options: CallOptions): Promise<Entry[]> {
   for (let limit = 1n; ; limit *= 64n) {

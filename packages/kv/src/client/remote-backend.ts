@@ -73,6 +73,10 @@ export class RemoteBackend implements Backend {
     return this.#endpoints.hasBatches;
   }
 
+  mayOmitLeases(): boolean {
+    return !this.#endpoints.hasBatches;
+  }
+
   async close(): Promise<void> {
     this.#endpoints.close();
   }

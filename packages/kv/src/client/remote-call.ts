@@ -134,7 +134,7 @@ export class RemoteCall<M extends Method> {
     if (this.#isOver) return;
     if (error instanceof SynodError) this.#definite &&= error.definite || this.#readOnly;
     if (hasCode(error, 'cancelled')) return this.#giveUp(error as SynodError);
-    if (!mayRetry) return this.#fail(error);
+    if (!mayRetry) return this.#refused(error);
     this.#failure = error as SynodError;
     if (this.#clock.now() >= this.#deadline || !(this.#definite || this.#mayRepeat)) this.#giveUp(this.#failure);
     else if (link === this.#latest) {
@@ -158,10 +158,19 @@ export class RemoteCall<M extends Method> {
     });
   }
 
+  /** The store's answer ends the call. It may have refused only a repeat, so the other attempts count too. */
+  #refused(error: unknown): void {
+    this.#fail(error instanceof EtcdError ? error.withOutcome(this.#hadNoEffect) : error);
+  }
+
+  get #hadNoEffect(): boolean {
+    return this.#readOnly || (this.#definite && this.#open.size === 0);
+  }
+
   /** Says whether any attempt may have had an effect. */
   #giveUp(last: SynodError): void {
     const error = (last.code !== 'cancelled' && this.#definite && this.#refusals?.last) || last;
-    const definite = this.#readOnly || (this.#definite && this.#open.size === 0);
+    const definite = this.#hadNoEffect;
     const isAsGiven = error.code === 'cancelled' && error.definite === definite;
     this.#fail(isAsGiven ? error : callFailed(this.#call.method, error, definite));
   }

@@ -28,6 +28,9 @@ export interface WatchContext extends Pick<Backend, 'call'> {
   probe(keys: Keys): void;
 }
 
+/** `starts-too-late`: the server's confirmation has shown that the watcher must be created again, with an earlier start. */
+type StreamEnd = 'ended' | 'starts-too-late';
+
 interface LastEvent {
   readonly key: Buffer;
   readonly revision: bigint;
@@ -124,7 +127,8 @@ export class RemoteWatch implements WatchFeed {
     this.#streams.set(link, controller);
     this.#keepOnly(limits.streams);
     try {
-      await this.#read(link, controller.signal);
+      let end: StreamEnd = 'starts-too-late';
+      while (end === 'starts-too-late') end = await this.#read(link, controller.signal);
     } catch (error) {
       if (controller.signal.aborted) return;
       if (error instanceof EtcdError) endpoints.responded(link);
@@ -146,36 +150,51 @@ export class RemoteWatch implements WatchFeed {
     this.#wake();
   }
 
+  /**
+   * From 3.5 on, etcd reports nothing to a stream while one of its watchers starts after the current revision. Such a
+   * watcher would starve the quiet ones beside it, so it starts at a revision that the store has had, and skips its events.
+   */
+  #startAt(link: Link): bigint {
+    const mayStartAhead = link.channel.hasBatches || this.#seen === 0n;
+    return mayStartAhead || this.#next <= this.#seen ? this.#next : this.#seen;
+  }
+
   /** Returns when another stream should take over. */
-  async #read(link: Link, signal: AbortSignal): Promise<void> {
+  async #read(link: Link, signal: AbortSignal): Promise<StreamEnd> {
     const { clock, endpoints } = this.#context;
-    const request = { ...this.#request, startRevision: this.#next, progressNotify: true, fragment: true };
+    const request = { ...this.#request, startRevision: this.#startAt(link), progressNotify: true, fragment: true };
     const call = link.channel.watch(request, signal);
     const reportedBefore = this.#reported;
     let [events, report, quiet, isReporting] = [[] as Event[], 0n, 0, false];
     const tick = (): void => {
-      if (quiet++ > 0 && !isReporting) call.requestProgress();
-      if (quiet > (isReporting ? limits.quietPeriodsIfReporting : limits.quietPeriods))
-        this.#context.probe(this.#ownKey);
+      quiet++;
+      // By default etcd reports unasked only every ten minutes, which is too rare to rely on.
+      if (quiet > limits.quietPeriodsIfReporting) isReporting = false;
+      if (isReporting) return;
+      if (quiet > 1) call.requestProgress();
+      if (quiet > limits.quietPeriods) this.#context.probe(this.#ownKey);
     };
     const stopTicks = every(clock, limits.quietMs, tick, { background: true });
     try {
       for await (const response of call.responses) {
-        if (signal.aborted) return;
+        if (signal.aborted) break;
         const { created, canceled, cancelReason, compactRevision, fragment, watchId } = response;
         const revision = response.header?.revision ?? 0n;
         endpoints.responded(link);
         quiet = watchId === -1n ? 1 : 0;
-        if (compactRevision) return this.#passCompaction(compactRevision, reportedBefore);
-        if (canceled) return this.#cancelled(cancelReason);
+        if (compactRevision) this.#passCompaction(compactRevision, reportedBefore);
+        else if (canceled) this.#cancelled(cancelReason);
+        if (compactRevision || canceled) break;
         if (created) await this.#checkHistory(revision, signal);
         else if (watchId === -1n) [this.#reported, report] = [max(this.#reported, report), revision + 1n];
         else if ((events = events.concat(response.events)).length === 0) isReporting = true;
         // etcd's gRPC proxy may confirm a watcher with its start, which the store need not have reached.
         const isOnlyStart = created && revision === request.startRevision;
         if (revision > this.#seen && !isOnlyStart) this.#seen = revision;
+        if (created && this.#startAt(link) < request.startRevision) return 'starts-too-late';
         if (!created && !fragment && watchId !== -1n) this.#deliver(link, events.splice(0), revision);
       }
+      return 'ended';
     } finally {
       stopTicks();
     }
@@ -233,6 +252,7 @@ export class RemoteWatch implements WatchFeed {
   #passCompaction(compacted: bigint, reported: bigint): void {
     if (compacted > max(this.#next, reported)) throw new EtcdError('compacted');
     this.#next = max(this.#next, compacted);
+    this.#seen = max(this.#seen, compacted);
   }
 
   /** The watcher itself is refused, so no other endpoint is asked. */

@@ -3,6 +3,7 @@ import type { CallOptions } from '@synod/replica';
 import type { WatchEvent } from '../api.js';
 import { hasCode, WentBack } from '../errors.js';
 import { EventType, pb, type Backend, type Event, type KeyValue } from '../protocol.js';
+import { addLeases } from './omitted-leases.js';
 import { rangeOf, revisionOf, StoredEntry, type Keys } from './requests.js';
 
 /** A page is sized to take about this much, going by the one before. */
@@ -47,8 +48,10 @@ async function readPages<T>(
   for (let [next, size] = [request, page.firstKeys]; ;) {
     const limit = isPaged ? BigInt(Math.min(size, wanted - kvs.length)) : request.limit;
     const response = await backend.call('range', { ...next, limit }, options);
-    for (const kv of response.kvs) kvs.push(convert(kv));
     const revision = Number(next.revision) || revisionOf(response);
+    const mayLackLeases = request.keysOnly && backend.mayOmitLeases?.();
+    if (mayLackLeases) await addLeases(backend, response.kvs, { ...request, revision: BigInt(revision) }, options);
+    for (const kv of response.kvs) kvs.push(convert(kv));
     if (!isPaged || !response.more || kvs.length >= wanted) return { kvs, revision };
     const bytes = response.kvs.reduce((sum, { key, value }) => sum + key.length + value.length + page.overheadBytes, 0);
     size = Math.min(Math.ceil((size * page.bytes) / bytes), size * page.growth);

@@ -224,6 +224,7 @@ test('watchers share one stream, each gets only its own events, and one that end
 
 test('a watcher that is not read delays no other, is not buffered without bound, and later misses nothing', async () => {
   const { a, clock, kv } = await setUp();
+  await kv.get('k'); // shows the client that the server is Synod
   const create = jest.spyOn(WatchStream.prototype, 'create');
   const [slow, quick] = many(2, () => kv.watch('k', { fromRevision: 2 }));
   await Promise.all([slow!.next(), quick!.next(), a.put('k', '')]);

@@ -13,6 +13,8 @@ import { Login, type Credentials } from './login.js';
 export const connectMs = 1_500;
 /** gRPC's own sign of life waits behind a long answer, so it would end a connection that is only slow. */
 const lifeSignMs = 600_000;
+/** The largest message that Synod takes, and etcd by default. */
+const defaultRequestLimit = 2 << 20;
 
 /** Asks a server without a leader to refuse at once. */
 export const needsLeader: Metadata = new Metadata();
@@ -67,7 +69,10 @@ export class GrpcTransport implements Transport {
     const [readOnly, metadata] = [isRead(method, request), isLocal(method, request) ? undefined : needsLeader];
     return this.#signed(metadata, options, (signed) =>
       this.#connection.unary(wireOf(method), request, { ...options, readOnly, ...signed }),
-    ).catch(rethrow);
+    ).catch((error: unknown) => {
+      const sizeOfRequest = (): number => wireOf(method).requestSerialize(request).length;
+      throw error instanceof SynodError ? translated(error, sizeOfRequest) : error;
+    });
   }
 
   async open(path: string, listener: StreamListener): Promise<Stream> {
@@ -93,7 +98,7 @@ export class GrpcTransport implements Transport {
     const request = { linearizable: false };
     const { members } = await this.#signed(undefined, { signal: undefined, timeoutMs: 10_000 }, (signed) =>
       this.#connection.unary(pb.ClusterService.memberList, request, { readOnly: true, ...signed }),
-    );
+    ).catch(rethrow);
     return members.flatMap(({ isLearner, clientURLs }) => (isLearner ? [] : clientURLs));
   }
 
@@ -152,11 +157,18 @@ function rethrow(error: unknown): never {
   throw error instanceof SynodError ? translated(error) : error;
 }
 
+/** A proxy has the same words for a response that it cannot take, and then the write has happened. */
+function isRequestTooLarge(details: string, sizeOfRequest?: () => number): boolean {
+  const [, size, limit] = /received message larger than max\D*(\d+) vs\.? (\d+)/i.exec(details) ?? [];
+  if (size === undefined) return false;
+  return Number(limit) === defaultRequestLimit || Number(size) === sizeOfRequest?.();
+}
+
 /** Gives an error of etcd's protocol its code. */
-function translated(error: SynodError): SynodError {
+function translated(error: SynodError, sizeOfRequest?: () => number): SynodError {
   const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
   // gRPC's libraries report this, and the reset below, as RESOURCE_EXHAUSTED. Only their texts distinguish the cases.
-  if (/received message larger than max.* vs\.? 2097152/i.test(details)) return new EtcdError('tooLarge');
+  if (isRequestTooLarge(details, sizeOfRequest)) return new EtcdError('tooLarge', 'unknown');
   if (code === status.UNIMPLEMENTED) {
     const message = `this is not the client port of a key-value server: ${details}`;
     return withFields(new SynodError('refused', message, { cause: error }), { unservedService: 'kv' });

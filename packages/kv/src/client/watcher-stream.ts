@@ -1,6 +1,7 @@
 import type { SynodError } from '@synod/kernel';
 import { pb } from '../protocol.js';
 import { ClientStream, type StreamContext } from './client-stream.js';
+import { revisionOf } from './requests.js';
 import { overheadBytes, type Watcher, type WatcherCarrier } from './watcher.js';
 
 const wire = pb.WatchService.watch;
@@ -12,6 +13,13 @@ const firstId = 1_000_000n;
 const maxRequestBytes = 512 << 10;
 /** The most that the requests to create and to cancel a watcher take beside its keys. */
 const requestOverheadBytes = 64;
+/** A stream counts as busy for this long after an event. */
+const busyMs = 1_000;
+
+interface Report {
+  readonly response: pb.WatchResponse;
+  readonly bytes: number;
+}
 
 /**
  * A stream of etcd's watch protocol. The client names its watchers, and the first confirmation shows whether the server
@@ -27,6 +35,9 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
   /** Those of them that the server has not confirmed, oldest first. */
   readonly #unconfirmed = new Set<Watcher>();
   readonly #wantingProgress = new Set<Watcher>();
+  /** A report that may have overtaken events. */
+  #heldReport: Report | undefined;
+  #lastEventAt = -Infinity;
   /** Requests to cancel, and for progress. */
   #requests: NonNullable<pb.WatchRequest['requestUnion']>[] = [];
   #nextId = firstId;
@@ -78,12 +89,8 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
     const response = wire.responseDeserialize(message);
     const { watchId, created, canceled, events } = response;
     const bytes = message.length + (events.length + 1) * overheadBytes;
-    if (watchId === noId && !created) {
-      for (const watcher of this.#wantingProgress) watcher.take(response, bytes);
-      return this.#wantingProgress.clear();
-    }
-    // On a busy stream, a report of etcd 3.4 can overtake the events of a watcher that only seems quiet.
-    if (events.length > 0 && this.#wantingProgress.size > 0) this.#wantingProgress.clear();
+    if (watchId === noId && !created) return this.#reported({ response, bytes });
+    if (events.length > 0) this.#reached(events[0]!.kv!.modRevision);
     const watcher = this.#watcherWith(watchId);
     if (!watcher) return;
     if (created && !canceled) this.#confirmed(watcher, watchId);
@@ -96,6 +103,30 @@ export class WatcherStream extends ClientStream implements WatcherCarrier {
       watcher.carrier = undefined;
       watcher.finish(error);
     }
+  }
+
+  /**
+   * etcd 3.4 sends a report ahead of the events that wait in its queue for the stream, and some of those may be for a
+   * watcher that only seems quiet. On a busy stream, a report is therefore held until that queue has passed it.
+   */
+  #reported(report: Report): void {
+    const isBusy = this.clock.now() - this.#lastEventAt < busyMs;
+    // The older report stays, or a queue that is always long would never pass one.
+    if (isBusy) this.#heldReport ??= report;
+    else this.#passOn(report);
+  }
+
+  /** Events have arrived that begin at this revision. */
+  #reached(revision: bigint): void {
+    this.#lastEventAt = this.clock.now();
+    const held = this.#heldReport;
+    if (held && revision > revisionOf(held.response)) this.#passOn(held);
+  }
+
+  #passOn({ response, bytes }: Report): void {
+    this.#heldReport = undefined;
+    for (const watcher of this.#wantingProgress) watcher.take(response, bytes);
+    this.#wantingProgress.clear();
   }
 
   #watcherWith(watchId: bigint): Watcher | undefined {
