@@ -289,7 +289,8 @@ interface FullKvMethods {
    * Puts a key that is deleted when this process ends, for service discovery. It is put again after an outage, and if
    * somebody deletes it. Resolves after the first put. The signal also ends the registration.
    *
-   * A `put` without a lease updates the registered value. A key under another lease is left alone until it is deleted.
+   * A `put` without a lease updates the registered value. After a delete, this client's own last value returns. A key
+   * under another lease is left alone until it is deleted.
    */
   register(key: Key, value: Value, options?: LeaseOptions): Promise<Registration>;
   /** Yields what `holder` resolves to: at once, and whenever the holder or its value changes. It ends as a watch does. */

@@ -1,6 +1,7 @@
 import type { KvClock } from '../clock.js';
 import type { Backend } from '../protocol.js';
 import type { Cleanups } from './cleanups.js';
+import type { OwnValues } from './own-value.js';
 import type { RunningTasks } from './running-tasks.js';
 import type { SpareLeases } from './spare-leases.js';
 import type { LockQueues } from './waiters.js';
@@ -14,6 +15,7 @@ export interface ClientContext {
   readonly waits: Waits;
   readonly queues: LockQueues;
   readonly spareLeases: SpareLeases;
+  readonly ownValues: OwnValues;
   readonly tasks: RunningTasks;
   /** Fires when `close` is called. No task begins afterwards. */
   readonly draining: AbortSignal;

@@ -10,6 +10,7 @@ import type { ClientContext } from './context.js';
 import { RenewedLease } from './lease.js';
 import { elect, lock } from './lock.js';
 import type { ClientParts } from './once-call.js';
+import { OwnValues } from './own-value.js';
 import { holdersOf, keysBelow, leaders } from './queue.js';
 import { register } from './registration.js';
 import type { Reporter } from './reporter.js';
@@ -117,6 +118,7 @@ export class KvClient implements api.FullKv {
       waits,
       queues: new LockQueues(this.#backend, clock, draining),
       spareLeases: new SpareLeases({ backend: this.#backend, clock, cleanups, draining }),
+      ownValues: new OwnValues(),
       tasks: new RunningTasks(clock),
       draining,
       closing: this.#closing.signal,
@@ -150,7 +152,11 @@ export class KvClient implements api.FullKv {
   async put(key: api.Key, value: api.Value, options: api.PutOptions = {}): Promise<number> {
     check.put(options);
     const request = putOf(key, value, options.lease);
-    if (options.ttl === undefined) return revisionOf(await this.#backend.call('put', request, options));
+    if (options.ttl === undefined) {
+      const written = this.#backend.call('put', request, options);
+      this.#context.ownValues.noteWrite({ $case: 'requestPut', value: request }, written);
+      return revisionOf(await written);
+    }
     const withLease = (lease: bigint): pb.PutRequest => ({ ...request, lease });
     const revision = revisionOf(await this.#writeWithTtl('put', withLease, options, () => true));
     this.#ttls.sweepBefore(keysOf(key), revision);
@@ -160,7 +166,10 @@ export class KvClient implements api.FullKv {
   async delete(key: api.Key, options: api.DeleteOptions = {}): Promise<number> {
     check.delete(options);
     const keys = keysOf(key, options.prefix);
-    const response = await this.#backend.call('deleteRange', { ...keys, prevKv: false }, options);
+    const request = { ...keys, prevKv: false };
+    const deleted = this.#backend.call('deleteRange', request, options);
+    this.#context.ownValues.noteWrite({ $case: 'requestDeleteRange', value: request }, deleted);
+    const response = await deleted;
     if (response.deleted > 0n) this.#ttls.sweepBefore(keys, revisionOf(response));
     return Number(response.deleted);
   }
@@ -185,7 +194,7 @@ export class KvClient implements api.FullKv {
     const hasOwnLease = options.ttl !== undefined && value !== undefined;
     const response = hasOwnLease
       ? await this.#writeWithTtl('txn', withLease, options, ({ succeeded }) => succeeded)
-      : await this.#backend.call('txn', request, options);
+      : await this.#transact(request, options);
     const hasReplaced = response.succeeded && expected !== undefined && (hasOwnLease || value === undefined);
     if (hasReplaced) this.#ttls.sweepBefore(keysOf(key), revisionOf(response));
     return response.succeeded;
@@ -196,7 +205,7 @@ export class KvClient implements api.FullKv {
     // Without any operation, etcd would answer from a state that may be old. This one needs no access right.
     const isBare = request.success.length + request.failure.length === 0;
     if (isBare) request.success = [{ request: { $case: 'requestTxn', value: txnOf({}) } }];
-    const response = await this.#backend.call('txn', request, options);
+    const response = await this.#transact(request, options);
     this.#ttls.sweep(
       response.responses.filter((each) => each.response?.$case !== 'responseRange').flatMap(keyValuesOf),
     );
@@ -362,6 +371,12 @@ export class KvClient implements api.FullKv {
     await this.#backend.close();
     // The callers of the last tasks get their results first, because a program may exit as soon as this resolves.
     if (graceMs > 0) await nextTurn(this.#context.clock);
+  }
+
+  #transact(request: pb.TxnRequest, options: CallOptions): Promise<pb.TxnResponse> {
+    const response = this.#backend.call('txn', request, options);
+    this.#context.ownValues.noteTransaction(request, response);
+    return response;
   }
 
   /** The write takes its place before the grant of its lease, so that later writes do not overtake it. */

@@ -4,9 +4,10 @@ import { hasCode, isTransient } from '../errors.js';
 import { EventType, type Event, type KeyValue } from '../protocol.js';
 import type { ClientContext } from './context.js';
 import { RenewedLease } from './lease.js';
+import { OwnValue } from './own-value.js';
 import { bytesOf, keysOf, keyValuesOf, putOf, rangeOf, revisionOf, txnOf } from './requests.js';
 import { untilEvents } from './scans.js';
-import { follow, sleepUnless } from './signals.js';
+import { follow, sleepUnless, waitWithin } from './signals.js';
 
 const retryMs = 200;
 
@@ -34,6 +35,8 @@ class RegisteredKey {
   readonly #context: ClientContext;
   readonly #key: Buffer;
   readonly #ttl: number | undefined;
+  readonly #own: OwnValue;
+  /** The latest value, whoever has written it. */
   #value: Buffer;
   #lease: RenewedLease;
   /** They are revoked only once the key has moved, because one of them may still hold it. */
@@ -41,6 +44,8 @@ class RegisteredKey {
   /** The key as it was at `#revision`, unless it was missing. */
   #stored: Pick<KeyValue, 'lease' | 'modRevision'> | undefined;
   #revision = 0;
+  /** The lease that the key had when it was last seen to exist. */
+  #lastLease = 0n;
   /** A successor has put the key under its own lease. It is the successor's, with all updates, until it is deleted. */
   #isTakenOver = false;
 
@@ -48,6 +53,7 @@ class RegisteredKey {
     this.#context = context;
     this.#key = keysOf(key).key;
     this.#value = bytesOf(value);
+    this.#own = new OwnValue(this.#key, this.#value, (id) => this.#isOwnLease(id));
     this.#ttl = ttl;
     this.#lease = new RenewedLease(context, ttl);
   }
@@ -67,10 +73,12 @@ class RegisteredKey {
 
   async keepUntil(ended: AbortSignal): Promise<void> {
     const endWait = this.#beginWait();
+    const forgetOwnValue = this.#context.ownValues.add(this.#own);
     while (!ended.aborted) {
       if (!this.#needsPut) await this.#watch(ended);
       await this.#repair(ended);
     }
+    forgetOwnValue();
     endWait();
     await this.#context.cleanups.briefly(this.#remove());
   }
@@ -110,6 +118,7 @@ class RegisteredKey {
     while (!signal.aborted) {
       try {
         if (this.#lease.signal.aborted) await this.#replaceLease(signal);
+        if (!this.#stored) await this.#dropDeletedValue(signal);
         if (this.#needsPut) await this.#putIfUnchanged(signal);
         else await this.#read(signal);
         if (!this.#needsPut) for (const lease of this.#lostLeases.splice(0)) void lease.revoke();
@@ -138,6 +147,22 @@ class RegisteredKey {
     this.#lease = lease;
   }
 
+  /** The key is missing. Another client's value outlasts the end of a lease, as in an outage, but not a delete. */
+  async #dropDeletedValue(signal: AbortSignal): Promise<void> {
+    await waitWithin(this.#context.clock, this.#own.settled, { signal });
+    const keepsOverride = this.#own.isOverridden && (await this.#hasEndedWithLease(signal));
+    if (keepsOverride) return;
+    this.#value = this.#own.value;
+    this.#own.restored();
+  }
+
+  async #hasEndedWithLease(signal: AbortSignal): Promise<boolean> {
+    const ID = this.#lastLease;
+    if (!this.#isOwnLease(ID)) return false;
+    const { grantedTTL } = await this.#context.backend.call('leaseTimeToLive', { ID, keys: false }, { signal });
+    return grantedTTL <= 0n;
+  }
+
   async #read(signal: AbortSignal): Promise<void> {
     const response = await this.#context.backend.call('range', rangeOf(keysOf(this.#key)), { signal });
     this.#saw(response.kvs[0], revisionOf(response));
@@ -148,6 +173,7 @@ class RegisteredKey {
     const response = await this.#context.backend.call('put', request, { ...limits, isIdempotent: true });
     this.#revision = revisionOf(response);
     this.#stored = { lease: request.lease, modRevision: BigInt(this.#revision) };
+    this.#lastLease = request.lease;
   }
 
   /** The comparison protects a later update, and a successor's key. */
@@ -172,8 +198,16 @@ class RegisteredKey {
     this.#stored = kv;
     this.#revision = revision;
     if (!kv) this.#isTakenOver = false;
-    else if (kv.lease !== 0n) this.#isTakenOver = !this.#leases.some(({ id }) => id === kv.lease);
-    if (kv && !this.#isTakenOver) this.#value = Buffer.from(kv.value);
+    else if (kv.lease !== 0n) this.#isTakenOver = !this.#isOwnLease(kv.lease);
+    if (!kv) return;
+    this.#lastLease = kv.lease;
+    if (this.#isTakenOver || this.#value.equals(kv.value)) return;
+    this.#value = Buffer.from(kv.value);
+    this.#own.changed(Number(kv.modRevision));
+  }
+
+  #isOwnLease(id: bigint): boolean {
+    return id !== 0n && this.#leases.some((lease) => lease.id === id);
   }
 
   get #leases(): RenewedLease[] {
