@@ -20,6 +20,10 @@ const spares = (test) => ({ file: 'src/client/spare-leases.test.ts', test });
 const upkeep = (test) => ({ file: 'src/node/upkeep.test.ts', test });
 const importing = (test) => ({ file: 'src/import.test.ts', test });
 const once = (test) => ({ file: 'src/run-once.test.ts', test });
+const releases = (test) => ({ file: 'src/client/etcd-releases.test.ts', test });
+const errors = (test) => ({ file: 'src/errors.test.ts', test });
+const quiet = (test) => ({ file: 'src/client/quiet-watches.test.ts', test });
+const randomRuns = { file: 'src/simulation.test.ts', test: 'no call of a random run fails' };
 const naive = { file: 'src/store/key-index.test.ts', test: 'are those of a naive store' };
 
 export const mutants = [
@@ -1529,5 +1533,118 @@ export const mutants = [
     find: '      this.#levels.clear();\n',
     replace: '',
     killedBy: upkeep('is enabled only when every member'),
+  },
+  {
+    name: 'an election that always fails',
+    rule: 'a call fails only for an injected fault',
+    file: 'src/client/kv-client.ts',
+    find: '    check.elect(options);\n',
+    replace: "    check.elect(options);\n    if (name) throw new SynodError('unavailable', 'no answer');\n",
+    killedBy: randomRuns,
+  },
+  {
+    name: 'a watch that ends after three events',
+    rule: 'a watch ends only with its client',
+    file: 'src/client/watches.ts',
+    find: '            yield item;\n',
+    replace:
+      '            yield item;\n            const counter = signal as AbortSignal & { count?: number };\n            counter.count = (counter.count ?? 0) + 1;\n            if (counter.count === 3) return;\n',
+    killedBy: randomRuns,
+  },
+  {
+    name: 'a copy that ends after its first change',
+    rule: 'a copy ends only with its client',
+    file: 'src/client/scans.ts',
+    find: 'signal, revision)) yield noted(events);',
+    replace: 'signal, revision)) return yield noted(events);',
+    killedBy: randomRuns,
+  },
+  {
+    name: 'a lock that is busy whenever it may not wait',
+    rule: 'a lock is busy only if somebody else is in its queue',
+    file: 'src/client/contender.ts',
+    find: "if (isAlone) return 'holds';",
+    replace: "if (isAlone) return mayWait ? 'holds' : 'waits';",
+    killedBy: randomRuns,
+  },
+  {
+    name: 'a holder that reads its key without its lease',
+    rule: 'a lock is lost only for an injected fault',
+    file: 'src/client/contender.ts',
+    find: 'rangeOf(keys), { signal }',
+    replace: 'rangeOf(keys, { keysOnly: true }), { signal }',
+    killedBy: randomRuns,
+  },
+  {
+    name: 'a queue that is believed without its leases',
+    rule: 'an absent field lets no contender in',
+    file: 'src/client/queue-reader.ts',
+    find: 'const isInDoubt = !hasValues &&',
+    replace: 'const isInDoubt = hasValues &&',
+    killedBy: releases('is busy while it is held'),
+  },
+  {
+    name: 'a list of keys that lacks their leases',
+    rule: '`keysOnly` leaves out only the values',
+    file: 'src/client/scans.ts',
+    find: 'if (mayLackLeases) await',
+    replace: 'if (mayLackLeases && !isPaged) await',
+    killedBy: releases('a list of keys has their leases'),
+  },
+  {
+    name: 'a full etcd that is taken at its word',
+    rule: 'an unknown outcome is said to be so',
+    file: 'src/client/channel.ts',
+    find: ' || !this.hasBatches) return error;',
+    replace: ') return error;',
+    killedBy: errors('has an unknown outcome, and is not repeated'),
+  },
+  {
+    name: 'a refused repeat that speaks for all attempts',
+    rule: 'an unknown outcome is said to be so',
+    file: 'src/client/remote-call.ts',
+    find: 'error.withOutcome(this.#hadNoEffect)',
+    replace: 'error',
+    killedBy: errors('the refusal of a repeat'),
+  },
+  {
+    name: 'a report that is dropped on a busy stream',
+    rule: 'a quiet watch outlasts a compaction',
+    file: 'src/client/watcher-stream.ts',
+    find: 'if (held && revision > revisionOf(held.response))',
+    replace: 'if (held && revision < 0)',
+    killedBy: quiet('beside a busy one'),
+  },
+  {
+    name: 'a report that overtakes the events of a busy stream',
+    rule: 'a watch has no gaps',
+    file: 'src/client/watcher-stream.ts',
+    find: 'if (held && revision > revisionOf(held.response))',
+    replace: 'if (held && revision > 0)',
+    killedBy: quiet('has overtaken an event'),
+  },
+  {
+    name: 'a watcher that starts after the current revision of etcd',
+    rule: 'a quiet watch outlasts a compaction',
+    file: 'src/client/remote-watch.ts',
+    find: '|| this.#seen === 0n;',
+    replace: '|| this.#seen >= 0n;',
+    killedBy: quiet('starves no quiet one'),
+  },
+  {
+    name: 'a watch that relies on the rare reports of etcd',
+    rule: 'a quiet watch outlasts a compaction',
+    file: 'src/client/remote-watch.ts',
+    find: '      if (quiet > limits.quietPeriodsIfReporting) isReporting = false;\n',
+    replace: '',
+    killedBy: quiet('goes on asking'),
+  },
+  {
+    name: 'a registration that puts a deleted override back',
+    rule: "after a delete, the client's own last value returns",
+    file: 'src/client/registration.ts',
+    find: 'this.#own.isOverridden && (await this.#hasEndedWithLease(signal))',
+    replace: 'this.#own.isOverridden',
+    killedBy: { file: 'src/client/own-value.test.ts', test: 'gives way to the registered one' },
   },
 ];

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { missing, noCoverage, simulateSeed, simulateSeedAsync, Tape } from '@synod/simulator';
+import { overusedExcuses } from '@synod/simulator/internal/excuses';
 import { kvSystem } from './simulation/index.js';
 import { longTtl } from './simulation/operations.js';
 
@@ -55,6 +56,16 @@ test('a seed gives the same run each time, although its code awaits promises', a
   expect(() => simulateSeed(kvSystem, 7, {}, noCoverage())).toThrow('simulateSeedAsync');
 }, 60_000);
 
+// It does not shrink a schedule that fails, so it notices a mutant within seconds.
+test('(large) no call of a random run fails, and no watch ends, without an injected fault', async () => {
+  for (let seed = 151; seed <= 160; seed++) {
+    const { violation } = await Tape.of(kvSystem, kvSystem.plan(seed));
+    expect(violation?.message).toBeUndefined();
+  }
+}, 300_000);
+
 test('(large) the same for more seeds, in which every kind of fault and answer occurs', async () => {
-  expect(missing(await simulate(7, 150), kvSystem)).toEqual([]);
+  const coverage = await simulate(7, 150);
+  expect(missing(coverage, kvSystem)).toEqual([]);
+  expect(overusedExcuses(coverage, kvSystem)).toEqual([]);
 }, 900_000);

@@ -12,12 +12,14 @@ import type { Change } from '../store/revisions.js';
 import type { Lease } from '../store/state.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
+import { ceilings } from './failures.js';
 import {
+  drawCopies,
   drawCrowds,
   drawOperations,
   drawServices,
+  eachKindOfCall,
   isRemote,
-  lockNames,
   longTtl,
   operationTypes,
   recordTtl,
@@ -38,7 +40,8 @@ const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 /**
  * The store, its lease clock and its clients, under the faults and the operator of the replica. Clients are cut off, slow,
  * repeated, stalled and crashed. In all runs: linearizable keys, mutual exclusion, rising tokens, exact guards and gapless
- * watches. After healing every call ends, each lock can be taken, and no key or lease of a living client is left over.
+ * watches. A call fails, and a watch ends, only for an injected fault. After healing every call ends, each kind of call
+ * succeeds, and no key or lease of a living client is left over.
  */
 export const kvSystem: System = {
   ...replicaSystem,
@@ -60,12 +63,15 @@ export const kvSystem: System = {
       'enabled',
     ],
     ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced', 'ran', 'skipped'],
+    ...['mirrored', 'observed'],
   ],
+  ceilings,
   plan(seed, options = {}) {
     const { limits, ...schedule } = OperatedCluster.plan(kvSystem, seed, options, (draw) => {
       const operations = drawOperations(draw);
       operations.push(...drawServices(seededRandom(seed, 'services'), draw.scaled, operations));
       operations.push(...drawCrowds(seededRandom(seed, 'crowds'), draw.scaled, operations));
+      operations.push(...drawCopies(seededRandom(seed, 'copies'), draw.scaled, operations));
       return operations;
     });
     // Its commands and snapshots are larger than those of the replica's own system.
@@ -84,8 +90,6 @@ class Run implements RunningSystem<Operation> {
   readonly #random: Random;
   readonly #servers = new Map<NodeId, { node: KvNode; level: number; port?: MemoryPort; client?: Client }>();
   readonly #remote: Client[];
-  /** The clients that have lived to the end. */
-  readonly #closed = new Set<Client>();
   /** The index of the first command that enabled a level. */
   #enabledAt = Infinity;
 
@@ -93,7 +97,10 @@ class Run implements RunningSystem<Operation> {
     const application = {
       machine: this.#machine,
       onStarted: this.#started,
-      count: (answer: string) => this.#workload.count(answer),
+      count: (answer: string) => {
+        this.#workload.count(answer);
+        if (answer !== 'declined') this.#workload.disturbances.ofMembers();
+      },
     };
     this.#cluster = new OperatedCluster<Command>(schedule, application, probe);
     const { simulation } = this.#cluster;
@@ -103,6 +110,10 @@ class Run implements RunningSystem<Operation> {
     this.#clock = clockOf(simulation);
     this.#remote = Array.from({ length: remoteClients }, (_, i) => this.#connect(i));
     this.#cluster.start();
+    // A swap crashes its server without asking, even if it then finds no disk that it may mount.
+    for (const fault of schedule.faults.filter(({ kind }) => kind === 'swapped-disk')) {
+      simulation.after(fault.at, () => this.#workload.disturbances.ofServers(fault));
+    }
   }
 
   get answers(): Readonly<Record<string, number>> {
@@ -110,15 +121,20 @@ class Run implements RunningSystem<Operation> {
   }
 
   allows(fault: Fault): boolean {
-    if (fault.kind === 'clock-rate' || fault.kind === 'clock-jump') {
-      const forMs = fault.kind === 'clock-rate' ? fault.forMs : 0;
-      this.#workload.skewedUntil = Math.max(this.#workload.skewedUntil, this.simulation.now + forMs);
-    }
-    return this.#cluster.allows(fault);
+    const isAllowed = this.#cluster.allows(fault);
+    if (fault.kind === 'swapped-disk') return isAllowed;
+    // A disk that lies asks only whether it may lose anything, when the power has failed already.
+    const crashesAnyway = 'downMs' in fault;
+    if (isAllowed || crashesAnyway) this.#workload.disturbances.ofServers(fault);
+    return isAllowed;
   }
 
   operate(operation: Operation): boolean {
-    if ('server' in operation) return this.#cluster.operate(operation);
+    if ('server' in operation) {
+      const hasBegun = this.#cluster.operate(operation);
+      if (hasBegun) this.#workload.disturbances.ofMembers();
+      return hasBegun;
+    }
     const { client: index } = operation;
     const client = isRemote(index) ? this.#remote[index] : this.#servers.get(this.#cluster.pick(index))?.client;
     if (!client?.process.isAlive) return true; // a client that finds no server has made its attempt too
@@ -127,6 +143,8 @@ class Run implements RunningSystem<Operation> {
       return true;
     }
     const { type, ms, forMs } = operation;
+    // A reset is over at once. What was sent during a delay, or is repeated, arrives up to `ms` after the end.
+    this.#workload.disturbances.ofClient(client.process, type === 'reset' ? 0 : forMs + ms);
     if (type === 'delay') client.process.delay(ms / 4, ms);
     else client.process[type](ms);
     if (type === 'crash') this.#remote[index] = this.#connect(index);
@@ -150,17 +168,14 @@ class Run implements RunningSystem<Operation> {
     // The living clients finish their work, which frees every lock.
     const open = (): unknown[] => this.#openOperations();
     await this.#untilNone('every call ends, and every watch and registration is up to date', open, janitor);
-    const embedded = [...this.#servers.values()].flatMap(({ client }) => client ?? []);
-    const clients = [...this.#remote, ...embedded];
     await this.#untilNone('a released lock is free', () => this.#keysLike(lockKey), janitor);
-    const taken = new Set<string>();
-    for (const name of lockNames) void janitor.kv.elect(name, () => taken.add(name), { ttl: 2, value: '' });
-    await this.#until('a free lock is granted', () => taken.size === lockNames.length, janitor);
+    await this.#callAfterHealing(intact, janitor);
 
     // A client that closes tries for three seconds only.
     await sleep(this.#clock, 2_000);
-    const living = clients.filter(({ process }) => process.isAlive);
-    for (const client of living) this.#closed.add(client);
+    const embedded = [...this.#servers.values()].flatMap(({ client }) => client ?? []);
+    const living = [...this.#remote, ...embedded].filter(({ process }) => process.isAlive);
+    for (const client of living) workload.closed.add(client);
     await Promise.all(living.map(({ kv, process }) => kv.close().then(() => process.crash())));
 
     // The closed clients have left nothing behind.
@@ -175,6 +190,22 @@ class Run implements RunningSystem<Operation> {
 
   describe(node: NodeId): readonly string[] {
     return this.#cluster.describe(node);
+  }
+
+  /** A remote and an embedded client that have lived through the faults make one call of each kind. None may fail. */
+  async #callAfterHealing(intact: readonly NodeId[], janitor: Client): Promise<void> {
+    const workload = this.#workload;
+    // Other choices of a run depend on the remainders of its seed.
+    const turn = Math.floor(this.simulation.seed / 8);
+    const embedded = (): Client | undefined => this.#servers.get(intact[turn % intact.length]!)!.client;
+    await this.#until('every member starts', () => embedded() !== undefined);
+    await sleep(this.#clock, Math.max(0, workload.disturbances.calmAt - this.simulation.now));
+    workload.isHealed = true;
+    const callers = [this.#remote[turn % remoteClients]!, embedded()!];
+    for (const [round, caller] of callers.entries()) {
+      for (const operation of eachKindOfCall(round)) workload.start(caller, operation);
+    }
+    await this.#untilNone('each kind of call succeeds', () => this.#openOperations(), janitor);
   }
 
   /** Ends the embedded clients of all other servers. */
@@ -207,7 +238,7 @@ class Run implements RunningSystem<Operation> {
     const change = truth.changes.find(({ lease }) => lease === id);
     if (ttl < longTtl || !change) return ttl === longTtl;
     if (change.key.startsWith('ttl/')) return renewal < this.#enabledAt || renewal !== truth.usedAfter.get(id);
-    return !this.#closed.has(this.#workload.ownerOf(change)!.client);
+    return !this.#workload.closed.has(this.#workload.ownerOf(change)!.client);
   }
 
   #until(goal: string, holds: () => boolean, janitor?: Client): Promise<void> {
@@ -285,6 +316,7 @@ class Run implements RunningSystem<Operation> {
         const result = node.apply(command, position);
         if (command.type === 'enable' && command.level > truth.level)
           this.#enabled(node, command.level, position.index);
+        if (command.type === 'expire' && result !== undefined) truth.expired.add(command.id);
         truth.applied(node.machine.state);
         return result;
       },
@@ -304,9 +336,12 @@ class Run implements RunningSystem<Operation> {
     const { node } = server;
     node.attach(replica as KvNode['replica']);
     const process = new ClientProcess(node.clock, this.#random);
-    server.port = new MemoryPort(node, server.level > 1);
+    // In one run of four the servers answer as etcd 3.7 does.
+    const playsEtcd = this.simulation.seed % 4 === 2;
+    server.port = new MemoryPort(node, server.level > 1 && !playsEtcd, playsEtcd);
     const backend = node.backend(async () => {});
-    server.client = { process, kv: new KvClient(backend, undefined, process, this.#random) };
+    const kv = new KvClient(backend, undefined, process, this.#random);
+    server.client = { process, kv, isOnMember: () => this.#cluster.intact?.includes(address) === true };
     void replica.ended.then(() => process.crash());
   };
 

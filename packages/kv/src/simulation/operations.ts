@@ -3,14 +3,14 @@ import { drawIndex, type OperationDraw, type Timed } from '@synod/simulator';
 import { oncePrefixes } from '../client/once-call.js';
 
 export const remoteClients = 4;
-export const lockNames = ['lock/a', 'lock/b', 'lock/c'];
+const lockNames = ['lock/a', 'lock/b', 'lock/c'];
 /** A lease with this TTL does not expire within a run, so only its client can end it. */
 export const longTtl = 3_600;
 /** The `keep` of a job, by which the lease of its record is recognised. */
 export const recordTtl = 7_200;
 
 /** The `waitMs` of a call without a time limit. Schedules are saved as JSON, which has no `Infinity`. */
-const noLimit = -1;
+export const noLimit = -1;
 /** The `permits` of a lock that any number of contenders may share. */
 const shared = 0;
 /** The `keep` of a job whose record never expires. */
@@ -36,7 +36,10 @@ type Action =
   | (OnKey & { readonly type: 'move-ttl'; readonly ttl: number })
   /** Registers a key, and then writes it without a lease. */
   | (OnKey & { readonly type: 'register-update'; readonly ttl: number })
-  | { readonly type: 'watch' }
+  /** `mirror` is a watch that begins with the current keys. */
+  | { readonly type: 'watch' | 'mirror' }
+  /** `other-calls` is made only after healing. */
+  | { readonly type: 'observe' | 'other-calls'; readonly name: string }
   | (OnLock & { readonly type: 'lock' | 'elect'; readonly id: string; readonly permits: number })
   /** Takes a lock once for each of `ids`, with a pause after each release. */
   | (OnLock & {
@@ -65,7 +68,7 @@ const troubles = ['cut', 'cut', 'delay', 'delay', 'repeat', 'repeat', 'stall', '
 const intrusions = ['rewrite', 'rewrite', 'delete', 'revoke'] as const;
 export const operationTypes: readonly KvOperation['type'][] = [
   ...(['get', 'put', 'swap', 'put-ttl', 'move-ttl', 'register', 'watch', 'lock', 'elect'] as const),
-  ...(['run-once', 'register-update', 'lock-often'] as const),
+  ...(['run-once', 'register-update', 'lock-often', 'mirror', 'observe'] as const),
   ...new Set([...intrusions, ...troubles]),
 ];
 
@@ -146,6 +149,44 @@ export function drawCrowds(
 ): Timed<KvOperation>[] {
   const dice = new Dice(random, others.length);
   return Array.from({ length: scaled(1) }, () => drawCrowd(dice, dice.momentOf(others))).flat();
+}
+
+/** Copies of keys and of holders, which run until their client ends. */
+export function drawCopies(
+  random: Random,
+  scaled: OperationDraw['scaled'],
+  others: readonly Timed<KvOperation>[],
+): Timed<KvOperation>[] {
+  const dice = new Dice(random, others.length);
+  return Array.from({ length: scaled(1) }, (): Timed<KvOperation>[] => [
+    { at: dice.momentOf(others), client: dice.client(), type: 'mirror' },
+    { at: dice.momentOf(others), client: dice.client(), type: 'observe', name: dice.oneOf(lockNames) },
+  ]).flat();
+}
+
+/** One call of each kind, for a client after healing. Each such client has its own `round`. */
+export function eachKindOfCall(round: number): KvOperation[] {
+  // No schedule has so many operations, so these ids are new.
+  const firstId = (round + 1) * 1_000_000_000;
+  const id = (index: number): string => `v${firstId + index}`;
+  const waiting = { ttl: longTtl, waitMs: noLimit, holdMs: 0 };
+  const actions: Action[] = [
+    { type: 'watch' },
+    { type: 'mirror' },
+    { type: 'observe', name: lockNames[0]! },
+    { type: 'get', id: id(0), key: 'data/1' },
+    { type: 'put', id: id(1), key: 'data/2' },
+    { type: 'swap', id: id(2), key: 'data/3' },
+    { type: 'put-ttl', id: id(3), key: `ttl/${id(3)}`, ttl: longTtl },
+    { type: 'move-ttl', id: id(4), key: `ttl/${id(4)}`, ttl: longTtl },
+    { type: 'register-update', id: id(5), key: `service/${id(5)}`, ttl: longTtl },
+    { type: 'lock', id: id(6), name: lockNames[0]!, permits: shared, ...waiting },
+    { type: 'lock', id: id(7), name: lockNames[1]!, permits: 1, ...waiting, holdMs: 250 },
+    { type: 'elect', id: id(8), name: lockNames[2]!, permits: 1, ...waiting },
+    { type: 'run-once', id: id(9), name: 'healed', keep: forEver, throws: false, ...waiting },
+    { type: 'other-calls', name: `lock/other-${round}` },
+  ];
+  return actions.map((action) => ({ ...action, client: round }));
 }
 
 function drawAccess(dice: Dice, id: string): Action {

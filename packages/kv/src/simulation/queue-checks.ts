@@ -31,6 +31,13 @@ export class QueueChecks {
     invariant(this.#isHolder(name, held, revision), () => `the guard of ${name} holds only for a holder`);
   }
 
+  /** Whether the key of a holder is as it was put, apart from its value. */
+  isIntact({ guard, token }: Held, revision: number): boolean {
+    const key = guard.key as string;
+    const stored = this.#truth.keysAt(key, revision).find((each) => each.key === key);
+    return stored?.create === token && key.endsWith(`/${stored.lease.toString(16)}`);
+  }
+
   #isHolder(name: string, { token }: Held, revision: number): boolean {
     const upToOwn = this.#truth
       .keysAt(`${name}/`, revision)

@@ -7,6 +7,8 @@ export class Truth {
   readonly keys = new Map<string, Change>();
   /** For each lease that has had a key: the index of its last grant or renewal at that time. */
   readonly usedAfter = new Map<bigint, number | undefined>();
+  /** The leases that a leader has ended because their time was up. */
+  readonly expired = new Set<bigint>();
   compacted = -1;
   revision = 1;
   level = 1;

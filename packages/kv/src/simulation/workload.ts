@@ -1,6 +1,7 @@
-import { invariant, SynodError } from '@synod/kernel';
+import { invariant, InvariantError, SynodError } from '@synod/kernel';
 import { checkHistory, type Operation } from '@synod/linearizability';
 import type { SimulationControls } from '@synod/simulator';
+import { countExcuse } from '@synod/simulator/internal/excuses';
 import type { Holding, FullKv } from '../api.js';
 import { partsOf } from '../client/kv-client.js';
 import { OnceCall, oncePrefixes } from '../client/once-call.js';
@@ -10,18 +11,26 @@ import { emptiedLevel } from '../store/commands.js';
 import { emptiedLimits } from '../store/emptied-leases.js';
 import type { Change } from '../store/revisions.js';
 import type { ClientProcess } from '../testing/client-process.js';
+import { HolderCopy, KeysCopy } from './copies.js';
+import { Disturbances } from './disturbances.js';
+import { excuseFor, type Excuse } from './failures.js';
 import { OnceJobs } from './once-jobs.js';
-import type { KvOperation } from './operations.js';
+import { noLimit, type KvOperation } from './operations.js';
+import { makeOtherCalls } from './other-calls.js';
 import { QueueChecks } from './queue-checks.js';
 import { Truth } from './truth.js';
 
 export interface Client {
   readonly kv: FullKv;
   readonly process: ClientProcess;
+  /** Only an embedded client has it: whether its server is a member that runs on its own, whole disk. */
+  readonly isOnMember?: () => boolean;
 }
 
-/** Beside outages. An embedded client also gets the error with which its server ends. */
-const expectedCodes = ['cancelled', 'lock_lost', 'unknown_lease', 'removed', 'replaced', 'disk_lost'] as const;
+/** A holder gives up a tenth of its TTL early. The clock of a remote client may be slow by nearly half of that. */
+const spareShareOfTtl = 0.05;
+/** The error of a job's task that is planned to fail. */
+const plannedFailure = new SynodError('cancelled', 'the task has failed');
 
 type Of<T extends KvOperation['type']> = KvOperation & { readonly type: T };
 
@@ -38,6 +47,15 @@ interface OpenCall {
   isDone?: () => boolean;
 }
 
+/** One call of the client's interface, or several in a row, and the state in which it has begun. */
+interface Attempt {
+  readonly client: Client;
+  readonly operation: KvOperation;
+  readonly startedAt: number;
+  readonly revision: number;
+  readonly wasOnMember: boolean;
+}
+
 interface Hold extends Owner {
   readonly name: string;
   readonly permits: number;
@@ -51,8 +69,11 @@ export class Workload {
   readonly jobs = new OnceJobs(this.truth);
   /** The calls that have not ended, and for each watch and registration whether it is up to date. */
   readonly open = new Set<OpenCall>();
-  /** A server's clock was outside the promised 10 % until this time. */
-  skewedUntil = -Infinity;
+  readonly disturbances: Disturbances;
+  /** The clients that have lived to the end, from when they begin to close. */
+  readonly closed = new Set<Client>();
+  /** From then on, only the end of its process excuses a call. */
+  isHealed = false;
   readonly #simulation: SimulationControls;
   readonly #queues = new QueueChecks(this.truth);
   readonly #history: Operation[] = [];
@@ -61,10 +82,13 @@ export class Workload {
   readonly #holds = new Set<Hold>();
   /** The keys that somebody else has deleted, or may have. */
   readonly #broken = new Set<string>();
+  /** The keys that an intruder has aimed at. */
+  readonly #intruded = new Set<string>();
   readonly #lastToken = new Map<string, number>();
 
   constructor(simulation: SimulationControls) {
     this.#simulation = simulation;
+    this.disturbances = new Disturbances(simulation);
   }
 
   count(answer: string): void {
@@ -83,25 +107,20 @@ export class Workload {
       else if (type === 'lock' || type === 'elect') await this.#lock(client, operation);
       else if (type === 'lock-often') await this.#lockOften(client, operation);
       else if (type === 'run-once') await this.#runOnce(client, operation);
-      else if (type === 'watch') await this.#watch(client, (isDone) => (call.isDone = isDone));
+      else if (type === 'watch') await this.#watch(call);
+      else if (type === 'mirror') await this.#mirror(call);
+      else if (type === 'observe') await this.#observe(call, operation.name);
+      else if (type === 'other-calls') await makeOtherCalls(client.kv, operation.name, this.truth);
       else if (type === 'register' || type === 'register-update') {
         await client.kv.register(operation.key, operation.id, { ttl: operation.ttl });
         this.open.add({ ...call, isDone: () => Boolean(this.truth.keys.get(operation.key)?.lease) });
         if (type === 'register-update') await client.kv.put(operation.key, `${operation.id} updated`);
       } else if ('which' in operation) await this.#intrude(client, operation);
     };
-    const fail = (error: Error): void => {
-      const isExpected = isTransient(error) || expectedCodes.some((code) => hasCode(error, code));
-      if (!isExpected) this.#simulation.violation(error.message, error);
-      else this.count('busy' in error ? 'busy' : hasCode(error, 'lock_lost') ? 'lost' : 'failed');
-    };
     this.open.add(call);
-    client.process.run(
-      () =>
-        void run()
-          .catch(fail)
-          .finally(() => this.open.delete(call)),
-    );
+    client.process.run(() => {
+      void this.#judged(this.#attemptOf(client, operation), run).finally(() => this.open.delete(call));
+    });
   }
 
   /** The call that has put a key. */
@@ -115,8 +134,62 @@ export class Workload {
   }
 
   checkLinearizable(): void {
-    const violated = checkHistory(this.#history).keys.find(({ verdict }) => verdict === 'violated');
-    invariant(!violated, () => `reads and writes are linearizable\n${violated!.explanation}`);
+    const failed = checkHistory(this.#history).keys.find(({ verdict }) => verdict !== 'linearizable');
+    invariant(!failed, () => `reads and writes are linearizable, not ${failed!.verdict}\n${failed!.explanation}`);
+  }
+
+  /** Resolves to whether the calls have succeeded. A failure that no injected fault explains is a violation. */
+  async #judged(attempt: Attempt, calls: () => Promise<unknown>): Promise<boolean> {
+    try {
+      await calls();
+      return true;
+    } catch (error) {
+      this.#check(() => this.#failed(attempt, error as Error));
+      return false;
+    }
+  }
+
+  #attemptOf(client: Client, operation: KvOperation): Attempt {
+    const wasOnMember = client.isOnMember?.() ?? true;
+    return { client, operation, startedAt: this.#simulation.now, revision: this.truth.revision, wasOnMember };
+  }
+
+  #failed(attempt: Attempt, error: Error): void {
+    if (error instanceof InvariantError) throw error;
+    if ('busy' in error) this.count('busy');
+    else this.count(hasCode(error, 'lock_lost') ? 'lost' : 'failed');
+    if (error === plannedFailure) return;
+    const { client, operation } = attempt;
+    const keys = this.#queueDuring(attempt);
+    const owner = 'id' in operation ? this.#owners.get(operation.id) : undefined;
+    const excuse = excuseFor(operation, error, {
+      isEmbedded: client.isOnMember !== undefined,
+      isAlive: client.process.isAlive,
+      outage: this.#outageDuring(attempt),
+      wasContended: new Set(keys.map(({ key }) => key)).size > 1,
+      wasIntruded: keys.some((change) => this.#intruded.has(change.key) && this.ownerOf(change) === owner),
+    });
+    invariant(excuse, () => `${operation.type} fails only for an injected fault, not with: ${error.message}`);
+    this.#excuse(excuse);
+  }
+
+  #excuse(excuse: Excuse): void {
+    countExcuse(this.answers, excuse);
+  }
+
+  #outageDuring({ client, startedAt, wasOnMember }: Attempt): Excuse | undefined {
+    if (this.isHealed) return undefined;
+    const isOnMember = client.isOnMember?.() ?? true;
+    if (!wasOnMember || !isOnMember) return 'a server that is no member';
+    return this.disturbances.causeSince(startedAt, client.process);
+  }
+
+  /** All versions of the keys that have been below the name of its lock since it began. */
+  #queueDuring({ operation, revision }: Attempt): Change[] {
+    if (!('name' in operation)) return [];
+    const name = operation.type === 'run-once' ? oncePrefixes.lock + operation.name : operation.name;
+    const later = this.truth.changes.filter(({ key, mod }) => mod > revision && key.startsWith(`${name}/`));
+    return [...this.truth.keysAt(`${name}/`, revision), ...later];
   }
 
   async #access({ kv }: Client, { type, key, id }: Of<'get' | 'put' | 'swap'>): Promise<void> {
@@ -157,28 +230,29 @@ export class Workload {
       await kv.put(key, id, { lease: entry.lease! });
       this.count('moved');
     } catch (error) {
-      const isDue = this.#simulation.now - owner.askedAt >= Math.min(ttl * 1000, emptiedLimits.ms);
-      const mayHaveEnded = !staysEmptied || isDue || this.#isSkewed(owner);
-      invariant(mayHaveEnded || !hasCode(error, 'unknown_lease'), 'an emptied lease stays usable for a while');
-      throw error;
+      if (!hasCode(error, 'unknown_lease')) throw error;
+      const leftMs = owner.askedAt + Math.min(ttl * 1000, emptiedLimits.ms) - this.#simulation.now;
+      const mayHaveEnded = !staysEmptied || leftMs <= 0;
+      invariant(mayHaveEnded || this.#hasClockGained(leftMs, owner), 'an emptied lease stays usable for a while');
+      this.#excuse(mayHaveEnded ? 'a lease that has run out' : 'a wrong clock');
     }
   }
 
-  async #lock(client: Client, { type, name, id, ttl, waitMs, holdMs, ...rest }: Of<'lock' | 'elect'>): Promise<void> {
+  async #lock(client: Client, operation: Of<'lock' | 'elect'>): Promise<void> {
+    const { type, name, id, ttl, waitMs, holdMs, ...rest } = operation;
     const { kv, process } = client;
     const permits = rest.permits || Infinity;
+    const ofTask = { ...operation, type: 'lock', waitMs: noLimit } as const;
+    const sinceAsked = this.#attemptOf(client, ofTask);
     let endedAt = this.#simulation.now + Math.max(waitMs, 0);
     const task = async (held: Holding): Promise<void> => {
       const hold = { ...this.#owners.get(id)!, name, permits, held };
       this.#check(() => this.#begin(hold));
       try {
         await sleep(process, holdMs);
-        if (holdMs > 200) await held.setValue(`${id} again`).catch(() => {});
-        const fenced = await kv
-          .transaction({ if: [held.guard], then: [{ put: `fence/${name}`, value: '' }] })
-          .catch(() => {});
-        if (fenced) this.count(fenced.succeeded ? 'guarded' : 'fenced');
-        if (fenced && fenced.succeeded) this.#check(() => this.#queues.guarded(name, held, fenced.revision));
+        // These calls are the task's own. A loss of the lock fails the first, whenever it has happened.
+        if (holdMs > 200) await this.#judged(sinceAsked, () => held.setValue(`${id} again`));
+        await this.#judged(this.#attemptOf(client, ofTask), () => this.#fence(kv, name, held));
       } finally {
         this.#holds.delete(hold);
         endedAt = this.#simulation.now;
@@ -201,10 +275,19 @@ export class Workload {
     );
   }
 
+  async #fence(kv: FullKv, name: string, held: Holding): Promise<void> {
+    const fenced = await kv.transaction({ if: [held.guard], then: [{ put: `fence/${name}`, value: '' }] });
+    this.count(fenced.succeeded ? 'guarded' : 'fenced');
+    if (fenced.succeeded) this.#queues.guarded(name, held, fenced.revision);
+    else invariant(!this.#queues.isIntact(held, fenced.revision), () => `the guard of ${name} holds for its holder`);
+  }
+
   async #lockOften(client: Client, operation: Of<'lock-often'>): Promise<void> {
     for (const id of operation.ids) {
       this.#owners.set(id, { client, ttl: operation.ttl, askedAt: this.#simulation.now });
-      await this.#lock(client, { ...operation, type: 'lock', id });
+      const once = { ...operation, type: 'lock', id } as const;
+      const hasSucceeded = await this.#judged(this.#attemptOf(client, once), () => this.#lock(client, once));
+      if (!hasSucceeded) return;
       if (operation.pauseMs > 0) await sleep(client.process, operation.pauseMs);
     }
   }
@@ -217,7 +300,7 @@ export class Workload {
       this.#check(() => this.jobs.started(name, held, this.#isSafe(hold)));
       await sleep(process, operation.holdMs);
       this.#holds.delete(hold);
-      if (operation.throws) throw new SynodError('cancelled', 'the task has failed');
+      if (operation.throws) throw plannedFailure;
       this.jobs.returned(id, held);
       return held.token;
     };
@@ -233,6 +316,7 @@ export class Workload {
   /** The holders whose signals have not fired are within the permits of each. */
   #begin(hold: Hold): void {
     this.#queues.began(hold.name, hold.held);
+    for (const each of [hold, ...this.#holds]) this.#excuseEarlyExpiry(each);
     const together = [hold, ...this.#holds].filter((each) => each.name === hold.name && this.#isSafe(each));
     this.#holds.add(hold);
     if (!together.includes(hold)) return;
@@ -246,57 +330,105 @@ export class Workload {
   #deleted(previous: Change): void {
     const { key } = previous;
     const hold = [...this.#holds].find(({ held }) => held.guard.key === key);
+    if (hold) this.#excuseEarlyExpiry(hold);
     invariant(!hold || !this.#isSafe(hold), () => `the signal of a holder of ${hold!.name} fires before its key ends`);
     const owner = key.startsWith('ttl/') && !this.#broken.has(key) && this.ownerOf(previous);
-    if (!owner || this.#isSkewed(owner)) return;
-    invariant(this.#simulation.now >= owner.askedAt + owner.ttl * 1000, 'a key stays for its whole TTL');
-    this.count('expired');
+    if (!owner) return;
+    const leftMs = owner.askedAt + owner.ttl * 1000 - this.#simulation.now;
+    invariant(leftMs <= 0 || this.#hasClockGained(leftMs, owner), 'a key stays for its whole TTL');
+    if (leftMs <= 0) this.count('expired');
+    else this.#excuse('a wrong clock');
   }
 
-  #isSafe(hold: Hold): boolean {
-    const { client, held } = hold;
-    return (
-      client.process.isAlive &&
-      !this.#broken.has(held.guard.key as string) &&
-      !this.#isSkewed(hold) &&
-      !held.signal.aborted
-    );
+  #isSafe({ client, held }: Hold): boolean {
+    return client.process.isAlive && !this.#broken.has(held.guard.key as string) && !held.signal.aborted;
   }
 
-  #isSkewed({ ttl }: Owner): boolean {
-    return this.#simulation.now - Math.min(ttl, 60) * 1000 <= this.skewedUntil;
+  /** Gives up a holder whose lease has expired before its signal fired, if the clocks were wrong by enough for that. */
+  #excuseEarlyExpiry(hold: Hold): void {
+    const key = hold.held.guard.key as string;
+    const hasExpired = this.truth.expired.has(BigInt(`0x${key.split('/').at(-1)}`));
+    if (!hasExpired || !this.#isSafe(hold)) return;
+    const ttlMs = hold.ttl * 1000;
+    // Its last renewal is at most a TTL old by its own clock. That of an embedded client is its server's, and may be slow.
+    const isEmbedded = hold.client.isOnMember !== undefined;
+    const { gainedMs, lostMs } = this.disturbances.clockErrorsSince(this.#simulation.now - ttlMs);
+    const errorMs = isEmbedded ? gainedMs + lostMs : gainedMs;
+    if (errorMs < ttlMs * spareShareOfTtl) return;
+    this.giveUp(key);
+    this.#excuse('a wrong clock');
+  }
+
+  #hasClockGained(ms: number, { askedAt }: Owner): boolean {
+    return this.disturbances.clockErrorsSince(askedAt).gainedMs >= ms;
   }
 
   async #intrude({ kv }: Client, { type, name, which }: Of<'rewrite' | 'delete' | 'revoke'>): Promise<void> {
     const entries = await kv.list(`${name}/`);
     const { key, value, createRevision } = entries[Math.floor(which * entries.length)] ?? {};
     if (key === undefined) return;
+    this.#intruded.add(key);
     if (type !== 'rewrite') this.giveUp(key);
     if (type === 'delete') await kv.delete(key);
     else if (type === 'revoke') await kv.revoke(BigInt(`0x${key.split('/').at(-1)}`));
     else await kv.transaction({ if: [{ key, createRevision: createRevision! }], then: [{ put: key, value: value! }] });
   }
 
-  async #watch({ kv }: Client, tell: (isDone: () => boolean) => void): Promise<void> {
+  async #watch(call: OpenCall): Promise<void> {
+    const { client, operation } = call;
+    const { kv } = client;
     const { changes, revision } = this.truth;
     let at = changes.length;
     const next = (): Change | undefined => {
       while (at < changes.length && !changes[at]!.key.startsWith('data/')) at++;
       return changes[at];
     };
-    tell(() => next() === undefined);
+    call.isDone = () => next() === undefined;
+    // It falls behind only while something keeps it from the store.
+    let sinceEvent = this.#attemptOf(client, operation);
+    let received = revision;
     try {
       for await (const event of kv.watch('data/', { prefix: true, fromRevision: revision + 1 })) {
         const { mod, key, value } = next() ?? {};
         const isNext = event.revision === mod && event.key === key && event.entry?.value === value;
         invariant(isNext, () => `a watch yields revision ${mod} next, not ${event.revision}`);
         at++;
+        received = event.revision;
+        sinceEvent = this.#attemptOf(client, operation);
         this.count('watched');
       }
+      this.#ended(client, 'a watch');
     } catch (error) {
-      if (!hasCode(error, 'compacted') || this.truth.compacted <= revision + 1) throw error;
+      const isBehind = hasCode(error, 'compacted') && this.truth.compacted > received + 1;
+      const hadOutage = this.#outageDuring(sinceEvent) !== undefined;
+      if (!isBehind || !hadOutage) throw error;
       this.count('compacted');
+      this.#excuse('a watch behind a compaction');
     }
+  }
+
+  async #mirror(call: OpenCall): Promise<void> {
+    const copy = new KeysCopy(this.truth, 'data/');
+    call.isDone = () => copy.isCurrent;
+    for await (const event of call.client.kv.watch('data/', { prefix: true, initial: true })) {
+      copy.take(event);
+      this.count('mirrored');
+    }
+    this.#ended(call.client, 'a copy of keys');
+  }
+
+  async #observe(call: OpenCall, name: string): Promise<void> {
+    const copy = new HolderCopy(this.truth, name);
+    call.isDone = () => copy.isCurrent;
+    for await (const holder of call.client.kv.observe(name)) {
+      copy.take(holder);
+      this.count('observed');
+    }
+    this.#ended(call.client, 'an observer');
+  }
+
+  #ended(client: Client, what: string): void {
+    invariant(this.closed.has(client) || !client.process.isAlive, `${what} ends only with its client`);
   }
 
   /** A throw inside a task would pass for the task's own. */

@@ -31,8 +31,8 @@ export class MemoryPort {
   readonly onEnd = new Set<() => void>();
   readonly #methods = new Map<string, { wire: MethodDefinition<object, object>; handle: Handler }>();
 
-  /** `takesBatches`: false plays etcd, or an earlier release. */
-  constructor(node: KvNode, takesBatches = true) {
+  /** `takesBatches`: false plays etcd, or an earlier release. `omitsLeases` plays etcd 3.7. */
+  constructor(node: KvNode, takesBatches = true, omitsLeases = false) {
     const etcd = new EtcdServices(node, 'http');
     this.node = node;
     this.services = etcd;
@@ -42,6 +42,10 @@ export class MemoryPort {
       }
     }
     if (!takesBatches) this.#methods.delete(pb.BatchService.batch.path);
+    if (omitsLeases) {
+      const range = this.#methods.get(pb.KVService.range.path)!;
+      range.handle = withoutLeases(range.handle);
+    }
     void node.replica.ended.then(() => {
       this.isOpen = false;
       etcd.close();
@@ -75,6 +79,19 @@ export class MemoryPort {
     };
     return { write: take, end: () => void call.emit('end'), cancel };
   }
+}
+
+/** Answers a range as etcd 3.7 does, whose index serves `keysOnly` unless the keys are sorted by value. */
+function withoutLeases(handle: Handler): Handler {
+  return (call, respond) => {
+    const { keysOnly, sortTarget } = (call as EventEmitter & { request: pb.RangeRequest }).request;
+    const isFromIndex = keysOnly && sortTarget !== pb.RangeRequest_SortTarget.VALUE;
+    handle(call, (error, response) => {
+      if (error || !isFromIndex) return respond!(error, response);
+      const range = response as pb.RangeResponse;
+      respond!(null, { ...range, kvs: range.kvs.map((kv) => ({ ...kv, lease: 0n })) });
+    });
+  };
 }
 
 /** A remote client without a network. `ports` find the server behind each endpoint, for each new connection. */

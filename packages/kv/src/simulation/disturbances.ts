@@ -1,0 +1,87 @@
+import type { Fault, SimulationControls } from '@synod/simulator';
+import type { ClientProcess } from '../testing/client-process.js';
+
+/** After a fault has ended, an election and the clients' search for a working server may take this long. */
+const recoveryMs = 3_000;
+
+export type Cause = 'a fault of the client' | 'a fault of the servers' | 'a change of members';
+
+interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+interface Disturbance extends Period {
+  readonly cause: Cause;
+  /** The only client that it concerns. */
+  readonly process?: ClientProcess;
+}
+
+interface ClockError extends Period {
+  /** How far a server's clock has run ahead in the period. Negative if it has fallen behind. */
+  readonly gainedMs: number;
+}
+
+/** The faults that a run has injected so far, and when. */
+export class Disturbances {
+  readonly #simulation: SimulationControls;
+  readonly #all: Disturbance[] = [];
+  readonly #clockErrors: ClockError[] = [];
+
+  constructor(simulation: SimulationControls) {
+    this.#simulation = simulation;
+  }
+
+  /** The time from which nothing that has happened so far excuses a failure. */
+  get calmAt(): number {
+    return Math.max(0, ...this.#all.map(({ to }) => to)) + recoveryMs;
+  }
+
+  /** A fault takes effect now. */
+  ofServers(fault: Fault): void {
+    const { now } = this.#simulation;
+    // A second copy of a message delays nothing.
+    if (fault.kind === 'duplication') return;
+    const to = now + durationOf(fault);
+    this.#all.push({ cause: 'a fault of the servers', from: now, to });
+    if (fault.kind === 'clock-jump') this.#clockErrors.push({ from: now, to, gainedMs: fault.byMs });
+    if (fault.kind === 'clock-rate')
+      this.#clockErrors.push({ from: now, to, gainedMs: (fault.rate - 1) * fault.forMs });
+  }
+
+  ofClient(process: ClientProcess, forMs: number): void {
+    const { now } = this.#simulation;
+    this.#all.push({ cause: 'a fault of the client', from: now, to: now + forMs, process });
+  }
+
+  /** The operator has begun or completed a change, or restarts a server. */
+  ofMembers(): void {
+    const { now } = this.#simulation;
+    this.#all.push({ cause: 'a change of members', from: now, to: now });
+  }
+
+  /** What may have kept a client from the store at some moment since this time. */
+  causeSince(time: number, client: ClientProcess): Cause | undefined {
+    const recent = this.#all.filter(({ to }) => to + recoveryMs >= time);
+    const own = recent.find(({ process }) => process === client);
+    const general = recent.find(({ process }) => process === undefined);
+    return (own ?? general)?.cause;
+  }
+
+  /** The most by which the servers' clocks together have run ahead since this time, and have fallen behind. */
+  clockErrorsSince(time: number): { gainedMs: number; lostMs: number } {
+    const sum = { gainedMs: 0, lostMs: 0 };
+    for (const { to, gainedMs } of this.#clockErrors) {
+      if (to < time) continue;
+      if (gainedMs > 0) sum.gainedMs += gainedMs;
+      else sum.lostMs -= gainedMs;
+    }
+    return sum;
+  }
+}
+
+function durationOf(fault: Fault): number {
+  // A disk that lies does its harm when the power fails, and the server is then down.
+  if ('downMs' in fault) return fault.downMs;
+  return 'forMs' in fault ? fault.forMs : 0;
+}

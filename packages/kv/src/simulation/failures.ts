@@ -1,0 +1,74 @@
+// Which failures of a call the injected faults explain, and how often a range of seeds may need each explanation.
+import { SynodError } from '@synod/kernel';
+import type { Ceiling } from '@synod/simulator/internal/excuses';
+import { hasCode, isTransient } from '../errors.js';
+import type { Cause } from './disturbances.js';
+import { longTtl, type KvOperation } from './operations.js';
+
+export type Excuse =
+  | Cause
+  | 'the end of its process'
+  | 'a server that is no member'
+  | 'a short time limit'
+  | 'another contender'
+  | 'an intruder'
+  | 'a lease that has run out'
+  | 'a watch behind a compaction'
+  | 'a wrong clock';
+
+/** Each is up to twice what seeds need on average, and more for rare ones, so that chance does not fail a hundred seeds. */
+export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
+  'a fault of the client': { atMost: 0.018, per: 'operation' },
+  'a fault of the servers': { atMost: 0.018, per: 'operation' },
+  'a change of members': { atMost: 0.004, per: 'operation' },
+  'the end of its process': { atMost: 0.008, per: 'operation' },
+  'a server that is no member': { atMost: 0.022, per: 'operation' },
+  'a short time limit': { atMost: 0.27, per: ['released'] },
+  'another contender': { atMost: 0.16, per: ['released'] },
+  'an intruder': { atMost: 0.05, per: ['released'] },
+  'a lease that has run out': { atMost: 0.1, per: ['moved'] },
+  'a watch behind a compaction': { atMost: 0.55, per: 'seed' },
+  'a wrong clock': { atMost: 0.006, per: ['held', 'shared', 'expired'] },
+};
+
+/** On a slow network and slow disks, the commits of a lock can take longer than this without any fault. */
+const shortLimitMs = 500;
+/** An embedded client gets the error with which its server ends. */
+const endsOfServer = ['removed', 'replaced', 'disk_lost'] as const;
+
+/** What the run knows about the time of one call. */
+export interface Circumstances {
+  readonly isEmbedded: boolean;
+  readonly isAlive: boolean;
+  /** What may have kept the client from the store. */
+  readonly outage: Excuse | undefined;
+  /** Whether another key was in the queue of its lock. */
+  readonly wasContended: boolean;
+  /** Whether somebody else has written or deleted its key, or revoked its lease. */
+  readonly wasIntruded: boolean;
+}
+
+/** Why a call may end with this error. Undefined if it must not. */
+export function excuseFor(operation: KvOperation, error: Error, circumstances: Circumstances): Excuse | undefined {
+  const { isEmbedded, isAlive, outage, wasContended, wasIntruded } = circumstances;
+  const hasServerEnded = isEmbedded && endsOfServer.some((code) => hasCode(error, code));
+  if (!isAlive || hasServerEnded) return 'the end of its process';
+  // An election outlasts every outage, and campaigns again after a loss.
+  if (operation.type === 'elect') return undefined;
+
+  const limitMs = 'waitMs' in operation ? operation.waitMs : -1;
+  // A job that has run, and cannot get the lock again for its record, gives that as the cause of its error.
+  const isBusy = [error, error.cause].some((each) => each instanceof SynodError && 'busy' in each);
+  if (isBusy) return limitMs >= 0 && wasContended ? 'another contender' : undefined;
+
+  // No outage of a run is long enough to end a long lease.
+  const leaseOutage = 'ttl' in operation && operation.ttl < longTtl ? outage : undefined;
+  if (hasCode(error, 'lock_lost')) return wasIntruded ? 'an intruder' : leaseOutage;
+  if (hasCode(error, 'unknown_lease')) return leaseOutage;
+
+  if (!isTransient(error)) return undefined;
+  // A plain watch needs no answer before it begins, and resumes after every outage.
+  if (operation.type === 'watch') return undefined;
+  const isImpatient = limitMs > 0 && limitMs <= shortLimitMs;
+  return isImpatient ? 'a short time limit' : outage;
+}
