@@ -49,11 +49,17 @@ describe('where a range of keys never shows their leases', () => {
   });
 
   test.each([0, 40])('a lock that has %i keys of data below its name is busy while it is held', async (dataKeys) => {
-    const { kv, direct } = await connect([neverLeases]);
+    const { kv, direct, callsOf } = await connect([neverLeases]);
     const name = `busy-${dataKeys}`;
     await Promise.all(many(dataKeys, (i) => direct.put(`${name}/item-${i}`, '')));
     await contendAsEtcdctl(direct, name);
-    await expect(kv.lock(name, () => {}, { ...long, timeoutMs: 0 })).rejects.toMatchObject({ busy: true });
+    let outcome: unknown;
+    void Promise.allSettled([kv.lock(name, () => {}, { ...long, timeoutMs: 0 })]).then(
+      ([result]) => (outcome = result),
+    );
+    // A contender that takes its own key for lost would queue again for ever.
+    await until(() => outcome !== undefined || callsOf('Txn').length > 1);
+    expect(outcome).toMatchObject({ reason: { busy: true } });
   });
 
   test('waiters enter in their order, and only after the holder has left', async () => {
