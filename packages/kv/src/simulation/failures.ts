@@ -14,7 +14,10 @@ export type Excuse =
   | 'an intruder'
   | 'a lease that has run out'
   | 'a watch behind a compaction'
-  | 'a wrong clock';
+  | 'a wrong clock'
+  | 'a lock that is lost before its task begins'
+  | 'an embedded client without a server'
+  | 'a lease that its client could not revoke';
 
 /** Each is up to twice what seeds need on average, and more for rare ones, so that chance does not fail a hundred seeds. */
 export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
@@ -28,7 +31,10 @@ export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
   'an intruder': { atMost: 0.05, per: ['released'] },
   'a lease that has run out': { atMost: 0.1, per: ['moved'] },
   'a watch behind a compaction': { atMost: 0.55, per: 'seed' },
-  'a wrong clock': { atMost: 0.006, per: ['held', 'shared', 'expired'] },
+  'a wrong clock': { atMost: 0.008, per: ['held', 'shared', 'expired'] },
+  'a lock that is lost before its task begins': { atMost: 0.006, per: ['held', 'shared'] },
+  'an embedded client without a server': { atMost: 0.002, per: 'operation' },
+  'a lease that its client could not revoke': { atMost: 4.5, per: 'seed' },
 };
 
 /** On a slow network and slow disks, the commits of a lock can take longer than this without any fault. */

@@ -137,7 +137,11 @@ class Run implements RunningSystem<Operation> {
     }
     const { client: index } = operation;
     const client = isRemote(index) ? this.#remote[index] : this.#servers.get(this.#cluster.pick(index))?.client;
-    if (!client?.process.isAlive) return true; // a client that finds no server has made its attempt too
+    if (!client?.process.isAlive) {
+      // A client that finds no server has made its attempt too.
+      this.#workload.excuse('an embedded client without a server');
+      return true;
+    }
     if (!('forMs' in operation)) {
       this.#workload.start(client, operation);
       return true;
@@ -183,6 +187,8 @@ class Run implements RunningSystem<Operation> {
     await this.#untilNone('no key is left over', () => this.#keysLike(temporaryKey), janitor);
     const leases = (): Lease[] => machines.flatMap(({ state }) => [...state.leases.values()]);
     await this.#untilNone('no lease is left over', () => leases().filter((lease) => !this.#mayStay(lease)));
+    const abandoned = [...machines[0]!.state.leases.values()].filter(({ ttl }) => ttl === longTtl);
+    abandoned.forEach(() => workload.excuse('a lease that its client could not revoke'));
     await this.#until('all states are equal', () => areAlike(machines));
     workload.checkLinearizable();
     workload.jobs.checkRecords();

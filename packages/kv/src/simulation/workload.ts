@@ -95,6 +95,10 @@ export class Workload {
     this.answers[answer] = (this.answers[answer] ?? 0) + 1;
   }
 
+  excuse(excuse: Excuse): void {
+    countExcuse(this.answers, excuse);
+  }
+
   start(client: Client, operation: KvOperation): void {
     const call: OpenCall = { client, operation };
     const run = async (): Promise<void> => {
@@ -102,7 +106,7 @@ export class Workload {
       if ('ttl' in operation && 'id' in operation)
         this.#owners.set(operation.id, { client, ttl: operation.ttl, askedAt: this.#simulation.now });
       if (type === 'get' || type === 'put' || type === 'swap') await this.#access(client, operation);
-      else if (type === 'put-ttl') await client.kv.put(operation.key, operation.id, { ttl: operation.ttl });
+      else if (type === 'put-ttl') await this.#putWithTtl(client, operation);
       else if (type === 'move-ttl') await this.#move(client, operation);
       else if (type === 'lock' || type === 'elect') await this.#lock(client, operation);
       else if (type === 'lock-often') await this.#lockOften(client, operation);
@@ -170,11 +174,7 @@ export class Workload {
       wasIntruded: keys.some((change) => this.#intruded.has(change.key) && this.ownerOf(change) === owner),
     });
     invariant(excuse, () => `${operation.type} fails only for an injected fault, not with: ${error.message}`);
-    this.#excuse(excuse);
-  }
-
-  #excuse(excuse: Excuse): void {
-    countExcuse(this.answers, excuse);
+    this.excuse(excuse);
   }
 
   #outageDuring({ client, startedAt, wasOnMember }: Attempt): Excuse | undefined {
@@ -216,6 +216,12 @@ export class Workload {
     }
   }
 
+  async #putWithTtl({ kv }: Client, { key, id, ttl }: Of<'put-ttl'>): Promise<void> {
+    const revision = await kv.put(key, id, { ttl });
+    const written = this.truth.changes.findLast((change) => change.key === key && change.mod === revision);
+    invariant(written?.value === id && written.lease !== 0n, 'a write with a TTL puts its key under a lease');
+  }
+
   /** Renames an expiring key, which leaves its lease without a key in between. */
   async #move({ kv }: Client, { key, id, ttl }: Of<'move-ttl'>): Promise<void> {
     const owner = this.#owners.get(id)!;
@@ -234,7 +240,7 @@ export class Workload {
       const leftMs = owner.askedAt + Math.min(ttl * 1000, emptiedLimits.ms) - this.#simulation.now;
       const mayHaveEnded = !staysEmptied || leftMs <= 0;
       invariant(mayHaveEnded || this.#hasClockGained(leftMs, owner), 'an emptied lease stays usable for a while');
-      this.#excuse(mayHaveEnded ? 'a lease that has run out' : 'a wrong clock');
+      this.excuse(mayHaveEnded ? 'a lease that has run out' : 'a wrong clock');
     }
   }
 
@@ -245,7 +251,9 @@ export class Workload {
     const ofTask = { ...operation, type: 'lock', waitMs: noLimit } as const;
     const sinceAsked = this.#attemptOf(client, ofTask);
     let endedAt = this.#simulation.now + Math.max(waitMs, 0);
+    let hasRun = false;
     const task = async (held: Holding): Promise<void> => {
+      hasRun = true;
       const hold = { ...this.#owners.get(id)!, name, permits, held };
       this.#check(() => this.#begin(hold));
       try {
@@ -265,7 +273,10 @@ export class Workload {
       ...(type === 'lock' && { ...sharing, timeoutMs: waitMs < 0 ? undefined : waitMs }),
     };
     await kv[type](name, task, options).then(
-      () => this.count('released'),
+      () => {
+        invariant(hasRun, () => `${type} resolves only after its task has run`);
+        this.count('released');
+      },
       (error: Error) => {
         const isLeft = [...this.truth.keys.values()].some((change) => this.ownerOf(change) === this.#owners.get(id));
         const isEarly = 'busy' in error && this.#simulation.now - endedAt < 900;
@@ -319,7 +330,7 @@ export class Workload {
     for (const each of [hold, ...this.#holds]) this.#excuseEarlyExpiry(each);
     const together = [hold, ...this.#holds].filter((each) => each.name === hold.name && this.#isSafe(each));
     this.#holds.add(hold);
-    if (!together.includes(hold)) return;
+    if (!together.includes(hold)) return this.excuse('a lock that is lost before its task begins');
     const permits = Math.min(...together.map((each) => each.permits));
     invariant(together.length <= permits, () => `${hold.name} has at most ${permits} holders, not ${together.length}`);
     invariant(hold.held.token > (this.#lastToken.get(hold.name) ?? 0), () => `the tokens of ${hold.name} rise`);
@@ -337,7 +348,7 @@ export class Workload {
     const leftMs = owner.askedAt + owner.ttl * 1000 - this.#simulation.now;
     invariant(leftMs <= 0 || this.#hasClockGained(leftMs, owner), 'a key stays for its whole TTL');
     if (leftMs <= 0) this.count('expired');
-    else this.#excuse('a wrong clock');
+    else this.excuse('a wrong clock');
   }
 
   #isSafe({ client, held }: Hold): boolean {
@@ -356,7 +367,7 @@ export class Workload {
     const errorMs = isEmbedded ? gainedMs + lostMs : gainedMs;
     if (errorMs < ttlMs * spareShareOfTtl) return;
     this.giveUp(key);
-    this.#excuse('a wrong clock');
+    this.excuse('a wrong clock');
   }
 
   #hasClockGained(ms: number, { askedAt }: Owner): boolean {
@@ -403,7 +414,7 @@ export class Workload {
       const hadOutage = this.#outageDuring(sinceEvent) !== undefined;
       if (!isBehind || !hadOutage) throw error;
       this.count('compacted');
-      this.#excuse('a watch behind a compaction');
+      this.excuse('a watch behind a compaction');
     }
   }
 
