@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
+import { Readable } from 'node:stream';
 import { Client, credentials } from '@grpc/grpc-js';
 import { afterEach, expect, test } from '@jest/globals';
 import { cleanup } from '@synod/rpc/testing';
 import { startServedStore } from '../../test/relayed-store.js';
 import { pb } from '../protocol.js';
+import { spoolBackup } from './backup-spool.js';
 
 const opened = cleanup(afterEach);
 
@@ -27,5 +29,14 @@ test('each message of a snapshot says how many bytes follow, also while the stor
   );
   const file = bytesFrom(0);
   expect(messages.at(-1)!.blob).toEqual(createHash('sha256').update(file.subarray(0, -32)).digest());
+  expect(await readdir(dataDirectory)).toEqual(filesBefore);
+});
+
+test('a snapshot that would fill the disk is refused, and leaves no file', async () => {
+  const { dataDirectory } = opened(await startServedStore());
+  const filesBefore = await readdir(dataDirectory);
+  const parts = Readable.from([Buffer.alloc(10), { length: Number.MAX_SAFE_INTEGER }]);
+  const spooled = spoolBackup(parts, dataDirectory, new AbortController().signal);
+  await expect(spooled).rejects.toMatchObject({ code: 'resource_exhausted' });
   expect(await readdir(dataDirectory)).toEqual(filesBefore);
 });
