@@ -867,7 +867,7 @@ export const mutants = [
     name: 'a watch that goes on behind a compaction',
     rule: 'a watch has no gaps',
     file: 'src/client/remote-watch.ts',
-    find: "    if (compacted > max(this.#next, reported)) throw new EtcdError('compacted');\n",
+    find: "      this.#failure ??= { error: new EtcdError('compacted') };\n      return;\n",
     replace: '',
     killedBy: retries('whose revision is compacted'),
   },
@@ -1638,6 +1638,14 @@ export const mutants = [
     find: '      if (quiet > limits.quietPeriodsIfReporting) isReporting = false;\n',
     replace: '',
     killedBy: quiet('goes on asking'),
+  },
+  {
+    name: 'a watch that has failed and still takes events from another stream',
+    rule: 'a watch fails as compacted only behind a compaction',
+    file: 'src/client/remote-watch.ts',
+    find: 'if (signal.aborted || this.#failure) break;',
+    replace: 'if (signal.aborted) break;',
+    killedBy: { file: 'src/simulation.test.ts', test: 'one of two streams' },
   },
   {
     name: 'a registration that puts a deleted override back',

@@ -56,6 +56,12 @@ test('a seed gives the same run each time, although its code awaits promises', a
   expect(() => simulateSeed(kvSystem, 7, {}, noCoverage())).toThrow('simulateSeedAsync');
 }, 60_000);
 
+test('(large) a watch that is compacted on one of two streams yields nothing more from the other', async () => {
+  // In this run, a watch resumes on two servers after an outage, and only one of them still has its history.
+  const { violation } = await Tape.of(kvSystem, kvSystem.plan(578_405_904));
+  expect(violation?.message).toBeUndefined();
+}, 60_000);
+
 // It does not shrink a schedule that fails, so it notices a mutant within seconds.
 test('(large) no call of a random run fails, and no watch ends, without an injected fault', async () => {
   for (let seed = 151; seed <= 160; seed++) {

@@ -177,7 +177,8 @@ export class RemoteWatch implements WatchFeed {
     const stopTicks = every(clock, limits.quietMs, tick, { background: true });
     try {
       for await (const response of call.responses) {
-        if (signal.aborted) break;
+        // Once another stream has failed the watch, the error must follow the events that it is about.
+        if (signal.aborted || this.#failure) break;
         const { created, canceled, cancelReason, compactRevision, fragment, watchId } = response;
         const revision = response.header?.revision ?? 0n;
         endpoints.responded(link);
@@ -250,7 +251,10 @@ export class RemoteWatch implements WatchFeed {
   }
 
   #passCompaction(compacted: bigint, reported: bigint): void {
-    if (compacted > max(this.#next, reported)) throw new EtcdError('compacted');
+    if (compacted > max(this.#next, reported)) {
+      this.#failure ??= { error: new EtcdError('compacted') };
+      return;
+    }
     this.#next = max(this.#next, compacted);
     this.#seen = max(this.#seen, compacted);
   }
