@@ -188,6 +188,23 @@ export const mutants = [
     killedBy: instances('hands all 3 votes'),
   },
   {
+    name: 'a leader that lets every voter stop at once',
+    rule: 'stopping hands the vote over',
+    file: multi('roles'),
+    find: 'return !hasSuccessor && !isSurplus && !hasPartner;',
+    replace: 'return [hasSuccessor, isSurplus, hasPartner].length > 0;',
+    killedBy: instances('instances keep their guarantees through all faults'),
+  },
+  {
+    name: 'a read that sometimes fails without a cause',
+    rule: 'a call fails only for a cause',
+    file: 'src/replica-node.ts',
+    find: "    this.#submissions.add(this.#calls.open({ type: 'sync' }, settle, options));",
+    replace: `if (this.clock.now() % 10 < 1) return settle.reject(new SynodError('no_quorum', 'tired'));
+      this.#submissions.add(this.#calls.open({ type: 'sync' }, settle, options));`,
+    killedBy: instances('instances keep their guarantees through all faults'),
+  },
+  {
     name: 'a stop that waits only for a successor with a link',
     rule: 'stopping hands the vote over',
     file: multi('roster'),

@@ -28,6 +28,8 @@ export class Fleet<Command, Result> {
   readonly #options: FleetOptions<Command>;
   /** The disks that have ever asked to stop. */
   readonly #resigned = new Set<string>();
+  /** The processes that have been asked to stop. */
+  readonly #stopping = new WeakSet<object>();
   /** The last process of each node, also after it has ended. */
   readonly #processes = new Map<NodeId, ReplicaNode<Command, unknown>>();
   #founders: string | undefined;
@@ -82,6 +84,19 @@ export class Fleet<Command, Result> {
     return [...this.started].filter((node) => this.cluster.simulation.isUp(node));
   }
 
+  /** Whether no running instance is about to stop or to leave. */
+  get isAtRest(): boolean {
+    const replicas = this.running.map((node) => this.cluster.replica(node)!);
+    return replicas.every((replica) => !this.#stopping.has(replica) && !replica.isLeaving);
+  }
+
+  /** Whether a voter that stops can give its vote to a learner, or leave it to its partner in a growing pair. */
+  get canHandOverVote(): boolean {
+    const { members, voters } = this;
+    const isGrowingPair = voters.length === 2 && this.#mostVoters < this.#options.instance(voters[0]!).voters;
+    return members.length > voters.length || isGrowingPair;
+  }
+
   start(node: NodeId, address = this.addresses.get(node) ?? node): void {
     if (!this.#isOutsider(node)) this.started.add(node);
     this.addresses.set(node, address);
@@ -103,6 +118,7 @@ export class Fleet<Command, Result> {
     const { simulation } = this.cluster;
     const replica = this.cluster.replica(node)!;
     this.#resigned.add(this.cluster.stored(node, 'identity')?.disk ?? '');
+    this.#stopping.add(replica);
     replica.resign(() => {
       replica.retire(() => {});
       simulation.after(50, () => {
@@ -166,7 +182,10 @@ export class Fleet<Command, Result> {
     const [{ height, members }, before] = [head.config, this.cluster.head];
     if (height === 0 && members.length > 0) {
       const founders = members.map(({ disk }) => disk).join();
-      if (this.#founders === undefined) this.cluster.head = head;
+      if (this.#founders === undefined) {
+        this.cluster.head = head;
+        this.cluster.membersChangedAt = this.cluster.simulation.now;
+      }
       invariant((this.#founders ??= founders) === founders, 'only one cluster is founded');
     }
     this.#mostVoters = Math.max(this.#mostVoters, votersIn(members).length);

@@ -5,6 +5,7 @@ import type { Position } from '../options.js';
 import type { ReplicaNode } from '../replica-node.js';
 
 type Replica = ReplicaNode<string, number>;
+type Done = (isAnswered: boolean, error?: SynodError) => void;
 
 /**
  * The application of a simulated run, a list of words, and what its clients saw. It checks the guarantees: one order
@@ -71,8 +72,8 @@ export class History {
     };
   }
 
-  /** `done`: whether the command was answered with its result. */
-  submit(replica: Replica, word: string, id: string | undefined, done: (isAnswered: boolean) => void = () => {}): void {
+  /** `done`: whether the command was answered with its result, and else why not. */
+  submit(replica: Replica, word: string, id: string | undefined, done: Done = () => {}): void {
     const order = ++this.#submitted;
     const resolve = (place: number): void => {
       invariant(this.words[place - 1] === word, `${word} is answered with its own result`);
@@ -88,20 +89,29 @@ export class History {
       invariant(!(this.#refused.has(word) && this.#applied.has(word)), `${word} was refused, and is not applied`);
       invariant(!fieldsOf(error).wasApplied || this.#applied.has(word), `${word} was applied, as is said`);
       this.count(error.definite ? 'refused' : 'unknown');
-      done(false);
+      done(false, error);
     };
     replica.submit(word, { id }, { resolve, reject });
   }
 
   /** A read must include all that any server had applied before it began. */
-  sync(node: NodeId, replica: Replica, done: () => void = () => {}): void {
+  sync(
+    node: NodeId,
+    replica: Replica,
+    done: () => void = () => {},
+    fail: (error: SynodError) => void = () => {},
+  ): void {
     const before = this.words.length;
     const resolve = (): void => {
       invariant(this.stateOf(node).length >= before, `a read at ${node} includes all that was applied before it`);
       this.count('synced');
       done();
     };
-    replica.sync({}, { resolve, reject: () => {} });
+    const reject = (error: unknown): void => {
+      if (!(error instanceof SynodError)) throw error;
+      fail(error);
+    };
+    replica.sync({}, { resolve, reject });
   }
 
   #apply(words: string[], word: string, position: Position): number {

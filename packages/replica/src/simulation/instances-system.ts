@@ -1,6 +1,8 @@
 import { invariant, type NodeId, type Random } from '@synod/kernel';
 import { drawIndex, forgetfulFaults } from '@synod/simulator';
 import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simulator';
+import { countExcuse } from '@synod/simulator/internal/excuses';
+import { Clients, failedCall } from './clients.js';
 import { blackHole } from './datacenter.js';
 import { Fleet } from './fleet.js';
 import { History } from './history.js';
@@ -17,10 +19,14 @@ const distant = { node: 'S2', ms: 420 };
 /** The pause between steady writes. */
 const steadyMs = 150;
 
+/** The excuse of a run that cannot heal. */
+const undecidedFounding = 'a founding whose deciding vote is lost';
+
 /**
  * Identical instances that start in any order, with a `discover` that is stale, partial or failing, and that come and go
  * without an operator. In all runs: the guarantees of {@link Fleet} and {@link History}. After healing, exactly the
  * running instances are members at their addresses, enough of them vote, and all are ready and hold the same state.
+ * That still holds after a voter has stopped for good, if another instance could take its vote.
  *
  * Some runs begin with a store that ran alone, or have a distant member, an {@link OtherDeployment} or an {@link OtherVersion}.
  */
@@ -46,7 +52,12 @@ export const instancesSystem: System = {
     'version refused',
     'other history reported',
     'ready under writes',
+    'handed over for good',
   ],
+  ceilings: {
+    [failedCall]: { atMost: 0.15, per: 'operation' },
+    [undecidedFounding]: { atMost: 0.02, per: 'seed' },
+  },
   plan: (seed, options = {}) => planInstances(instancesSystem, seed, options),
   start: (schedule, probe) => new Run(schedule as Schedule<Operation>, probe),
 };
@@ -55,6 +66,7 @@ class Run implements RunningSystem<Operation> {
   readonly simulation: RunningSystem['simulation'];
   readonly #history = new History((problem) => this.simulation.violation(problem));
   readonly #fleet: Fleet<string, number>;
+  readonly #clients: Clients;
   readonly #random: Random;
   /** The fleet's nodes, without its neighbours. */
   readonly #nodes: readonly NodeId[];
@@ -62,6 +74,7 @@ class Run implements RunningSystem<Operation> {
   readonly #voters: number;
   /** The addresses that they get. There are few, so an instance often gets that of a member which is down. */
   readonly #pool: readonly string[];
+  readonly #removeAfterMs: number;
   readonly #hasDistantMember: boolean;
   readonly #otherDeployment: OtherDeployment | undefined;
   readonly #otherVersion: OtherVersion | undefined;
@@ -70,14 +83,18 @@ class Run implements RunningSystem<Operation> {
   readonly #reporters = new Set<NodeId>();
   /** The last node that lost a disk, and the height a little later, when no leader can still give that disk a vote. */
   #loss: { readonly node: NodeId; height: number } | undefined;
+  /** Some operations come after the last fault. */
+  #operationsLeft: number;
   #isHealed = false;
 
-  constructor({ seed, nodes, network, disk, limits }: Schedule<Operation>, probe?: Probe) {
+  constructor({ seed, nodes, network, disk, limits, operations }: Schedule<Operation>, probe?: Probe) {
     const { voters = 3, removeAfterMs = 4_000, snapshotEvery } = limits;
     const spares = new Map<NodeId, NodeId>(limits['otherDeployment'] ? copies.map((node) => [node, copies[0]!]) : []);
     if (limits['otherVersion']) spares.set(newVersion, newVersion);
     const count = (answer: string): void => this.#history.count(answer);
     this.#nodes = nodes;
+    this.#operationsLeft = operations.length;
+    this.#removeAfterMs = removeAfterMs;
     this.#voters = Math.min(voters, nodes.length);
     this.#hasDistantMember = Boolean(limits['distantMember']) && nodes.includes(distant.node);
     this.#pool = ['spare', ...nodes].map((_, i) => `ip${i}`);
@@ -111,6 +128,7 @@ class Run implements RunningSystem<Operation> {
       count,
     });
     this.simulation = this.#fleet.cluster.simulation;
+    this.#clients = new Clients(this.#fleet.cluster, this.#history, this.#hasDistantMember ? distant.node : undefined);
     this.#random = this.simulation.random('platform');
     const surroundings = { fleet: this.#fleet, pool: this.#pool, count };
     if (limits['otherDeployment']) this.#otherDeployment = new OtherDeployment(surroundings);
@@ -133,13 +151,14 @@ class Run implements RunningSystem<Operation> {
   }
 
   operate(operation: Operation): boolean {
+    this.#operationsLeft--;
     const [fleet, simulation] = [this.#fleet, this.simulation];
     if ('pick' in operation) {
       const node = fleet.running[Math.floor(operation.pick * fleet.running.length)];
-      const replica = node === undefined ? undefined : fleet.cluster.replica(node);
-      if (replica && operation.type === 'submit') this.#history.submit(replica, operation.word, undefined);
-      else if (replica) this.#history.sync(node!, replica);
-      return true; // a client that finds no server has made its attempt too
+      if (node === undefined) return true; // a client that finds no server has made its attempt too
+      if (operation.type === 'submit') this.#clients.submit(node, operation.word, undefined);
+      else this.#clients.sync(node);
+      return true;
     }
     const { type, server, wipes } = operation;
     if (this.#runsOutdatedDisk || simulation.isUp(server) === (type === 'start') || !this.#isWhole(server))
@@ -161,24 +180,18 @@ class Run implements RunningSystem<Operation> {
   settle(): void {
     const fleet = this.#fleet;
     const history = this.#history;
-    const { simulation } = this;
     const wait = this.#wait;
     this.#isHealed = true;
     wait('no outdated disk runs', () => !this.#runsOutdatedDisk);
     for (const node of this.#nodes) if (!fleet.started.has(node)) fleet.start(node, this.#freeAddress());
+    wait('every stop has ended', () => this.#operationsLeft === 0 && fleet.isAtRest);
     wait('all instances are ready members, and enough vote', () => this.#isFormed || this.#isUndecidable);
-    if (!this.#isFormed) return history.count('undecidable');
+    if (!this.#isFormed) return countExcuse(history.answers, undecidedFounding);
     if (this.#hasDistantMember) this.#restartUnderWrites();
     this.#otherVersion?.settle(wait);
     this.#otherDeployment?.settle(wait);
-    const served = new Set<NodeId>();
-    wait('every instance takes commands', () => {
-      for (const node of fleet.running.filter((each) => !served.has(each))) {
-        const done = (isAnswered: boolean): unknown => isAnswered && served.add(node);
-        history.submit(fleet.cluster.replica(node)!, `${node}@${simulation.now}`, undefined, done);
-      }
-      return served.size === this.#nodes.length;
-    });
+    if (fleet.canHandOverVote) this.#replaceVoter();
+    this.#clients.callAll(this.#nodes, wait);
     const isCurrent = (node: NodeId): boolean => history.stateOf(node).length === history.words.length;
     wait('all states are equal', () => this.#isFormed && this.#nodes.every(isCurrent));
     if (this.#otherDeployment?.isServing) this.#revealOtherDeployment();
@@ -215,8 +228,7 @@ class Run implements RunningSystem<Operation> {
     const { simulation } = this;
     let isWriting = true;
     const write = (): void => {
-      const replica = fleet.cluster.replica(shared);
-      if (replica) this.#history.submit(replica, `steady@${simulation.now}`, undefined);
+      if (simulation.isUp(shared)) this.#clients.submit(shared, `steady@${simulation.now}`, undefined);
       if (isWriting) simulation.after(steadyMs, write);
     };
     write();
@@ -227,6 +239,37 @@ class Run implements RunningSystem<Operation> {
     }
     isWriting = false;
     this.#history.count('ready under writes');
+  }
+
+  /**
+   * One step of a rollout: a voter stops, often during a short failure of its network, and its disk never returns. The
+   * others must go on without it.
+   */
+  #replaceVoter(): void {
+    const fleet = this.#fleet;
+    const { simulation } = this;
+    const voter = fleet.voters[drawIndex(this.#random, fleet.voters.length)]!;
+    const others = this.#nodes.filter((node) => node !== voter);
+    // A longer failure could get its successor removed.
+    const failureMs = this.#random() < 0.5 ? 0 : (this.#random() * this.#removeAfterMs) / 2;
+    const setLinks = (set: 'cut' | 'mend'): void => {
+      for (const other of others) {
+        simulation[set](voter, other);
+        simulation[set](other, voter);
+      }
+    };
+    if (failureMs > 0) setLinks('cut');
+    simulation.after(failureMs, () => setLinks('mend'));
+    simulation.run({ for: this.#random() * failureMs });
+    let hasStopped = false;
+    fleet.stop(voter, () => (hasStopped = true));
+    this.#wait('a voter stops', () => hasStopped);
+    simulation.loseDisk(voter);
+    this.#clients.callAll(others, this.#wait);
+    // The end of an earlier fault may have started it already.
+    if (!simulation.isUp(voter)) fleet.start(voter, this.#freeAddress());
+    this.#wait('an instance on an empty disk takes the place of one that has stopped', () => this.#isFormed);
+    this.#history.count('handed over for good');
   }
 
   #revealOtherDeployment(): void {

@@ -1,10 +1,12 @@
-import { invariant, type NodeId } from '@synod/kernel';
+import type { NodeId } from '@synod/kernel';
 import { showBallot } from '@synod/paxos';
 import { multiMessageTypes, type Message } from '@synod/paxos/multi';
 import { faultKinds } from '@synod/simulator';
 import type { OperationDraw, Probe, RunningSystem, Schedule, System, Timed } from '@synod/simulator';
+import { Clients, failedCall } from './clients.js';
 import { History } from './history.js';
 import { OperatedCluster } from './operated-cluster.js';
+import type { SimulatedCluster } from './simulated-cluster.js';
 
 /** What a client or the operator does. `pick`, from 0 to 1, selects one of the servers that are running. */
 export type ReplicaOperation =
@@ -17,7 +19,7 @@ export type ReplicaOperation =
 
 /**
  * Replicas with snapshots and a changing membership. In all runs: one block at each height, and the guarantees of
- * {@link History}. After healing, every intact member has its role, takes commands, holds the same state, and stores
+ * {@link History} and {@link Clients}. After healing, every intact member has its role, takes each kind of call, holds the same state, and stores
  * nothing that its snapshot has replaced.
  */
 export const replicaSystem: System<ReplicaOperation> = {
@@ -30,6 +32,7 @@ export const replicaSystem: System<ReplicaOperation> = {
     return `${'ballot' in body ? `ballot ${showBallot(body.ballot)}, ` : ''}height ${sender.height}`;
   },
   answers: ['applied', 'refused', 'unknown', 'synced', 'restored', 'added', 'removed', 'replaced', 'declined'],
+  ceilings: { [failedCall]: { atMost: 0.15, per: 'operation' } },
   plan(seed, options = {}) {
     return OperatedCluster.plan(replicaSystem, seed, options, drawCalls);
   },
@@ -40,6 +43,7 @@ class Run implements RunningSystem<ReplicaOperation> {
   readonly simulation: RunningSystem['simulation'];
   readonly #cluster: OperatedCluster<string>;
   readonly #history = new History((problem) => this.simulation.violation(problem));
+  readonly #clients: Clients;
   /** Commands with an id that are still being repeated. */
   #repeating = 0;
 
@@ -48,6 +52,7 @@ class Run implements RunningSystem<ReplicaOperation> {
     const application = { machine: history.machine.bind(history), count: history.count.bind(history) };
     this.#cluster = new OperatedCluster(schedule, application, probe);
     this.simulation = this.#cluster.simulation;
+    this.#clients = new Clients(this.#cluster.servers as SimulatedCluster<string, number>, history);
     this.#cluster.start();
   }
 
@@ -64,10 +69,10 @@ class Run implements RunningSystem<ReplicaOperation> {
       return true;
     }
     const node = this.#cluster.pick(operation.pick);
-    const replica = this.#cluster.servers.replica(node);
-    if (replica && operation.type === 'submit') this.#history.submit(replica, operation.word, undefined);
-    else if (replica) this.#history.sync(node, replica);
-    return true; // a client that finds no server has made its attempt too
+    if (!this.simulation.isUp(node)) return true; // a client that finds no server has made its attempt too
+    if (operation.type === 'submit') this.#clients.submit(node, operation.word, undefined);
+    else this.#clients.sync(node);
+    return true;
   }
 
   settle(): void {
@@ -81,16 +86,7 @@ class Run implements RunningSystem<ReplicaOperation> {
     wait('every command with an id is answered', () => this.#repeating === 0);
     wait('every member has its role', () => this.#cluster.intact !== undefined);
     const nodes = this.#cluster.intact!;
-    const served = new Set<NodeId>();
-    let attempts = 0;
-    const submit = (node: NodeId): void => {
-      const replica = this.#cluster.servers.replica(node);
-      invariant(replica, `${node} is a member, and runs`);
-      const done = (isAnswered: boolean): unknown => (isAnswered ? served.add(node) : submit(node));
-      this.#history.submit(replica, `last${++attempts}`, undefined, done);
-    };
-    nodes.forEach(submit);
-    wait('every member takes commands', () => served.size === nodes.length);
+    this.#clients.callAll(nodes, wait);
     const { words } = this.#history;
     wait('all states are equal', () => nodes.every((node) => this.#history.stateOf(node).length === words.length));
     wait('only the snapshot and the log after it are stored', () => nodes.every((node) => this.#cluster.isTidy(node)));
@@ -108,8 +104,9 @@ class Run implements RunningSystem<ReplicaOperation> {
         this.#repeating--;
         return;
       }
-      const replica = this.#cluster.servers.replica(this.#cluster.pick(at));
-      if (replica) this.#history.submit(replica, word, word, (isAnswered) => (answers += Number(isAnswered)));
+      const node = this.#cluster.pick(at);
+      if (this.simulation.isUp(node))
+        this.#clients.submit(node, word, word, (isAnswered) => (answers += Number(isAnswered)));
       this.simulation.after(at * 1_500, () => attempt((at + 0.618) % 1));
     };
     this.#repeating++;

@@ -12,6 +12,7 @@ import type {
   Tuning,
 } from '@synod/paxos/multi';
 import { Simulation, type SimulationOptions } from '@synod/simulator';
+import { Disturbances } from '@synod/simulator/internal/excuses';
 import type { StateMachine } from '../applier.js';
 import { ReplicaNode } from '../replica-node.js';
 import { Replica } from '../replica.js';
@@ -55,6 +56,10 @@ export class SimulatedCluster<Command, Result> {
   readonly founders: readonly NodeId[];
   /** The highest head that any server has committed. */
   head: Head;
+  /** @internal When `head` last got other members. */
+  membersChangedAt = 0;
+  /** @internal */
+  readonly disturbances = new Disturbances();
   readonly #options: SimulatedClusterOptions<Command>;
   readonly #replicas = new Map<NodeId, ReplicaNode<Command, Result>>();
   /** Resolves the `ended` of each replica that `onStarted` was given. */
@@ -68,6 +73,7 @@ export class SimulatedCluster<Command, Result> {
     this.head = firstHead(this.founders.map((id) => ({ id, address: id })));
     this.simulation = new Simulation<MultiProtocol>({
       ...options,
+      disturbances: this.disturbances,
       definition: (node, random, clock) => this.#define(node, random, clock),
       observer: (node) => ({
         released: (output, input) => {
@@ -114,9 +120,14 @@ export class SimulatedCluster<Command, Result> {
     return bytes && (multiRecordCodec.decode(multiKeys[type], bytes) as unknown as MultiRecord<T>);
   }
 
+  /** @internal The node on which a member belongs. */
+  nodeOf({ id, address }: Member): NodeId {
+    return this.#options.placeOf ? id : address;
+  }
+
   /** The member whose disk a node has now, if there is one. */
   memberAt(node: NodeId): Member | undefined {
-    const member = this.head.config.members.find(({ id, address }) => (this.#options.placeOf ? id : address) === node);
+    const member = this.head.config.members.find((each) => this.nodeOf(each) === node);
     const identity = this.simulation.disk(node).damaged ? undefined : this.stored(node, 'identity');
     if (!member || !identity) return undefined;
     const isFounder = member.disk === '' && member.since === 0 && identity.since === 0;
@@ -188,6 +199,8 @@ export class SimulatedCluster<Command, Result> {
     const chosen = this.#chosen.get(height);
     if (!chosen) this.#chosen.set(height, ballot);
     else invariant(sameBallot(chosen, ballot), () => `one block is committed at height ${height}`);
-    if (height > this.head.height) this.head = head;
+    if (height <= this.head.height) return;
+    if (head.config.height !== this.head.config.height) this.membersChangedAt = this.simulation.now;
+    this.head = head;
   }
 }
