@@ -19,7 +19,7 @@ afterEach(() => store.remove());
 
 /** A scan that is read a few entries at a time, and what the model held at its call. */
 class SlowScan {
-  readonly #entries: AsyncIterator<readonly [string, Uint8Array], undefined>;
+  readonly #entries: AsyncIterator<readonly [string, Uint8Array]>;
   readonly #expected: [string, Uint8Array][];
 
   constructor(storage: LevelStorage, model: Map<string, Uint8Array>, from: string) {
@@ -32,7 +32,7 @@ class SlowScan {
     for (let i = 0; i < count; i++) {
       const next = await this.#entries.next();
       const expected = this.#expected.pop();
-      assert.equal(next.value?.[0], expected?.[0]);
+      assert.equal(next.done ? undefined : next.value[0], expected?.[0]);
       if (next.done) return true;
       assert.ok(isSame(next.value[1], expected![1]), `a scan shows another value of ${expected![0]}`);
     }

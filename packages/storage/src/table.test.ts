@@ -7,6 +7,7 @@ import { openDatabase, type Database } from './database.js';
 import { LevelStorage } from './level-storage.js';
 import { Spool } from './spool.js';
 import { Table } from './table.js';
+import { TemporaryFile } from './temporary-file.js';
 
 const everything = { from: '', to: '~' };
 /** Several pages of a scan. */
@@ -169,4 +170,12 @@ test('a used store whose CURRENT names the first manifest is damaged, and is not
   await storage.close();
   await writeFile(join(database.location, 'CURRENT'), 'MANIFEST-000001\n');
   await expect(store.open()).rejects.toMatchObject({ code: 'corrupt' });
+});
+
+test('a temporary file takes nothing that would fill the disk', async () => {
+  const file = await TemporaryFile.create(database.location);
+  const huge = { length: Number.MAX_SAFE_INTEGER } as Uint8Array;
+  await expect(file.append(huge)).rejects.toMatchObject({ code: 'resource_exhausted' });
+  expect(file.unreadBytes).toBe(0);
+  await file.close();
 });

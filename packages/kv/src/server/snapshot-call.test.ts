@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
-import { Readable } from 'node:stream';
-import { Client, credentials } from '@grpc/grpc-js';
-import { afterEach, expect, test } from '@jest/globals';
+import { Client, credentials, status } from '@grpc/grpc-js';
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { SynodError } from '@synod/kernel';
 import { cleanup } from '@synod/rpc/testing';
+import { TemporaryFile } from '@synod/server/internal/backup';
 import { startServedStore } from '../../test/relayed-store.js';
 import { pb } from '../protocol.js';
-import { spoolBackup } from './backup-spool.js';
 
 const opened = cleanup(afterEach);
 
@@ -32,11 +32,17 @@ test('each message of a snapshot says how many bytes follow, also while the stor
   expect(await readdir(dataDirectory)).toEqual(filesBefore);
 });
 
-test('a snapshot that would fill the disk is refused, and leaves no file', async () => {
-  const { dataDirectory } = opened(await startServedStore());
+test('a snapshot that would fill the disk is refused with the reason, and leaves no file', async () => {
+  const { endpoint, dataDirectory } = opened(await startServedStore());
   const filesBefore = await readdir(dataDirectory);
-  const parts = Readable.from([Buffer.alloc(10), { length: Number.MAX_SAFE_INTEGER }]);
-  const spooled = spoolBackup(parts, dataDirectory, new AbortController().signal);
-  await expect(spooled).rejects.toMatchObject({ code: 'resource_exhausted' });
+  const noRoom = new SynodError('resource_exhausted', 'the disk has no room');
+  jest.spyOn(TemporaryFile.prototype, 'append').mockRejectedValueOnce(noRoom);
+  const client = opened(new Client(endpoint, credentials.createInsecure()));
+  const { path, requestSerialize, responseDeserialize } = pb.MaintenanceService.snapshot;
+  const messages = client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, {});
+  await expect(messages.toArray()).rejects.toMatchObject({
+    code: status.RESOURCE_EXHAUSTED,
+    details: 'etcdserver: the disk has no room',
+  });
   expect(await readdir(dataDirectory)).toEqual(filesBefore);
 });

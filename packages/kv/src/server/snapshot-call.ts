@@ -1,11 +1,9 @@
 import { once } from 'node:events';
-import type { FileHandle } from 'node:fs/promises';
 import { status, type handleServerStreamingCall } from '@grpc/grpc-js';
-import { BackupEncoder, backupSources } from '@synod/server/internal/backup';
+import { BackupEncoder, backupSources, TemporaryFile } from '@synod/server/internal/backup';
 import { hasCode, statusOf } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { pb } from '../protocol.js';
-import { spoolBackup } from './backup-spool.js';
 
 /** etcdctl keeps a file only if it consists of blocks of this size and a SHA-256. */
 const blockBytes = 512;
@@ -22,8 +20,12 @@ export function snapshotCall(node: KvNode): handleServerStreamingCall<object, pb
     const { signal } = cancelled;
     call.once('cancelled', () => cancelled.abort());
     const send = async (): Promise<void> => {
-      const file = await spoolBackup(backupOf(node), node.dataDirectory!, signal);
+      const file = await TemporaryFile.create(node.dataDirectory!);
       try {
+        for await (const part of backupOf(node)) {
+          signal.throwIfAborted();
+          await file.append(part);
+        }
         for await (const message of messagesOf(file)) {
           signal.throwIfAborted();
           if (!call.write(message)) await once(call, 'drain', { signal });
@@ -46,20 +48,13 @@ function statusOfFailure(error: unknown): ReturnType<typeof statusOf> {
 }
 
 /** Unlike etcd's, the count includes the checksum. A program that stops reading at 0 then has a file that can be restored. */
-async function* messagesOf(file: FileHandle): AsyncGenerator<pb.SnapshotResponse> {
-  const { size } = await file.stat();
-  let sent = 0;
-  // As in etcd, the checksum has a message of its own.
-  for (const end of [size - checksumBytes, size]) {
-    while (sent < end) {
-      const room = Buffer.allocUnsafe(Math.min(messageBytes, end - sent));
-      const { bytesRead } = await file.read(room, 0, room.length, sent);
-      if (bytesRead === 0) throw new Error('the temporary file of the snapshot has lost what was written to it');
-      sent += bytesRead;
-      const blob = room.subarray(0, bytesRead);
-      yield sent < size ? { blob, remainingBytes: BigInt(size - sent) } : { blob };
-    }
+async function* messagesOf(file: TemporaryFile): AsyncGenerator<pb.SnapshotResponse> {
+  while (file.unreadBytes > checksumBytes) {
+    const blob = await file.read(Math.min(messageBytes, file.unreadBytes - checksumBytes));
+    yield { blob, remainingBytes: BigInt(file.unreadBytes) };
   }
+  // As in etcd, the checksum has a message of its own.
+  yield { blob: await file.read(checksumBytes) };
 }
 
 async function* backupOf({ replica }: KvNode): AsyncGenerator<Buffer> {

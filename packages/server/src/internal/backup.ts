@@ -1,6 +1,7 @@
 import { SynodError, type KeyRange, type NodeId, type RecordCodec } from '@synod/kernel';
 import type { BackupPage } from '@synod/rpc/server';
 
+export { TemporaryFile } from '@synod/storage/internal/temporary-file';
 export { BackupEncoder, backupFormat } from '../backup-encoder.js';
 
 /** The store of each running server and replica, for a backup from within its process. It is no part of their API. */
