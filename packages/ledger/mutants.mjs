@@ -234,7 +234,7 @@ export const mutants = [
     name: 'a transfer that overtakes one whose receiver is not known yet',
     rule: 'the transfers of an account are decided in order of arrival',
     file: 'src/rounds/account-waiters.ts',
-    find: 'return isBehindOthers || ',
+    find: 'return this.#isBehindOthers(command) || ',
     replace: 'return ',
     killedBy: { file: opening, test: 'before later ones of its sender' },
   },

@@ -112,9 +112,9 @@ async function startKv(options, { checkout }) {
       await kv.put(`${prefix}made permanent`, 'without a lease');
       await kv.delete(`${prefix}removed`);
     },
-    /** Resolves to whether the task ran. @param {string} name @param {number | undefined} keep in seconds; without it, for ever */
-    async runOnce(name, keep) {
-      const { ran } = await runOnce(kv, name, () => {}, { keep: keep ?? Infinity });
+    /** Resolves to whether the task ran. @param {{ name: string, keep?: number }} job */
+    async runOnce({ name, keep = Infinity }) {
+      const { ran } = await runOnce(kv, name, () => {}, { keep });
       return ran;
     },
     /** Resolves to the key's new version. @param {string} key */

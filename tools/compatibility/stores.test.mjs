@@ -77,8 +77,8 @@ const continueWith = {
   leases: (cluster, contents) => continueWith.kv(cluster, contents),
   instances: (cluster, contents) => continueWith.kv(cluster, contents),
   async jobs({ call }) {
-    expect(await call('S1', 'runOnce', 'new')).toBe(true);
-    expect(await call('S2', 'runOnce', 'new')).toBe(false);
+    expect(await call('S1', 'runOnce', { name: 'new' })).toBe(true);
+    expect(await call('S2', 'runOnce', { name: 'new' })).toBe(false);
   },
 };
 

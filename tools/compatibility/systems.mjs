@@ -246,12 +246,12 @@ export const systems = {
     runsOn: 'kv',
     files: leases.files,
     async write({ call }, phase) {
-      await call('S1', 'runOnce', `${phase}-kept`);
-      await call('S2', 'runOnce', `${phase}-expiring`, 1_000_000_000);
+      await call('S1', 'runOnce', { name: `${phase}-kept` });
+      await call('S2', 'runOnce', { name: `${phase}-expiring`, keep: 1_000_000_000 });
     },
     async observe({ call }) {
       const names = phases.flatMap((phase) => [`${phase}-kept`, `${phase}-expiring`]);
-      return { runsAgain: await each(names, (name) => call('S3', 'runOnce', name)) };
+      return { runsAgain: await each(names, (name) => call('S3', 'runOnce', { name })) };
     },
   },
 };

@@ -15,6 +15,7 @@ export const registration: Awaited<ReturnType<FullKv['register']>> = await kv.re
 export const revokeArguments: Parameters<FullKv['revoke']> = [1n];
 export const revoke = (part: Pick<FullKv, 'revoke'>) => part.revoke(1n);
 export const wrapper: FullKv = { ...kv, revoke: (lease, options) => kv.revoke(lease, options) };
+kv.register = () => Promise.reject(new Error('the store is down'));
 export const bound = kv.revoke.bind(kv);
 // @ts-expect-error -- a lease is no string
 await kv.revoke('lease');
