@@ -210,6 +210,8 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
   /** Returns what the answer to a call must call in time, unless the call has a cause to fail. */
   #expectAnswer(node: NodeId, call: string): () => void {
     const since = this.simulation.now - aftermathMs;
+    // A disk that is admitted only after the call may refuse it.
+    if (!this.#hadToServe(node, since)) return () => {};
     let isAnswered = false;
     this.simulation.after(patienceMs, () => {
       invariant(isAnswered || !this.#hadToServe(node, since), `${call} at ${node} fails without a cause`);
