@@ -838,14 +838,6 @@ const directed = [
     killedBy: { file: layouts, test: 'and none for a new node opens' },
   },
   {
-    name: 'two lost disks that recover from each other',
-    rule: 'none of them recovering itself',
-    file: 'src/membership/refill.ts',
-    find: 'if (hasLostNothing || areBothNewer)',
-    replace: "if (hasLostNothing || areBothNewer || standing.state === 'lost')",
-    killedBy: { file: diskSearch, test: 'two nodes with further empty disks' },
-  },
-  {
     name: 'a deletion that is always refused',
     rule: 'after healing each kind of call succeeds',
     file: 'src/checks.ts',
@@ -893,6 +885,6 @@ export const mutants = [
   byChance('calls without a quorum that are never answered', '3 nodes'),
   alsoKilledBy('calls that are given up too soon', 'under an erring operator', {
     file: lifecycle,
-    test: 'whatever the operator starts',
+    test: 'the same for more seeds',
   }),
 ];

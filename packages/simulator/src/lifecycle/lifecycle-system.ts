@@ -19,6 +19,7 @@ const patienceMs = 3_000;
 const aftermathMs = 3_000;
 
 const tooFewDisks = 'the operator has left a history without a certain majority';
+const noWords = 'no word was acknowledged, so no history is known';
 
 /**
  * Runs a system under an operator who errs: founds again under the same name, starts any server with any options and any
@@ -34,7 +35,7 @@ export function lifecycleSystem<P extends Protocol>(subject: LifecycleSubject<P>
     operations: ['write', 'read', 'start', 'stop', 'retry', 'back-up', 'replace', 'remove'],
     messages: [],
     answers: ['written', 'found', 'not found', 'refused', 'served again', 'served beside another'],
-    ceilings: { [tooFewDisks]: { atMost: 0.2, per: 'seed' } },
+    ceilings: { [tooFewDisks]: { atMost: 0.2, per: 'seed' }, [noWords]: { atMost: 0.03, per: 'seed' } },
     subjectOf: (message) => subject.subjectOf(message),
     plan(seed, options = {}) {
       const limits = { founders: subject.isDynamic ? [5, 3, 1, 2][seed % 4]! : 99 };
@@ -130,6 +131,7 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
     const histories = this.#histories;
     this.simulation.run({ for: 7_000 }); // the operator's last steps may come after the faults
     histories.check();
+    if (histories.acknowledged.size === 0) countExcuse(this.answers, noWords);
     for (const history of new Set([...histories.acknowledged.values()].map((disk) => histories.historyOf(disk)))) {
       this.#serveAgain(history);
       histories.check();
