@@ -663,7 +663,7 @@ export const mutants = [
     name: 'a reserve that stays when a snapshot commits what it is for',
     rule: 'spendable = committed balance − own uncommitted outgoing',
     file: 'src/state/accounts.ts',
-    find: '    for (const { value } of own) this.#holding(value.from).outgoing -= value.amount;',
+    find: '    for (const { value } of transfers) this.#holding(value.from).outgoing -= value.amount;',
     replace: '',
     killedBy: { file: snapshot, test: 'takes over the balances' },
   },
