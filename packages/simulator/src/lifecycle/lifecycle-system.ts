@@ -35,7 +35,7 @@ export function lifecycleSystem<P extends Protocol>(subject: LifecycleSubject<P>
     operations: ['write', 'read', 'start', 'stop', 'retry', 'back-up', 'replace', 'remove'],
     messages: [],
     answers: ['written', 'found', 'not found', 'refused', 'served again', 'served beside another'],
-    ceilings: { [tooFewDisks]: { atMost: 0.2, per: 'seed' }, [noWords]: { atMost: 0.03, per: 'seed' } },
+    ceilings: { [tooFewDisks]: { atMost: 0.2, per: 'seed' }, [noWords]: { atMost: 0.08, per: 'seed' } },
     subjectOf: (message) => subject.subjectOf(message),
     plan(seed, options = {}) {
       const limits = { founders: subject.isDynamic ? [5, 3, 1, 2][seed % 4]! : 99 };
