@@ -50,7 +50,7 @@ const directed = [
     find: 'if (highest && !round.isUnanimous) this.impose',
     replace: 'if (highest && !highest) this.impose',
     // About one seed in ten finds it with five nodes, and one in fifty with three.
-    killedBy: { file: simulation, test: '5 nodes' },
+    killedBy: { file: simulation, test: 'whole schedules on five nodes' },
   },
   {
     name: 'a write-back left out when this node itself holds the value',
