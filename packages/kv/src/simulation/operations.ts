@@ -32,7 +32,8 @@ interface OnLock {
 
 type Action =
   | (OnKey & { readonly type: 'get' | 'put' | 'swap' })
-  | (OnKey & { readonly type: 'put-ttl' | 'register'; readonly ttl: number })
+  | (OnKey & { readonly type: 'put-ttl'; readonly ttl: number })
+  | (OnKey & { readonly type: 'register'; readonly ttl: number })
   | (OnKey & { readonly type: 'move-ttl'; readonly ttl: number })
   /** Registers a key, and then writes it without a lease. */
   | (OnKey & { readonly type: 'register-update'; readonly ttl: number })
