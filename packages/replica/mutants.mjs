@@ -205,6 +205,14 @@ export const mutants = [
     killedBy: instances('instances keep their guarantees through all faults'),
   },
   {
+    name: 'a download that clings to a source that is gone',
+    rule: 'a call fails only for a cause',
+    file: multi('catch-up'),
+    find: 'if (linked.has(source)) return false;',
+    replace: 'if (linked.has(source) || this.#download) return false;',
+    killedBy: snapshots('whose source stops during the transfer'),
+  },
+  {
     name: 'a stop that waits only for a successor with a link',
     rule: 'stopping hands the vote over',
     file: multi('roster'),

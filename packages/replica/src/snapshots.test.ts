@@ -44,6 +44,16 @@ test('a crash during the transfer leaves the old state, and no chunk behind', ()
   expect(keys(s, away, 'snapshot/')).toBe(s.cluster.stored(away, 'snapshots')!.current!.chunks);
 });
 
+test('a server whose source stops during the transfer soon fetches from another one', () => {
+  const { s, away } = behind();
+  s.simulation.restart(away);
+  const chunk = () => s.simulation.inFlight.find(({ message }) => (message as Message).type === 'chunk');
+  s.until(() => chunk() !== undefined);
+  s.simulation.crash(chunk()!.from);
+  s.run(2_500);
+  expect(s.history.stateOf(away)).toHaveLength(100);
+});
+
 test('a snapshot that arrives damaged is fetched again', () => {
   const { s, away } = behind();
   s.simulation.restart(away);

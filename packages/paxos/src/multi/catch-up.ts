@@ -65,8 +65,17 @@ export class CatchUp {
       this.#context.send(linked, { type: 'probe', at: notForElection });
     }
     if (!this.#request || now - this.#request.at < timeoutMs) return;
-    if (this.#download && ++this.#download.attempts < pullAttempts) this.#pull(this.#download);
+    const download = this.#download;
+    if (download && !this.#hasBetterSourceThan(download.from) && ++download.attempts < pullAttempts)
+      this.#pull(download);
     else this.#end();
+  }
+
+  /** Whether the link to this peer is down, while a linked one is ahead too. Without such a peer, the chunks so far are worth a wait. */
+  #hasBetterSourceThan(source: NodeId): boolean {
+    const { log, linked, peers } = this.#context;
+    if (linked.has(source)) return false;
+    return [...linked].some((peer) => (peers.get(peer)?.height ?? 0) > log.head.height);
   }
 
   #serveBlocks(to: NodeId, from: number): void {
