@@ -24,6 +24,11 @@ const releases = (test) => ({ file: 'src/client/etcd-releases.test.ts', test });
 const errors = (test) => ({ file: 'src/errors.test.ts', test });
 const quiet = (test) => ({ file: 'src/client/quiet-watches.test.ts', test });
 const randomRuns = { file: 'src/simulation.test.ts', test: 'no call of a random run fails' };
+/** Random runs must kill these as well as their tests, or they could pass by doing nothing. */
+const inRandomRunsToo = (mutant) => [
+  mutant,
+  { ...mutant, name: `${mutant.name}, in random runs`, killedBy: randomRuns },
+];
 const naive = { file: 'src/store/key-index.test.ts', test: 'are those of a naive store' };
 
 export const mutants = [
@@ -1534,47 +1539,47 @@ export const mutants = [
     replace: '',
     killedBy: upkeep('is enabled only when every member'),
   },
-  {
+  ...inRandomRunsToo({
     name: 'an election that always fails',
     rule: 'a call fails only for an injected fault',
     file: 'src/client/kv-client.ts',
     find: '    check.elect(options);\n',
     replace: "    check.elect(options);\n    if (name) throw new SynodError('unavailable', 'no answer');\n",
-    killedBy: randomRuns,
-  },
-  {
+    killedBy: lock('a task that throws releases the lock'),
+  }),
+  ...inRandomRunsToo({
     name: 'a watch that ends after three events',
     rule: 'a watch ends only with its client',
     file: 'src/client/watches.ts',
     find: '            yield item;\n',
     replace:
       '            yield item;\n            const counter = signal as AbortSignal & { count?: number };\n            counter.count = (counter.count ?? 0) + 1;\n            if (counter.count === 3) return;\n',
-    killedBy: randomRuns,
-  },
-  {
+    killedBy: client('a watch goes on for as long as its key changes'),
+  }),
+  ...inRandomRunsToo({
     name: 'a copy that ends after its first change',
     rule: 'a copy ends only with its client',
     file: 'src/client/scans.ts',
     find: 'signal, revision)) yield noted(events);',
     replace: 'signal, revision)) return yield noted(events);',
-    killedBy: randomRuns,
-  },
-  {
+    killedBy: coordination('an observer gets each leader'),
+  }),
+  ...inRandomRunsToo({
     name: 'a lock that is busy whenever it may not wait',
     rule: 'a lock is busy only if somebody else is in its queue',
     file: 'src/client/contender.ts',
     find: "if (isAlone) return 'holds';",
     replace: "if (isAlone) return mayWait ? 'holds' : 'waits';",
-    killedBy: randomRuns,
-  },
-  {
+    killedBy: lock('a task that throws releases the lock'),
+  }),
+  ...inRandomRunsToo({
     name: 'a holder that reads its key without its lease',
     rule: 'a lock is lost only for an injected fault',
     file: 'src/client/contender.ts',
     find: 'rangeOf(keys), { signal }',
     replace: 'rangeOf(keys, { keysOnly: true }), { signal }',
-    killedBy: randomRuns,
-  },
+    killedBy: releases('a job keeps its lock when it begins to watch its key'),
+  }),
   {
     name: 'a queue that is believed without its leases',
     rule: 'an absent field lets no contender in',
@@ -1638,6 +1643,14 @@ export const mutants = [
     find: '      if (quiet > limits.quietPeriodsIfReporting) isReporting = false;\n',
     replace: '',
     killedBy: quiet('goes on asking'),
+  },
+  {
+    name: 'a watch that fails at every compaction',
+    rule: 'a watch fails as compacted only behind a compaction',
+    file: 'src/client/remote-watch.ts',
+    find: 'compacted > max(this.#next, reported)',
+    replace: 'compacted > 0n || compacted > reported',
+    killedBy: { file: 'src/client/moving-on.test.ts', test: 'that has missed nothing survives a compaction' },
   },
   {
     name: 'a watch that has failed and still takes events from another stream',

@@ -75,6 +75,15 @@ test('a list begins again if a compaction passes it between two pages', async ()
   expect(await new KvClient({ call } as Backend, undefined).list('')).toHaveLength(41);
 });
 
+test('a watch goes on for as long as its key changes', async () => {
+  const { a } = await startCluster();
+  const watch = a.watch('k');
+  for (const value of ['1', '2', '3', '4', '5', '6']) {
+    await a.put('k', value);
+    expect(await watch.next()).toMatchObject({ done: false, value: { type: 'put', entry: { value } } });
+  }
+});
+
 test('a watch that waits ends by its signal, by return and by close', async () => {
   const { a } = await startCluster();
   const controller = new AbortController();
