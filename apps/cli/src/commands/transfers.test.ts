@@ -95,6 +95,22 @@ test('one account answers to both Unicode forms of its name in every command', a
   expect(await json('account', 'withdraw', composed, 'x')).toMatchObject({ status: 'rejected' });
 });
 
+test.each([
+  ['NFD', 'NFC'],
+  ['NFC', 'NFD'],
+])('transfers of an account that was opened in %s keep their order if the first writes %s', async (opened, other) => {
+  const name = `Jos\u00e9 ${opened}`;
+  await openWith100(name.normalize(opened));
+  const client = connect(bank.local.addresses[0]!.address);
+  try {
+    const pay = (form: string) => ({ from: name.normalize(form), to: 'S2', amount: 60n });
+    const results = await client.ledger.transferBatch([pay(other), pay(opened)], { short: 'reject' });
+    expect(results).toMatchObject([{ status: 'local' }, { status: 'rejected' }]);
+  } finally {
+    await client.close();
+  }
+});
+
 describe('--require-commit', () => {
   const pay = (from: string, amount: string, ...flags: string[]) =>
     synod('transfer', from, 'S2', amount, '--require-commit', ...flags);

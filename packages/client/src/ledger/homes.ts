@@ -23,6 +23,8 @@ export class Homes {
   readonly #homes = new Map<AccountId, NodeId>();
   /** The exact names of the accounts that the caller writes in another Unicode form. */
   readonly #exactNames = new Map<string, AccountId>();
+  /** The last lookup of a sender that is in flight, by the normal form of its name. */
+  readonly #senderLookups = new Map<string, Promise<ServerLink>>();
   readonly #patience = new LookupTimeout();
   readonly #known = new AccountBatches((accounts) => {
     const limit = this.#homes.size === 0 ? firstPage : undefined;
@@ -72,6 +74,26 @@ export class Homes {
     home = this.#homeOf(account) ?? home;
     if (home === undefined) throw new SynodError('unknown_account', `there is no account '${account}'`);
     return this.#servers.at(home) ?? this.#find(home);
+  }
+
+  /** Like `known`, unless an earlier transfer of the account still looks for the home under another Unicode form. */
+  knownForSender(account: AccountId): ServerLink | undefined {
+    const isBehindLookup = this.#senderLookups.size > 0 && this.#senderLookups.has(normalForm(account));
+    return isBehindLookup ? undefined : this.known(account);
+  }
+
+  /** Like `of`. The lookups of one account end in the order of their calls, so that its transfers keep theirs. */
+  ofSender(account: AccountId): Promise<ServerLink> {
+    const name = normalForm(account);
+    const earlier = this.#senderLookups.get(name);
+    const own = this.of(account);
+    const lookup = earlier ? Promise.allSettled([earlier, own]).then(() => own) : own;
+    this.#senderLookups.set(name, lookup);
+    const forget = (): void => {
+      if (this.#senderLookups.get(name) === lookup) this.#senderLookups.delete(name);
+    };
+    lookup.then(forget, forget);
+    return lookup;
   }
 
   /** The server refused because it is not the home of the account: it knows who is. */
@@ -156,4 +178,9 @@ function inAnotherForm(name: string, { balances }: BalanceMap): AccountId | unde
   const normal = name.normalize('NFC');
   const names = balances.map(({ account }) => account);
   return names.includes(normal) ? normal : names.find((account) => account.normalize('NFC') === normal);
+}
+
+/** A caller may pass anything as a name, and the lookup refuses it. */
+function normalForm(name: AccountId): string {
+  return String(name).normalize('NFC');
 }

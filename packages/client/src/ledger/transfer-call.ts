@@ -85,9 +85,9 @@ export class TransferCall implements Timed {
   #attempt(): void {
     if (this.#settled) return;
     const { from } = this.#command.transfer;
-    const home = this.#homes.known(from);
+    const home = this.#homes.knownForSender(from);
     if (home) return this.#submit(home);
-    this.#homes.of(from).then(
+    this.#homes.ofSender(from).then(
       (found) => this.#submit(found),
       (error: unknown) => this.#failed(error),
     );
