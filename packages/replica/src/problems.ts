@@ -39,13 +39,15 @@ export function soleVoterWarning(context: Context): string | undefined {
 }
 
 /** Warns of an instance that stops with a vote which the other members need. */
-export function neededVoteWarning({ self, options, roles }: Context): string | undefined {
+export function neededVoteWarning({ self, options, roles, identity }: Context): string | undefined {
   const stranded = options.instance ? roles.strandedByStop : [];
   if (stranded.length === 0) return undefined;
   const names = stranded.map(({ id }) => id).sort(compareNatural);
-  const what = `${self} stops with its vote, and leaves ${names.join(', ')} without a majority`;
-  const advice = `Unless they stop too, start ${self} again on the same data directory, and do not delete that`;
-  return `${what}. ${advice}. If it is lost, see docs/operating/lost-majority.md`;
+  const voters = identity.config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+  const what = `${self} stops with its vote, without which ${names.join(', ')} cannot serve`;
+  const advice = `To go on, start ${self} again on the same data directory`;
+  const needed = `The cluster needs the directories of a majority of its voters (${voters.sort(compareNatural).join(', ')})`;
+  return `${what}. ${advice}. ${needed}; without them, see docs/operating/lost-majority.md`;
 }
 
 /** Whether this disk commits blocks without any peer. */

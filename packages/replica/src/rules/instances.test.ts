@@ -279,7 +279,7 @@ describe('a stop', () => {
       simulation.partition([['S1'], ['S2']]);
       fleet.stop('S1');
       until(() => !simulation.isUp('S1'), 20_100);
-      const message = expect.stringMatching(/leaves S2 without a majority.*start S1 again on the same data directory/);
+      const message = expect.stringMatching(/without which S2 cannot serve.*start S1 again on the same data directory/);
       expect(logged('stopped-with-vote')).toMatchObject([{ node: 'S1', message }]);
     });
 
@@ -306,7 +306,9 @@ describe('a stop', () => {
     const { ready, stop, logged } = setUp(3);
     ready();
     nodesUpTo(3).forEach(stop);
-    expect(logged('stopped-with-vote')).toMatchObject([{ node: 'S2', message: expect.stringContaining('leaves S3') }]);
+    expect(logged('stopped-with-vote')).toMatchObject([
+      { node: 'S2', message: expect.stringContaining('without which S3') },
+    ]);
   });
 
   test('of five instances, of which three return, ends in the advice to start the absent voters', () => {

@@ -24,7 +24,7 @@ export async function claimStore(options: ServerOptions, configuration: StoreCon
     const what = `${dataDirectory} belongs to ${found.node} of the cluster "${found.cluster}"`;
     throw new DataDirectoryError(
       'config',
-      `${what}, and cannot be opened alone: give the options of that cluster, with \`cluster: '${found.cluster}'\``,
+      `${what}, and cannot be opened alone: give the options of that cluster, such as \`--discover\` with \`--cluster=${found.cluster}\`, or \`cluster: '${found.cluster}'\` in a program`,
     );
   }
   if (found.cluster !== alone.cluster) return;
