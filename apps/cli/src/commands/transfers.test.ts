@@ -107,7 +107,7 @@ test.each([
     const results = await client.ledger.transferBatch([pay(other), pay(opened)], { short: 'reject' });
     expect(results).toMatchObject([{ status: 'local' }, { status: 'rejected' }]);
   } finally {
-    await client.close();
+    client.close();
   }
 });
 
