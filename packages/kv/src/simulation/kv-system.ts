@@ -244,7 +244,9 @@ class Run implements RunningSystem<Operation> {
     const change = truth.changes.find(({ lease }) => lease === id);
     if (ttl < longTtl || !change) return ttl === longTtl;
     if (change.key.startsWith('ttl/')) return renewal < this.#enabledAt || renewal !== truth.usedAfter.get(id);
-    return !this.#workload.closed.has(this.#workload.ownerOf(change)!.client);
+    // A key without an owner is from the calls after healing, whose clients have closed.
+    const owner = this.#workload.ownerOf(change);
+    return owner !== undefined && !this.#workload.closed.has(owner.client);
   }
 
   #until(goal: string, holds: () => boolean, janitor?: Client): Promise<void> {
