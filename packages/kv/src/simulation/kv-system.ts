@@ -208,6 +208,8 @@ class Run implements RunningSystem<Operation> {
     await sleep(this.#clock, Math.max(0, workload.disturbances.calmAt - this.simulation.now));
     workload.isHealed = true;
     const callers = [this.#remote[turn % remoteClients]!, embedded()!];
+    // A client that has been idle may still have to leave a removed server, and the other calls would compact meanwhile.
+    await Promise.all(callers.map(({ kv }) => kv.revision()));
     for (const [round, caller] of callers.entries()) {
       for (const operation of eachKindOfCall(round)) workload.start(caller, operation);
     }
