@@ -143,7 +143,7 @@ const onSynod: Partial<Record<ErrorName, Partial<ErrorMeaning>>> = {
   tooManyRequests: { scope: 'cluster' },
 };
 
-/** Who has given an error. A remote server is `unknown` until it has shown itself to be Synod. */
+/** The kind of server that has given an error. A remote server is `unknown` until it has shown itself to be Synod. */
 export type Origin = 'synod' | 'unknown';
 
 export const errorNames = Object.keys(table) as readonly ErrorName[];

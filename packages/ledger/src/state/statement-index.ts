@@ -63,7 +63,7 @@ export class StatementIndex {
   /** The pages that the last slice has changed. The store shows them only from the next step on. */
   #lastSlice = new Map<AccountId, OpenPage>();
   /**
-   * Who has written the stored pages: `this-process` alone, from the first block on; an `earlier-process` of this release
+   * The writer of the stored pages: `this-process` alone, from the first block on; an `earlier-process` of this release
    * or a later one; or perhaps an `earlier-release`.
    */
   #writer: 'this-process' | 'earlier-process' | 'earlier-release' = 'this-process';

@@ -66,8 +66,9 @@ export class CatchUp {
     }
     if (!this.#request || now - this.#request.at < timeoutMs) return;
     const download = this.#download;
-    if (download && !this.#hasBetterSourceThan(download.from) && ++download.attempts < pullAttempts)
-      this.#pull(download);
+    if (!download || this.#hasBetterSourceThan(download.from)) return this.#end();
+    download.attempts++;
+    if (download.attempts < pullAttempts) this.#pull(download);
     else this.#end();
   }
 

@@ -1,7 +1,7 @@
 import type { NodeId, Time } from '@synod/kernel';
 import type { Join } from './changes.js';
 import type { Log } from './log.js';
-import { isMajority, isVoter, type Member } from './model.js';
+import { isMajority, isVoter, memberOf, type Member } from './model.js';
 import type { Body } from './protocol.js';
 import { mayBecomeReady, mayStop, nextMembers, type Condition, type Situation } from './roles.js';
 import type { Step } from './step.js';
@@ -73,7 +73,7 @@ export class Roster {
     if (isOfEarlierStart) return;
     this.#reports.set(from, { ...presence, since, at: this.#context.now, isCleared: false });
     // A stopping instance may be gone before the next tick.
-    const member = this.#context.log.head.config.members.find(({ id }) => id === from);
+    const member = memberOf(this.#context.log.head.config, from);
     if (member && member.since === since) this.#contacts.set(keyOf(member), this.#contactWith(member));
   }
 

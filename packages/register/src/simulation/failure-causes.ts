@@ -22,7 +22,7 @@ interface Cluster {
   readonly simulation: { readonly now: Time; after(ms: number, task: () => void): void };
   placeOf(node: NodeId): Place;
   isRecovering(node: NodeId): boolean;
-  /** The set of a key in the layout that all know, or undefined while a change or a replacement is under way. */
+  /** The set of a key in the layout that all know, or undefined while a change or a replacement is in progress. */
   settledSetOf(key: string): Replication | undefined;
 }
 
@@ -32,7 +32,7 @@ export class FailureCauses {
   readonly #open = new Set<Call>();
   /** When each node was last seen without a filled disk. */
   readonly #recoveringAt = new Map<NodeId, Time>();
-  /** When a change of layout or a replacement was last seen under way. */
+  /** When a change of layout or a replacement was last seen in progress. */
   #changingAt: Time = Number.NEGATIVE_INFINITY;
 
   constructor(cluster: Cluster) {

@@ -292,7 +292,7 @@ export class RegisterCluster {
     return this.nodes.length === 2 && this.nodes.some((other) => other !== node && this.wasReplaced(other));
   }
 
-  /** The set of a key, unless a replacement is under way or some node of the latest layout has yet to open it. */
+  /** The set of a key, unless a replacement is in progress or some node of the latest layout has yet to open it. */
   settledSetOf(key: string): Replication | undefined {
     if (this.isReplacing) return undefined;
     const latest = this.#layouts?.latest;

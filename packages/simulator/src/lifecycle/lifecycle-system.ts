@@ -230,7 +230,7 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
     if (!running.every((a) => running.every((b) => disturbances.areConnected(a, b, since)))) return false;
     const historyAt = (each: NodeId): string => this.#histories.historyOf(this.#diskAt(each).image.name);
     const peers = running.filter((each) => each !== node && historyAt(each) === historyAt(node));
-    // Of several servers that must serve, the subject names the first.
+    // If several servers must serve, the subject names the first.
     const disks = new Map([node, ...peers].map((each) => [each, simulation.durable(each)]));
     return this.#servers.serverAmong(disks) === node;
   }
