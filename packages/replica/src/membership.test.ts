@@ -30,6 +30,20 @@ test('a learner takes commands, but neither votes nor leads until it is promoted
   s.until(() => roles(s, 'S2').includes('S2 voter'));
 });
 
+test('a leader has its majority at every moment while it gives a learner the vote', () => {
+  const s = new Scenario(2, { founders: ['S1'], startOf: (node) => (node === 'S1' ? 'founder' : 'learner') });
+  s.simulation.start(['S2']);
+  s.submit('S2');
+  expect(s.change('S1', add('S2', false))).toBeUndefined();
+  const seen = new Set<boolean>();
+  s.until(() => {
+    const { hasMajority, leader } = s.status('S1');
+    seen.add(hasMajority);
+    return leader !== undefined && roles(s, 'S1').includes('S2 voter');
+  });
+  expect([...seen]).toEqual([true]);
+});
+
 test('the vote of a learner does not count', () => {
   const founders = ['S1', 'S2', 'S3'];
   const s = new Scenario(5, { founders, startOf: (node) => (founders.includes(node) ? 'founder' : 'learner') });

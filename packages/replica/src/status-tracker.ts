@@ -41,7 +41,8 @@ export class StatusTracker {
   readonly #applier: Applied;
   readonly #owner: StatusOwner;
   /** What the last check for changes saw. */
-  #seen: { route: MultiPaxos['route']; config: Config; since: number | undefined; status: ReplicaStatus };
+  #seen: { config: Config; since: number | undefined; status: ReplicaStatus };
+  #announcedRoute: MultiPaxos['route'];
   /** When this server last lost its leader. */
   #leaderLostAt: Time = -Infinity;
 
@@ -52,7 +53,7 @@ export class StatusTracker {
     this.#problemDueAt = owner.clock.now() + problemMs;
     this.head = log.context.log.head;
     this.#promised = log.context.log.promised;
-    this.#seen = { route: undefined, config: this.#config, since: log.context.identity.since, status: this.status() };
+    this.#seen = { config: this.#config, since: log.context.identity.since, status: this.status() };
   }
 
   /** Looks for changes after a step with this kind of input. */
@@ -62,7 +63,7 @@ export class StatusTracker {
     const seen = this.#seen;
     const hasNewMembership = this.#config !== seen.config || context.identity.since !== seen.since;
     if (hasNewMembership) this.announceMembership();
-    if (hasNewMembership || route !== seen.route || kind === 'wake' || kind === 'link') this.announceStatus();
+    if (hasNewMembership || route !== this.#announcedRoute || kind === 'wake' || kind === 'link') this.announceStatus();
   }
 
   status(): ReplicaStatus {
@@ -76,7 +77,10 @@ export class StatusTracker {
       const lag = leader === self && reached !== undefined ? Math.max(0, height - reached) : undefined;
       return { id, address, role, connected: isConnected(id), lag };
     });
-    const isElecting = !this.#owner.hasEnded() && this.#owner.clock.now() - this.#leaderLostAt < tuning.electionMs;
+    // The log loses its leader in a step, but that is announced only once the step is on disk.
+    const isLossUnannounced = this.#announcedRoute !== undefined && route === undefined;
+    const isLossRecent = isLossUnannounced || this.#owner.clock.now() - this.#leaderLostAt < tuning.electionMs;
+    const isElecting = !this.#owner.hasEnded() && isLossRecent;
     const { current } = snapshots;
     const hasMajority = leader !== undefined || (isElecting && isMajority(this.#config.members, isConnected));
     const ready = hasMajority && this.#log.isReady;
@@ -106,10 +110,11 @@ export class StatusTracker {
   /** Logs and announces how the status differs from the last one. */
   announceStatus(): void {
     const { route } = this.#log;
-    if (route !== this.#seen.route) this.#owner.onRoute();
-    if (!route && this.#seen.route) this.#leaderLostAt = this.#owner.clock.now();
+    if (route !== this.#announcedRoute) this.#owner.onRoute();
+    if (!route && this.#announcedRoute) this.#leaderLostAt = this.#owner.clock.now();
+    this.#announcedRoute = route;
     const [before, status] = [this.#seen.status, this.status()];
-    this.#seen = { ...this.#seen, route, status };
+    this.#seen = { ...this.#seen, status };
     const [members, height] = [describeMembers(status), String(status.height)];
     const { report } = this.#owner;
     const events: (keyof ReplicaEvents)[] = [];
