@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
 import { ids, load as importFrom, startCluster, synod } from '../compatibility/cluster.mjs';
 import { collect, phases, systems } from '../compatibility/systems.mjs';
@@ -148,6 +148,44 @@ describe.each(releases)('from %s', (release) => {
     },
     300_000,
   );
+
+  describe('a register server that loses its disk', () => {
+    const dataOf = (id) => join(directory, 'data', id);
+    const upgrade = (id) => cluster.restart(id, repository, async () => {});
+    const startEmpty = (id, build) => cluster.restart(id, build, async () => rmSync(dataOf(id), { recursive: true }));
+    const heldAt = async (id) => Buffer.from((await cluster.client.registers.inspect(id, 'shared')).value).toString();
+
+    beforeEach(async () => {
+      const { files } = systems.registers;
+      directory = mkdtempSync(join(tmpdir(), 'synod-rolling-'));
+      cluster = await startCluster({ checkout, directory, system: 'registers', files, separate: true });
+      await cluster.client.register('shared').write('kept');
+    }, 60_000);
+
+    test('recovers among old servers, and again after their upgrade', async () => {
+      await startEmpty('S1', repository);
+      expect(await heldAt('S1')).toBe('kept');
+      // At their first start the others still take its claim for the operator's replacement.
+      for (const id of ['S2', 'S3', 'S2', 'S3']) await upgrade(id);
+      await startEmpty('S1', repository);
+      expect(await heldAt('S1')).toBe('kept');
+    }, 120_000);
+
+    test('recovers on the old release among new servers', async () => {
+      for (const id of ['S1', 'S2']) await upgrade(id);
+      await startEmpty('S3', checkout);
+      expect(await heldAt('S3')).toBe('kept');
+      await upgrade('S3');
+      expect(await heldAt('S3')).toBe('kept');
+    }, 120_000);
+
+    test('has recovered before the upgrade, serves after it, and helps a peer to recover', async () => {
+      await startEmpty('S3', checkout);
+      for (const id of ids) await upgrade(id);
+      await startEmpty('S2', repository);
+      expect([await heldAt('S2'), await heldAt('S3')]).toEqual(['kept', 'kept']);
+    }, 120_000);
+  });
 });
 
 test('among ledger servers of 0.3.0 a statement is complete, and times begin when the last one is upgraded', async () => {

@@ -54,6 +54,7 @@ export function registerApplication(
   const registers = new LoopRegisters(gate.invokeForTokens);
   const tokens = new TokenManager({ self, scheme: config, registers, pool });
   const ready = async (): Promise<boolean> => (await gate.report()).ready;
+  const isMoved = (): boolean => (members.disk?.since ?? 0) > 0;
   const ending = new AbortController();
   const tokenHandler = new TokenHandler(tokens, gate, instruments);
   let isStarted = false;
@@ -127,7 +128,7 @@ export function registerApplication(
       registerService(gate, { calls: metrics, silence, backlog }),
       tokenService(tokenHandler, { calls: metrics, silence, backlog }),
     ],
-    observer: new RegisterObserver(gate, { adoptions, sizes }, new MembershipEvents(events, ready)),
+    observer: new RegisterObserver(gate, { adoptions, sizes }, new MembershipEvents(events, ready, isMoved)),
     async replace({ server: node, disk, address }) {
       const { replacement } = await gate.ask({ type: 'replace', node, disk, address }, 'replaced');
       return { type: 'configuration', version: replacement.version };

@@ -1,4 +1,5 @@
 import { isText, SynodError, type NodeId } from '@synod/kernel';
+import { nodesIn } from './layout/layout.js';
 import type { Configuration, Replacement } from './membership/configuration.js';
 import type { Incarnation } from './membership/incarnation.js';
 import type { KeyCommand, ReplaceCommand } from './protocol.js';
@@ -91,10 +92,14 @@ export function validateReplacement(
   const isItsOwn = owner === node && configuration.of(node)?.disk === disk;
   if (owner !== undefined && !isItsOwn)
     return new SynodError('invalid_argument', `disk: ${disk} already belongs to ${owner}`);
+  const { layout } = configuration;
   for (const other of configuration.replacements) {
     if (other.node === node) continue;
-    if (other.address === address) return new SynodError('invalid_argument', `address: ${other.node} is at ${address}`);
-    if (!other.done) {
+    const hasAddress = other.address === address && !other.isClaim;
+    if (hasAddress) return new SynodError('invalid_argument', `address: ${other.node} is at ${address}`);
+    // A node that was removed while it copied will never finish.
+    const isListed = !layout || nodesIn(layout, layout.previous).some(({ id }) => id === other.node);
+    if (!other.done && isListed) {
       const message = `${other.node} at ${other.address} has not finished copying its registers: wait for it, or replace it again`;
       return new SynodError('not_ready', `${message}; ${node} is not replaced`);
     }
@@ -121,7 +126,14 @@ export function notReady(
   return new SynodError('not_ready', `${self} is not ready yet: ${why}; nothing was done`);
 }
 
-export function replaced({ node, disk, address }: Replacement, former: Incarnation): SynodError {
+export function replaced({ node, disk, address, isClaim }: Replacement, former: Incarnation): SynodError {
+  if (isClaim) {
+    const advice = `mount that disk, or start ${node} on an empty data directory`;
+    return new SynodError(
+      'replaced',
+      `another disk of ${node} (${disk}) has superseded this one (${former}): ${advice}`,
+    );
+  }
   return new SynodError(
     'replaced',
     `${node} was replaced by disk ${disk} at ${address}: disk ${former} is no longer a member`,

@@ -10,9 +10,10 @@ describe('a node that was missing when it was added', () => {
     disks: { A: ['empty'], C: ['empty'], D: ['empty', 'empty'] },
     changes: ['ACD'],
   };
-  const follow = (subject: SearchSubject<RegisterProtocol>, path: string): void => {
+  const follow = (subject: SearchSubject<RegisterProtocol>, path: string, disks = bound.disks): void => {
     const steps = ['A0 B0 C0 apply ACD', ...path.split(' ; ')];
-    for (const seed of [1, 2, 3, 4]) expect(new DiskSearch(subject, { ...bound, seed }).follow(steps).changed).toBe(1);
+    for (const seed of [1, 2, 3, 4])
+      expect(new DiskSearch(subject, { ...bound, disks, seed }).follow(steps).changed).toBe(1);
   };
 
   test('gets no second disk through the confirmations of empty stand-ins', () => {
@@ -24,8 +25,13 @@ describe('a node that was missing when it was added', () => {
     follow(registerSubject('last'), 'A1 D0 ; C1 D1 ; C0 D0 ; A0 D1');
   });
 
-  test('helps no lost disk to recover before that node has confirmed it', () => {
+  test('helps no lost disk to recover before it has claimed its own place', () => {
     follow(registerSubject(), 'A1 C0 D0 ; A0 C1 D1');
+  });
+
+  test('helps no two replacements to form two majorities', () => {
+    const disks: Bound['disks'] = { A: ['replacement'], C: ['replacement'], D: ['empty', 'empty'] };
+    follow(registerSubject(), 'A1 C0 D0 replace A ; A0 C1 D1 replace C', disks);
   });
 });
 

@@ -39,6 +39,10 @@ const searches: [string, Search][] = [
   ],
   ['a missing node, and a replacement', { disks: { C: ['replacement'], D: ['empty', 'empty'] }, ...afterMoveWithoutD }],
   [
+    'a missing node, and two replacements',
+    { disks: { A: ['replacement'], C: ['replacement'], D: ['empty', 'empty'] }, ...afterMoveWithoutD },
+  ],
+  [
     'a node that is added after two recoveries',
     {
       disks: { A: ['empty'], B: ['empty'], D: ['empty'] },
@@ -54,7 +58,7 @@ const searches: [string, Search][] = [
       cuts: 1,
       // The power fails when two nodes have accepted the layout. The command is repeated after A has recovered.
       after: ['A0 B0 C0 D0 apply ABCD cut 8', 'A1 B0 C0', 'B0 C0 apply ABCD'],
-      ceilings: { ...twoLost, 'a lost disk takes a recovered one for lost': 0.05 },
+      ceilings: twoLost,
     },
   ],
 ];

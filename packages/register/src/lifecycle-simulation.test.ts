@@ -28,19 +28,15 @@ test('a superseded disk need not serve again, although no other disk with its wo
 
   // An empty disk asks for the place of S3. Only S1, which has missed the word, hears that.
   run.operate({ type: 'start', server: 'S3', disk: 'empty' });
-  const isTakeover = (message: RegisterMessage) => message.type === 'introduce' && message.replaces !== undefined;
-  const hasAsked = () => simulation.inFlight.some(({ message }) => isTakeover(message as RegisterMessage));
+  const isClaim = (message: RegisterMessage) => message.type === 'configuration' && message.replacements.length > 0;
+  const hasAsked = () => simulation.inFlight.some(({ message }) => isClaim(message as RegisterMessage));
   simulation.runUntil(hasAsked, { within: 5000, goal: 'that the empty disk asks to be admitted' });
   for (const node of ['S2', 'S3']) simulation.crash(node);
   simulation.run({ for: 1000 });
 
-  // The first disk of S3 returns, and S1 refuses it. It records that as its process ends, so the write may be lost.
+  // The first disk of S3 returns, and stops when S1 tells it of the claim.
   run.operate({ type: 'start', server: 'S3', disk: 0 });
-  for (let starts = 0; starts < 20 && simulation.isUp('S3'); starts++) {
-    simulation.runUntil(() => !simulation.isUp('S3'), { within: 1000, goal: 'that S1 refuses the disk' });
-    simulation.restart('S3');
-  }
-  expect(simulation.isUp('S3')).toBe(false);
+  simulation.runUntil(() => !simulation.isUp('S3'), { within: 1000, goal: 'that the first disk stops' });
   expect(run.answers['written']).toBe(1);
   expect(() => run.settle()).not.toThrow();
 });

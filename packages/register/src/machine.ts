@@ -232,7 +232,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     if (standing.isPeer(from) || isOfCopying(message)) this.#dispatch(delivery, effects, now);
   }
 
-  #dispatch({ from, disk, message }: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
+  #dispatch({ from, message }: Delivery, effects: Effects<RegisterProtocol>, now: Time): void {
     switch (message.type) {
       case 'read':
         return this.#replica.read(from, message, effects);
@@ -247,8 +247,11 @@ class RegisterMachine implements Machine<RegisterProtocol> {
         if (message.incarnation !== this.#incarnation) return;
         this.#reader.acks(from, message.items, effects, now);
         return this.#writer.acks(from, message.items, effects, now);
-      case 'introduce':
-        return this.#membership.introduced(from, message, effects, disk);
+      case 'introduce': {
+        const hasNewDisks = this.#membership.introduced(from, message, effects);
+        if (hasNewDisks) this.#restart(effects, now);
+        return;
+      }
       case 'acquainted':
         return this.#membership.acquainted(from, message, effects);
       case 'copy':

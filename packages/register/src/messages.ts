@@ -83,13 +83,14 @@ export interface Introduce {
   readonly type: 'introduce';
   /** Given to the disk when it was first used. */
   readonly identity: Incarnation;
-  /** The sender's former disk, whose loss it has recorded durably. The peer may forget that disk. */
+  /** Only releases up to 0.4.0 send this: the disk on record, in whose place the sender asks to be admitted. */
   readonly replaces: Incarnation | undefined;
 }
 
 /** The identity by which the answering node knows, durably, the disk of the one that introduced itself. */
 export interface Acquainted {
   readonly type: 'acquainted';
+  /** All zeros if it knows none and records none, because the founding is over. */
   readonly identity: Incarnation;
   /** The identity of the answering node's own disk. Releases up to 0.4.0 leave it out. */
   readonly sender?: Incarnation | undefined;

@@ -68,7 +68,7 @@ export interface RegisterOptions {
    * that only this node holds, that is before the write is durable.
    */
   readonly onConfirmed?: (key: string, cell: Cell) => void;
-  /** Receives all known replacements: at the start if there are any, and after each change, before it is durable. */
+  /** Receives all of the operator's replacements: at the start if there are any, and after each change, before it is durable. */
   readonly onReplacements?: (replacements: readonly Replacement[]) => void;
   /** Called with this node's disk: at the start, and when it is admitted. */
   readonly onDisk?: (disk: OwnDisk) => void;
@@ -77,7 +77,7 @@ export interface RegisterOptions {
 /** The identity of a node's disk, as its peers see it. */
 export interface OwnDisk {
   readonly identity: Incarnation;
-  /** How often the node had been replaced when this disk became its own; 0: it is the first one. */
+  /** The version of the replacement by which the operator gave the node this disk; 0 for any other disk. */
   readonly since: number;
   /** It waits until the operator replaces the node by it. */
   readonly waits: boolean;

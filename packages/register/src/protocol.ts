@@ -151,7 +151,7 @@ export interface RegisterStatus {
   readonly isSealed?: true;
   /** Set while it lacks keys that a layout has given it. */
   readonly isIncomplete?: true;
-  /** The replacements that this node knows, in natural order of the nodes. */
+  /** The operator's replacements that this node knows, in natural order of the nodes. */
   readonly replacements: readonly Replacement[];
   /** How many cells this node holds, tombstones included. */
   readonly cells: number;

@@ -1,8 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { execute, type DiskStart, type Fault, type Timed } from '@synod/simulator';
 import { incarnationOf, LoneNode } from '../test/lone-node.js';
-import { initialConfigId } from './membership/configuration.js';
-import { registerKeys, registerRecordCodec } from './replica/records.js';
 import { RegisterCluster } from './simulation/register-cluster.js';
 import { registerSystem } from './simulation/register-system.js';
 
@@ -33,37 +31,27 @@ function startOn(cluster: RegisterCluster, node: string, disk: 'empty' | 'own'):
   simulation.restart(node);
 }
 
-function identityOf(cluster: RegisterCluster, node: string): string {
-  const record = registerRecordCodec.decode(
-    registerKeys.node,
-    cluster.simulation.durable(node).get(registerKeys.node)!,
-  );
-  if (record.kind !== 'node') throw new Error(`${node} has stored no identity`);
-  return record.identity;
-}
-
 test('a disk that returns after another one has recovered in its place is refused, also by peers that restarted', () => {
   const counts = run(
     swap({ disk: 'empty' }),
     { at: 2000, kind: 'crash', node: 'S1', forMs: 10 },
     { at: 2200, kind: 'crash', node: 'S2', forMs: 10 },
   );
-  expect(counts.incidents.refuse).toBeGreaterThan(0);
   expect(counts.incidents['disk-lost']).toBe(1);
 });
 
-test('a disk that has recovered is refused like any other once it is superseded', () => {
+test('a disk that has recovered stops like any other once it is superseded', () => {
   const cluster = new RegisterCluster({ seed: 1, nodes });
   const { simulation } = cluster;
+  cluster.ask('S1', 'any', 'write');
   cluster.loseDisk('S3');
   simulation.restart('S3');
   for (const disk of ['empty', 'own'] as const) {
     simulation.run({ for: 1000 });
-    expect(simulation.durable('S3').has(registerKeys.healed)).toBe(true);
+    expect(cluster.ask('S3', 'any', 'read')).toMatchObject({ type: 'value', tag: [1, 'S1'] });
     startOn(cluster, 'S3', disk);
   }
-  simulation.run({ for: 1000 });
-  expect(simulation.counts.incidents.refuse).toBeGreaterThan(0);
+  simulation.runUntil(() => !simulation.isUp('S3'), { within: 1000, goal: 'that the superseded disk stops' });
   cluster.settle();
 });
 
@@ -90,100 +78,19 @@ test('two nodes that start without their disks at once take part again when the 
   expect(cluster.simulation.counts.incidents.refuse).toBeUndefined();
 });
 
-test('a superseded disk makes no quorum with peers that have never met it', () => {
+test('a superseded disk stops at a peer that has never met it', () => {
   const cluster = new RegisterCluster({ seed: 1, nodes });
   const { simulation } = cluster;
   cluster.ask('S3', 'any', 'write');
   startOn(cluster, 'S3', 'empty');
-  for (const node of ['S1', 'S2']) {
-    simulation.run({ for: 1000 });
-    cluster.loseDisk(node);
-    simulation.restart(node);
-  }
   simulation.run({ for: 1000 });
-  simulation.crash('S2');
-  expect(cluster.ask('S1', 'any', 'write').type).toBe('written');
-  simulation.crash('S1');
+  cluster.loseDisk('S2');
   simulation.restart('S2');
-  startOn(cluster, 'S3', 'own');
   simulation.run({ for: 1000 });
-  expect(simulation.isUp('S3')).toBe(true);
-  for (const node of ['S2', 'S3'])
-    expect(cluster.ask(node, 'any', 'read')).toMatchObject({ error: { code: 'no_quorum' } });
-});
-
-test('a superseded disk cannot stop a peer whose disk has recovered without it', () => {
-  const cluster = new RegisterCluster({ seed: 1, nodes: [...nodes, 'S4'], changesLayout: true });
-  const { simulation } = cluster;
-  const own = identityOf(cluster, 'S1');
-  startOn(cluster, 'S1', 'empty');
-  simulation.run({ for: 1000 });
-  cluster.apply('S4', 1, 5000);
-  simulation.run({ for: 5000 });
-  startOn(cluster, 'S2', 'empty');
-  simulation.run({ for: 1000 });
-
-  // Only S4, which has never met it, hears of the own disk of S1. So that disk recovers instead of being refused.
-  simulation.partition([
-    ['S1', 'S4'],
-    ['S2', 'S3'],
-  ]);
-  startOn(cluster, 'S1', 'own');
-  simulation.run({ for: 1000 });
-  simulation.partition([cluster.nodes]);
-  simulation.run({ for: 2000 });
-  expect(identityOf(cluster, 'S1')).toBe(own);
-  expect(cluster.ask('S1', 'any', 'write').type).toBe('written');
-
-  simulation.partition([
-    ['S1', 'S2'],
-    ['S3', 'S4'],
-  ]);
-  startOn(cluster, 'S2', 'own');
-  simulation.run({ for: 1000 });
-  expect(simulation.durable('S2').has(registerKeys.superseded(own))).toBe(true);
-  expect(simulation.counts.incidents.refuse).toBeUndefined();
-  for (const node of ['S1', 'S2'])
-    expect(cluster.ask(node, 'any', 'read')).toMatchObject({ error: { code: 'no_quorum' } });
-
-  simulation.partition([cluster.nodes]);
-  simulation.run({ for: 2000 });
-  expect(simulation.counts.incidents['disk-lost']).toBe(1);
-  expect(identityOf(cluster, 'S1')).toBe(own);
-  cluster.settle();
-});
-
-test.each([
-  ['before', 500],
-  ['after', 1],
-])("a superseded disk's reply does not count if it arrives %s the handshake of the right disk", (_, detectionMs) => {
-  const cluster = new RegisterCluster({ seed: 1, nodes });
-  const { simulation } = cluster;
-  cluster.ask('S3', 'any', 'write');
-  const superseded = simulation.disk('S3').image();
-  cluster.loseDisk('S3');
-  simulation.restart('S3');
-  simulation.run({ for: 1000 });
-  expect(cluster.replace('S2', 'gone')).toBe(true);
-  simulation.run({ for: 5000 });
-  simulation.crash('S2');
-  expect(cluster.ask('S1', 'any', 'write').type).toBe('written');
-  simulation.run({ for: 100 });
   simulation.crash('S1');
-  simulation.restart('S2');
-  simulation.crash('S3');
-  simulation.disk('S3').swap(superseded);
-  simulation.restart('S3');
-  simulation.run({ for: 1000 });
-
-  const answers: unknown[] = [];
-  simulation.setWeather({ delayMs: [50, 50], detectionMs: [detectionMs, detectionMs] });
-  cluster.read('S2', 'any', (result) => answers.push(result));
-  simulation.runUntil(() => simulation.inFlight.some(({ from }) => from === 'S3'), { within: 100 });
-  expect(simulation.inFlight.at(-1)).toMatchObject({ message: { type: 'value', items: [{ cell: { counter: 1 } }] } });
   startOn(cluster, 'S3', 'own');
-  simulation.run({ for: 2000 });
-  expect(answers).toMatchObject([{ type: 'value', tag: [2, 'S1'] }]);
+  simulation.runUntil(() => !simulation.isUp('S3'), { within: 1000, goal: 'that the superseded disk stops' });
+  expect(simulation.isUp('S2')).toBe(true);
 });
 
 test('an empty disk recovers although all its peers have moved to other addresses', () => {
@@ -198,15 +105,16 @@ test('an empty disk recovers although all its peers have moved to other addresse
   expect(cluster.ask('S1', 'any', 'read')).toMatchObject({ type: 'value', tag: [1, 'S1'] });
 });
 
-test('a healed disk supplies pages to a lost one that has never confirmed it, and no other disk does', () => {
-  const answersWhen = (isHealed: boolean): string[] => {
-    const node = new LoneNode({ self: 'S1', members: nodes, replicaSetOf: () => undefined }).beKnown();
-    node.stored.delete(registerKeys.known('S2'));
-    if (isHealed) node.stored.set(registerKeys.healed, { kind: 'healed' });
-    const request = { incarnation: incarnationOf(20), number: 1 };
-    node.deliver('S2', { type: 'copy', request, mark: initialConfigId, from: 0, members: nodes });
-    return node.sent.map(({ message }) => message.type);
-  };
-  expect(answersWhen(true)).toEqual(['page']);
-  expect(answersWhen(false)).toEqual([]);
+test('a claim is no replacement to the links or in the status, because the node has not moved', () => {
+  const reports: unknown[] = [];
+  const report = (what: unknown) => void reports.push(what);
+  const options = { members: nodes, replicaSetOf: () => undefined, onReplacements: report, onDisk: report };
+  const node = new LoneNode({ self: 'S1', ...options });
+  const disk = incarnationOf(1);
+  const claim = { node: 'S1', version: 1, disk, address: 'h:1', done: false, isClaim: true };
+  node.deliver('S2', { type: 'configuration', replacements: [claim] });
+  node.restart();
+  const status = node.answers.get(node.invoke({ type: 'status' }));
+  expect(status).toMatchObject({ status: { standing: 'copying', replacements: [] } });
+  expect(reports).toEqual(Array(3).fill({ identity: disk, since: 0, waits: false }));
 });

@@ -19,8 +19,15 @@ export function recoverParts(records: readonly StoredRecord[], { registers, memb
     else if (record.kind === 'known') membership.registration.recoverKnown(nameInKey(key));
     else if (record.kind === 'healed') membership.recoverHealed();
     else if (record.kind === 'replacement') {
-      const { version, disk, address, done } = record;
-      membership.recoverReplacement({ node: nameInKey(key), version, disk, address, done });
+      const { version, disk, address, done, isClaim } = record;
+      membership.recoverReplacement({
+        node: nameInKey(key),
+        version,
+        disk,
+        address,
+        done,
+        ...(isClaim && { isClaim }),
+      });
     }
   }
   if (!keeper.recover(recordOfNode(records)?.layouts, records.length === 0)) registers.recovered();

@@ -1,5 +1,5 @@
 import type { NodeId } from '@synod/kernel';
-import { changeLayout, latestLayout } from '../src/layout/change-layout.js';
+import { changeLayout, latestLayout, type Target } from '../src/layout/change-layout.js';
 import { patternsIn, type Layout, type Placement } from '../src/layout/layout.js';
 import type { Poll, Polls } from '../src/layout/polls.js';
 import type { LayoutReport, RegisterCommand, RegisterResult } from '../src/protocol.js';
@@ -30,7 +30,12 @@ export class LayoutNodes {
     return [...this.#nodes.keys()].join('');
   }
 
-  startEmpty(self: NodeId): void {
+  layoutAt(node: NodeId): Layout {
+    return this.poll({ nodes: [{ id: node, address: node }], request: {} }, node)[0]!.layout;
+  }
+
+  /** `fetched` is the layout that the server has got from a peer before its start. */
+  startEmpty(self: NodeId, fetched?: Layout): void {
     const first = this.#first;
     const shared = first.registers.filter(({ replicas }) => replicas.includes(self));
     const members = [...new Set([self, ...shared.flatMap(({ replicas }) => replicas)])];
@@ -39,7 +44,7 @@ export class LayoutNodes {
       members,
       replicaSetOf: patternsIn(first),
       replicaSets: first.registers,
-      layouts: { first },
+      layouts: { first, fetched },
     };
     const node = new LoneNode(options, 100 * ++this.#disks);
     this.#nodes.set(self, node);
@@ -80,7 +85,7 @@ export class LayoutNodes {
   }
 
   /** The steps of `synod cluster apply`. `name` stands for the file's fingerprint. */
-  *command(target: Placement, name: string): Polls<Layout> {
+  *command(target: Omit<Target, 'fingerprint'>, name: string): Polls<Layout> {
     return yield* changeLayout(yield* latestLayout(this.#first, target), { ...target, fingerprint: name }, name);
   }
 

@@ -37,6 +37,10 @@ export class LoneNode {
     return this;
   }
 
+  get machine(): Machine<RegisterProtocol> {
+    return this.#running();
+  }
+
   restart(): void {
     this.#machine = undefined;
   }

@@ -113,8 +113,9 @@ export function text(value: Uint8Array | undefined): string {
   return value ? Buffer.from(value).toString('latin1') : 'nothing';
 }
 
-export function showReplacement({ node, version, disk, address, done }: Replacement): string {
-  return `${node} v${version} ${showIncarnation(disk)} at ${address}${done ? ' done' : ''}`;
+export function showReplacement({ node, version, disk, address, done, isClaim }: Replacement): string {
+  const place = isClaim ? 'claimed' : `at ${address}`;
+  return `${node} v${version} ${showIncarnation(disk)} ${place}${done ? ' done' : ''}`;
 }
 
 function showQuestion(question: { readonly request: RequestId; readonly mark: ConfigId }): string {
@@ -231,8 +232,8 @@ class Words {
       const node = this.word();
       const version = Number(this.take(/^v(\d+)/)[1]);
       const disk = this.incarnationOf();
-      const address = this.take(/^at (\S+)/)[1]!;
-      replacements.push({ node, version, disk, address, done: this.has('done') });
+      const place = this.has('claimed') ? { address: node, isClaim: true } : { address: this.take(/^at (\S+)/)[1]! };
+      replacements.push({ node, version, disk, ...place, done: this.has('done') });
     }
     return replacements;
   }

@@ -6,11 +6,16 @@ import type { EventLog } from '@synod/server';
 export class MembershipEvents {
   readonly #events: EventLog;
   readonly #askReady: () => Promise<boolean>;
+  readonly #isMoved: () => boolean;
   #standing: MemberState = 'member';
   #ready = false;
 
-  /** `askReady` returns whether the node is ready. If it rejects, nothing is logged. */
-  constructor(events: EventLog, askReady: () => Promise<boolean>) {
+  /**
+   * @param askReady - Returns whether the node is ready. If it rejects, nothing is logged.
+   * @param isMoved - Whether the operator has given the node this disk. Otherwise a disk that copies has claimed its place.
+   */
+  constructor(events: EventLog, askReady: () => Promise<boolean>, isMoved: () => boolean) {
+    this.#isMoved = isMoved;
     this.#events = events;
     this.#askReady = askReady;
   }
@@ -33,10 +38,8 @@ export class MembershipEvents {
     this.#standing = standing;
     const events = this.#events;
     switch (standing) {
-      case 'lost': {
-        const what = 'the previous disk was lost: copying registers from all peers, not serving requests yet';
-        return events.add('warn', 'recovery-started', what);
-      }
+      case 'lost':
+        return this.#logRecovery();
       case 'waiting':
         return events.add(
           'info',
@@ -44,12 +47,21 @@ export class MembershipEvents {
           'waiting for the operator to accept this disk as a replacement',
         );
       case 'copying':
-        return events.add('info', 'replacement-started', 'accepted as a replacement: copying registers');
+        if (this.#isMoved())
+          return events.add('info', 'replacement-started', 'accepted as a replacement: copying registers');
+        // It was logged already, unless the server has restarted since its claim.
+        if (former !== 'lost') this.#logRecovery();
+        return;
       case 'member':
-        if (former === 'lost')
+        if (former !== 'waiting' && !this.#isMoved())
           return events.add('info', 'recovery-finished', 'finished copying the registers of the lost disk');
         return events.add('info', 'replacement-finished', 'finished copying registers to this disk');
     }
+  }
+
+  #logRecovery(): void {
+    const what = 'this disk is new to the cluster: copying registers once all peers run, not serving requests yet';
+    this.#events.add('warn', 'recovery-started', what);
   }
 
   #checkReady(): void {

@@ -14,6 +14,7 @@ let adoptions: Adoptions;
 let observer: RegisterObserver;
 let changes: string[];
 let ready: boolean;
+let isMoved: boolean;
 beforeEach(() => {
   events = new EventLog('S1');
   adoptions = new Adoptions();
@@ -21,10 +22,15 @@ beforeEach(() => {
   changes = [];
   gate.changes.add((change) => changes.push(change));
   ready = false;
+  isMoved = false;
   observer = new RegisterObserver(
     gate,
     { adoptions, sizes: new CellSizes() },
-    new MembershipEvents(events, async () => ready),
+    new MembershipEvents(
+      events,
+      async () => ready,
+      () => isMoved,
+    ),
   );
 });
 
@@ -75,10 +81,17 @@ test('it is logged once that a node is ready, however many of its peers come to 
 test('it is logged what becomes of a lost disk', async () => {
   released(wake, node('lost'));
   expect(await kinds()).toEqual(['recovery-started']);
-  released(wake, known('S2'));
+  released(wake, node('copying'));
+  expect(await kinds()).toEqual(['recovery-started']);
   ready = true;
   released(wake, node('member'));
   expect(await kinds()).toEqual(['recovery-started', 'recovery-finished', 'server-ready']);
+});
+
+test('a disk that restarts after its claim is logged as recovering, and not as a replacement', async () => {
+  released(wake, node('copying'));
+  released(wake, node('member'));
+  expect(await kinds()).toEqual(['recovery-started', 'recovery-finished']);
 });
 
 test('it is logged what becomes of a disk that replaces another', async () => {
@@ -88,6 +101,7 @@ test('it is logged what becomes of a disk that replaces another', async () => {
       { kind: 'replacement', version: 1, disk: '00000000000000a1', address: 'h:1', done },
     ] as const;
   released(wake, node('waiting'));
+  isMoved = true;
   released(wake, node('copying'), replaced(false));
   released(wake, node('member'), replaced(true));
   expect(await kinds()).toEqual(['replacement-waiting', 'replacement-started', 'replacement-finished']);
@@ -97,7 +111,11 @@ test('a node that stops before it knows whether it is ready logs nothing', async
   observer = new RegisterObserver(
     { changes: new Listeners() },
     { adoptions, sizes: new CellSizes() },
-    new MembershipEvents(events, () => Promise.reject(new Error('stopping'))),
+    new MembershipEvents(
+      events,
+      () => Promise.reject(new Error('stopping')),
+      () => false,
+    ),
   );
   released(wake, known('S2'));
   expect(await kinds()).toEqual([]);

@@ -138,8 +138,12 @@ function absenceIn(
   reports: readonly LayoutReport[],
 ): string | undefined {
   const absent = absentFrom(present, gainersOf(current, target));
-  // Its peers refuse every disk but the one that replaced it, unless the layout names the new one.
-  const needed = absent.filter(({ id }) => !lists(current, id) && lastReplacementOf(id, reports));
+  // Its peers refuse every disk but the one that the operator gave it, unless the layout names the new one.
+  const wasMoved = (id: NodeId): boolean => {
+    const replacement = lastReplacementOf(id, reports);
+    return replacement !== undefined && !replacement.isClaim;
+  };
+  const needed = absent.filter(({ id }) => !lists(current, id) && wasMoved(id));
   if (needed.length > 0)
     return `no answer from ${showNodes(needed)}: a node that was once replaced must run to be added`;
   if (absent.length === 0 || target.allowsMissing) return undefined;
@@ -153,24 +157,29 @@ function withDisks(current: Layout, target: Placement, reports: readonly LayoutR
   for (const { node, disk } of reports) disks.set(node, disk);
   const nodes = target.nodes.map((node): LayoutNode => {
     const disk = disks.get(node.id);
-    const version = versionOf(node.id, disk, current, reports);
-    return { ...node, disk, ...(version !== undefined && { version }) };
+    return { ...node, disk, ...admissionOf(node.id, disk, current, reports) };
   });
   return { ...target, nodes };
 }
 
 /** See `LayoutNode.version`. */
-function versionOf(
+function admissionOf(
   id: NodeId,
   disk: string | undefined,
   current: Layout,
   reports: readonly LayoutReport[],
-): number | undefined {
+): Pick<LayoutNode, 'version' | 'isClaim'> {
   const listed = current.nodes.find((node) => node.id === id);
-  // The node may first hear of its admission from a later layout.
-  if (listed) return listed.disk === disk ? listed.version : undefined;
+  if (listed) {
+    // The node may first hear of its admission from a later layout.
+    const { version, isClaim } = listed;
+    return listed.disk === disk && version !== undefined ? { version, ...(isClaim && { isClaim }) } : {};
+  }
   const replacement = lastReplacementOf(id, reports);
-  return replacement && replacement.disk !== disk ? replacement.version! + 1 : undefined;
+  // A node that is missing claims its place when it starts.
+  if (!replacement || disk === undefined || disk === replacement.disk) return {};
+  const { isClaim } = replacement;
+  return { version: replacement.version! + 1, ...(isClaim && { isClaim }) };
 }
 
 function lastReplacementOf(id: NodeId, reports: readonly LayoutReport[]): LayoutNode | undefined {

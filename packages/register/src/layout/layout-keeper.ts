@@ -17,6 +17,8 @@ export class LayoutKeeper {
   readonly #parts: KeeperParts;
   readonly #linked = new Set<NodeId>();
   #handover: Handover | undefined;
+  /** The number of the layout on disk. */
+  #storedNumber = 0;
   #askedAt: Time = Number.NEGATIVE_INFINITY;
 
   constructor(parts: KeeperParts) {
@@ -43,6 +45,7 @@ export class LayoutKeeper {
     const { layouts, configuration, membership, vote } = this.#parts;
     vote.stored = stored?.vote;
     configuration.copiedLayout = stored?.copiedLayout ?? 0;
+    if (stored?.layout) this.#storedNumber = numberOf(stored.layout);
     const layout = stageOf(layouts?.fetched) > stageOf(stored?.layout) ? layouts!.fetched : stored?.layout;
     if (layout) this.#use(layout, stored?.layout ? stored.isInHistory : !isNewDisk && membership.standing.hasHistory);
     return layout !== undefined;
@@ -147,11 +150,12 @@ export class LayoutKeeper {
       cells: registers.size,
       copyPosition: this.#handover?.position ?? 0,
       unlinked: membership.registration.status.flatMap(({ node, linked }) => (linked ? [] : node)),
-      replaced: configuration.replacements.map(({ node, address, disk, version }) => ({
+      replaced: configuration.replacements.map(({ node, address, disk, version, isClaim }) => ({
         id: node,
         address,
         disk,
         version,
+        ...(isClaim && { isClaim }),
       })),
       ...vote.after(numberOf(layout)),
     };
@@ -173,9 +177,11 @@ export class LayoutKeeper {
   }
 
   #store(effects: Effects<RegisterProtocol>): void {
-    const { membership } = this.#parts;
+    const { configuration, membership } = this.#parts;
+    const isNew = configuration.layoutNumber > this.#storedNumber;
+    this.#storedNumber = configuration.layoutNumber;
     membership.save(effects);
-    membership.meetLayout(this.#layout, this.#linked, effects);
+    membership.meetLayout(this.#layout, isNew, this.#linked, effects);
     this.#noteCopy(effects);
   }
 

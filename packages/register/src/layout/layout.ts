@@ -12,13 +12,15 @@ export interface LayoutNode {
   readonly id: NodeId;
   /** `host:port`. The protocol only carries it. */
   readonly address: string;
-  /** Its disk when the layout was proposed, if that was known. Every node that has the layout knows this disk. */
+  /** Its disk when the layout was proposed, if that was known. A replacement of the node outranks it. */
   readonly disk?: Incarnation | undefined;
   /**
    * Set if the node was replaced, removed, and added again with this disk. The layout then counts as its replacement with this
    * version, because peers never forget the earlier one.
    */
   readonly version?: number | undefined;
+  /** With `version`: see `Replacement.isClaim`. */
+  readonly isClaim?: boolean | undefined;
   /** Compared with the layout before, it is new, has another address, or holds or writes more keys. */
   readonly gainsRole?: boolean | undefined;
 }

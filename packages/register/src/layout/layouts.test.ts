@@ -1,8 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { LayoutNodes, placement } from '../../test/layout-nodes.js';
-import { LoneNode } from '../../test/lone-node.js';
-import { movesBetween, patternsIn, successorOf } from './layout.js';
+import { incarnationOf, LoneNode } from '../../test/lone-node.js';
+import type { LayoutReport } from '../protocol.js';
+import { movesBetween, patternsIn, successorOf, type Layout } from './layout.js';
 import type { Poll } from './polls.js';
 
 const isAccept = ({ request }: Poll) => request.proposal !== undefined;
@@ -160,36 +161,101 @@ test('a longer prefix moves only its own keys, and inherits that their writer ha
   expect(later.registers.map(({ isHandedOver }) => isHandedOver)).toEqual([false, true, false]);
 });
 
-describe('an empty disk whose layout names a former disk of a peer', () => {
-  const diskOf = (digit: string) => digit.repeat(16);
-  const first = { ...placement('ABC', 'ABC'), fingerprints: ['first'] };
-  const named = first.nodes.map((node) => ({ ...node, disk: diskOf(node.id.toLowerCase()) }));
-  const fetched = { ...first, nodes: named, fingerprints: ['first', 'next'] };
+test('a new node forgets the stand-in that it met before its first layout, and confirms the disk that this names', () => {
+  const first = { ...placement('ABC', 'ABC'), fingerprints: ['next'] };
+  const options = { replicaSetOf: patternsIn(first), replicaSets: first.registers, layouts: { first } };
+  const node = new LoneNode({ self: 'A', members: [...'ABC'], ...options });
+  const standIn = incarnationOf(21);
+  const named = incarnationOf(20);
+  node.deliver('B', { type: 'introduce', identity: standIn, replaces: undefined });
+  expect(node.last('acquainted').identity).toBe(standIn);
 
-  /** What A answers at each stage of its start, when the disk 1111… introduces itself as B. */
-  function answersTo(claimed: string | undefined): (string | undefined)[] {
-    const options = { replicaSetOf: patternsIn(first), replicaSets: first.registers, layouts: { first, fetched } };
-    const node = new LoneNode({ self: 'A', members: [...'ABC'], ...options });
-    const stages = [
-      () => node.wait(1),
-      () => node.deliver('C', { type: 'configuration', replacements: [], layout: fetched }),
-      () => node.deliver('C', { type: 'acquainted', identity: diskOf('a') }),
-    ];
-    return stages.map((reach) => {
-      reach();
-      node.sent = [];
-      const message = { type: 'introduce', identity: diskOf('1'), replaces: undefined } as const;
-      node.step({ kind: 'deliver', from: 'B', message, ...(claimed && { disk: claimed }) });
-      return node.sent.length > 0 ? node.last('acquainted').identity : undefined;
-    });
-  }
+  const nodes = first.nodes.map((each) => (each.id === 'B' ? { ...each, disk: named } : each));
+  node.invoke({ type: 'layout', learn: { ...first, nodes, fingerprints: ['first', 'next'] } });
+  node.deliver('B', { type: 'introduce', identity: named, replaces: undefined });
+  expect(node.last('acquainted')).toEqual({ type: 'acquainted', identity: named, sender: incarnationOf(1) });
+});
 
-  test('does not tell a serving peer that it is lost', () => {
-    expect(answersTo(diskOf('1'))).toEqual([undefined, undefined, undefined]);
+describe('nodes that were missing when they were added', () => {
+  const everywhere = (nodes: string) => ({
+    ...placement(nodes, nodes),
+    registers: [{ key: 'x', writer: 'any', replicas: [...nodes] }],
+    allowsMissing: true,
   });
 
-  test('tells another empty disk that it is lost', () => {
-    expect(answersTo(undefined)).toEqual([diskOf('b'), diskOf('b'), diskOf('b')]);
+  function grown(to: string): LayoutNodes {
+    const nodes = new LayoutNodes({ ...everywhere('ABC'), nodes: placement('ABC').nodes });
+    nodes.write('A', 'x', 'last', 'ABC');
+    // No peer has met them, because they hold no keys yet.
+    expect(nodes.drive(nodes.command(everywhere(to), 'next'), 'ABC')).toMatchObject(applied('next'));
+    return nodes;
+  }
+
+  test('claim their places, and do not wait for each other', () => {
+    const nodes = grown('ABCDE');
+    for (const node of 'DE') nodes.startEmpty(node, nodes.layoutAt('A'));
+    nodes.run('ABCDE', 2000);
+    expect(nodes.read('D', 'x', 'ADE')).toBe('last');
+  });
+
+  test('do not hold up the recovery of a peer, if a majority is left to copy from', () => {
+    const nodes = grown('ABCDE');
+    nodes.startEmpty('D', nodes.layoutAt('A'));
+    nodes.run('ABCD', 2000);
+    nodes.startEmpty('A', nodes.layoutAt('B'));
+    nodes.run('ABCD', 2000);
+    expect(nodes.read('A', 'x', 'ABD')).toBe('last');
+  });
+
+  test('leave the former disk of a peer in force, if no majority is left to copy from', () => {
+    const nodes = grown('ABCD');
+    nodes.startEmpty('A', nodes.layoutAt('B'));
+    nodes.run('ABC', 2000);
+    expect(nodes.ask('A', { type: 'status' }, '')).toMatchObject({ status: { standing: 'lost' } });
+    expect(nodes.ask('B', { type: 'layout' }, '')).toMatchObject({ report: { replaced: [] } });
+  });
+});
+
+describe('a node that is removed and added again', () => {
+  const without = placement('ABC', 'ABCE');
+  const withD = placement('ABD');
+
+  /** D holds `x`, and is then removed while it is away. */
+  function removed(before: (nodes: LayoutNodes) => void = () => {}): LayoutNodes {
+    const nodes = new LayoutNodes(withD);
+    nodes.write('A', 'x', 'last', 'ABD');
+    before(nodes);
+    expect(nodes.drive(nodes.command(without, 'second'), 'ABCE')).toMatchObject(applied('second'));
+    return nodes;
+  }
+  const recover = (nodes: LayoutNodes): void => {
+    nodes.startEmpty('D');
+    nodes.run(nodes.all, 2000);
+  };
+
+  test('does not serve on the confirmations that it got before, unless the layout names its disk', () => {
+    const nodes = removed();
+    const third = nodes.drive(nodes.command({ ...withD, allowsMissing: true }, 'third'), 'ABCE') as Layout;
+    const { report } = nodes.ask('D', { type: 'layout', learn: third }, '') as { report: LayoutReport };
+    expect(report.isReady).toBe(false);
+  });
+
+  test('may be missing although it has once recovered, and claims its place later', () => {
+    const nodes = removed(recover);
+    const third = nodes.command({ ...withD, allowsMissing: true }, 'third');
+    expect(nodes.drive(third, 'ABCE')).toMatchObject(applied('second', 'third'));
+    nodes.startEmpty('D', nodes.layoutAt('A'));
+    nodes.run(nodes.all, 2000);
+    expect(nodes.read('D', 'x', 'AD')).toBe('last');
+  });
+
+  test('still recovers by itself if it has once recovered', () => {
+    const nodes = removed(recover);
+    nodes.startEmpty('D', nodes.layoutAt('A'));
+    expect(nodes.drive(nodes.command(withD, 'third'), nodes.all)).toMatchObject(applied('second', 'third'));
+    nodes.startEmpty('D', nodes.layoutAt('A'));
+    nodes.run(nodes.all, 2000);
+    expect(nodes.read('D', 'x', 'AD')).toBe('last');
   });
 });
 
@@ -211,13 +277,13 @@ describe('a layout that names two superseded disks', () => {
       nodes.run('ABC', 2000);
     }
 
-    // The next command has to choose that proposal. E learns the old disks from it, and takes the new ones for lost.
+    // The next command has to choose that proposal. The claims of the new disks outrank the disks that it names.
     const seal = nodes.drive(nodes.command(target, 'next'), nodes.all, isSeal) as Poll;
     const named = seal.request.learn!.nodes.filter(({ disk }) => disk !== undefined);
     expect(named.map(({ id }) => id)).toEqual([...group]);
     nodes.poll(seal, 'ABCE');
     nodes.run('ABCE');
-    for (const node of 'AB') expect(statusOf(node)).toMatchObject({ status: { standing: 'lost' } });
+    for (const node of 'AB') expect(statusOf(node)).toMatchObject({ status: { standing: 'member' } });
 
     expect(nodes.drive(nodes.command(target, 'next'), nodes.all)).toMatchObject(applied('next'));
     expect(nodes.read('D', 'x', 'ABD')).toBe('last');

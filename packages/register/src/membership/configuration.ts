@@ -3,7 +3,7 @@ import { numberOf, stageOf, type Layout } from '../layout/layout.js';
 import type { StoredVote } from '../layout/vote.js';
 import type { Incarnation } from './incarnation.js';
 
-/** By the operator's decision a node has another disk, elsewhere. The former one is nobody's. */
+/** A node has another disk, by the operator's decision or by its own claim. The former disk no longer counts. */
 export interface Replacement {
   readonly node: NodeId;
   /** Rises with every replacement of this node, from 1. */
@@ -14,6 +14,11 @@ export interface Replacement {
   readonly address: string;
   /** Whether the new disk has copied all that it must, so that the node is ready again. */
   readonly done: boolean;
+  /**
+   * The node has asked for this itself, because it had no disk that counts. It has not moved, so only releases up to 0.4.0
+   * use the address: they take a claim for the operator's decision.
+   */
+  readonly isClaim?: boolean | undefined;
 }
 
 /** All replacements that the sender knows. Sent when nodes connect, when the list grows, and when two lists differ. */
@@ -37,8 +42,8 @@ export interface StoredLayouts {
 
 /** The replacements that a layout stands for. See `LayoutNode.version`. */
 export function admissionsIn({ nodes }: Layout): Replacement[] {
-  return nodes.flatMap(({ id, version, disk, address }) =>
-    version === undefined ? [] : [{ node: id, version, disk: disk!, address, done: true }],
+  return nodes.flatMap(({ id, version, disk, address, isClaim }) =>
+    version === undefined ? [] : [{ node: id, version, disk: disk!, address, done: true, ...(isClaim && { isClaim }) }],
   );
 }
 
@@ -92,6 +97,11 @@ export class Configuration {
     return [...this.#latest.values()].sort((a, b) => compareNatural(a.node, b.node));
   }
 
+  /** The replacements that the operator has made. Only they move a node, so only they concern its links. */
+  get moves(): Replacement[] {
+    return this.replacements.filter(({ isClaim }) => !isClaim);
+  }
+
   of(node: NodeId): Replacement | undefined {
     return this.#latest.get(node);
   }
@@ -121,10 +131,14 @@ export class Configuration {
 
 /** Returns `known` itself if `other` adds nothing. */
 function greater(known: Replacement, other: Replacement): Replacement {
-  const order =
-    known.version - other.version || compare(known.disk, other.disk) || compare(known.address, other.address);
+  const order = known.version - other.version || compare(known.disk, other.disk);
   if (order !== 0) return order > 0 ? known : other;
-  return known.done || !other.done ? known : other;
+  // Both tell of one replacement. A release up to 0.4.0 passes it on without `isClaim`.
+  const address = other.address > known.address ? other.address : known.address;
+  const done = known.done || other.done;
+  const isClaim = known.isClaim || other.isClaim;
+  const addsNothing = address === known.address && done === known.done && !isClaim === !known.isClaim;
+  return addsNothing ? known : { ...known, address, done, ...(isClaim && { isClaim }) };
 }
 
 function compare(a: string, b: string): number {

@@ -1,31 +1,27 @@
 import { compareNatural, quorumSize, type Effects, type NodeId } from '@synod/kernel';
 import type { LayoutNode } from '../layout/layout.js';
 import type { Replacement } from './configuration.js';
-import type { Incarnation } from './incarnation.js';
-import type { Acquainted, Introduce, Peer } from '../messages.js';
+import { noDisk, type Incarnation } from './incarnation.js';
+import type { Peer } from '../messages.js';
 import type { PeerStatus, RegisterProtocol } from '../protocol.js';
 import { nameInKey, registerKeys } from '../replica/records.js';
 
 /**
- * Tracks which peers know this disk, and which disks this node knows. Before a node acknowledges anything, *all* other
- * replicas store its disk's identity. A node that starts with an empty disk therefore learns from any of them that it
- * had a former disk, whose acknowledgements may still be counted.
+ * Tracks which peers have confirmed this disk, and which disk is on record for each peer. Before a founder acknowledges
+ * anything, *all* other replicas store its disk's identity. A node that starts with an empty disk therefore learns from any
+ * of them that it had a former disk. An introduction never changes a record: only the configuration does.
  */
 export class DiskRegistration {
   #others: ReadonlySet<NodeId>;
   readonly #identity: Incarnation;
   /** Identities of the peers' disks. */
   readonly #peers = new Map<NodeId, Incarnation>();
-  /** Disks of peers that this node knew, and in whose place it has admitted others. */
+  /** Disks of peers in whose place this node has admitted others, while it ran a release up to 0.4.0. */
   readonly #superseded = new Set<Incarnation>();
   /** Peers that know this disk. */
   readonly #knownTo = new Set<NodeId>();
   /** Caches the last list for which `isKnownTo` was true, because nearly every operation asks about the same one. */
   #allKnow: readonly NodeId[] | undefined;
-  /** The lost disk by which a peer knows this node. */
-  readonly #former = new Map<NodeId, Incarnation>();
-  /** Whether peers are asked to admit this disk in place of the lost one. */
-  #takesOver = false;
   /**
    * Peers that knew this disk, but have a new disk themselves. They get a new introduction, which nothing waits for.
    */
@@ -49,7 +45,7 @@ export class DiskRegistration {
       if (this.#others.has(node)) continue;
       if (this.#peers.delete(node)) effects.put(registerKeys.peer(node), undefined);
       if (this.#knownTo.delete(node)) effects.put(registerKeys.known(node), undefined);
-      for (const set of [this.#former, this.#renewed, this.#linked, this.#met]) set.delete(node);
+      for (const set of [this.#renewed, this.#linked, this.#met]) set.delete(node);
     }
     for (const { id, disk } of nodes)
       if (disk && this.#others.has(id) && !this.#peers.has(id)) this.learn(id, disk, effects);
@@ -57,14 +53,16 @@ export class DiskRegistration {
     this.#allKnow = undefined;
   }
 
-  /** Takes the disks that a layout names in place of those on record, whose confirmations then no longer count. */
-  adoptNamed(nodes: readonly LayoutNode[], effects: Effects<RegisterProtocol>): void {
-    for (const { id, disk } of nodes) {
-      const recorded = this.#peers.get(id);
-      if (disk === undefined || recorded === undefined || recorded === disk) continue;
-      this.learn(id, disk, effects);
-      if (this.#knownTo.delete(id)) effects.put(registerKeys.known(id), undefined);
-    }
+  /** Takes all disks off the record. Their confirmations go with them. */
+  forgetPeers(effects: Effects<RegisterProtocol>): void {
+    for (const node of this.#peers.keys()) effects.put(registerKeys.peer(node), undefined);
+    this.#peers.clear();
+    this.forgetConfirmations(effects);
+  }
+
+  forgetConfirmations(effects: Effects<RegisterProtocol>): void {
+    for (const node of this.#knownTo) effects.put(registerKeys.known(node), undefined);
+    this.#knownTo.clear();
     this.#allKnow = undefined;
   }
 
@@ -165,17 +163,16 @@ export class DiskRegistration {
     for (const peer of this.#linked) this.introduceTo(peer, effects);
   }
 
-  introduced(from: NodeId, { identity, replaces }: Introduce, effects: Effects<RegisterProtocol>): void {
-    const known = this.#peers.get(from);
-    // A node that has noted its loss, and can copy from all its peers, is known by its new disk from then on.
-    if (known !== undefined && known === replaces) {
-      this.#superseded.add(known);
-      effects.put(registerKeys.superseded(known), { kind: 'peer', identity: known });
-    }
+  /** Records the first disk that a founder introduces. */
+  learnFirst(peer: NodeId, identity: Incarnation, effects: Effects<RegisterProtocol>): void {
     // The disk that knew this one under that name may have been another, which never introduced itself.
-    if (known === undefined && this.#knownTo.has(from)) this.#renewed.add(from);
-    if (known === undefined || known === replaces) this.learn(from, identity, effects);
-    effects.to(from, { type: 'acquainted', identity: this.#peers.get(from)!, sender: this.#identity });
+    if (this.#knownTo.has(peer)) this.#renewed.add(peer);
+    this.learn(peer, identity, effects);
+  }
+
+  /** Tells a peer which of its disks is on record. */
+  answer(peer: NodeId, effects: Effects<RegisterProtocol>): void {
+    effects.to(peer, { type: 'acquainted', identity: this.#peers.get(peer) ?? noDisk, sender: this.#identity });
   }
 
   /** The identity of a peer's disk, from itself. */
@@ -185,42 +182,17 @@ export class DiskRegistration {
     effects.put(registerKeys.peer(peer), { kind: 'peer', identity });
   }
 
-  /** Returns whether the peer knew another disk of this node: that one is lost. */
-  acquainted(from: NodeId, { identity, sender }: Acquainted, effects: Effects<RegisterProtocol>): boolean {
-    if (identity === this.#identity) {
-      this.#confirmed(from, sender, effects);
-      return false;
-    }
-    if (this.#knownTo.has(from)) return false;
-    this.#former.set(from, identity);
-    return true;
-  }
-
   /**
    * A confirmation counts only from the disk that is on record for its sender. An empty stand-in records any disk, so it
    * would confirm a second one of this node. A peer of release 0.4.0 or earlier does not name its disk, and is believed.
    */
-  #confirmed(from: NodeId, sender: Incarnation | undefined, effects: Effects<RegisterProtocol>): void {
-    const isFromOtherDisk = sender !== undefined && sender !== this.#peers.get(from);
+  confirmed(peer: NodeId, sender: Incarnation | undefined, effects: Effects<RegisterProtocol>): void {
+    const isFromOtherDisk = sender !== undefined && sender !== this.#peers.get(peer);
     if (isFromOtherDisk) return;
-    this.#renewed.delete(from);
-    if (this.#knownTo.has(from)) return;
-    this.#knownTo.add(from);
-    effects.put(registerKeys.known(from), { kind: 'known' });
-  }
-
-  /** A peer knows this node by another disk, whatever it said before. */
-  knownAs(peer: NodeId, identity: Incarnation, effects: Effects<RegisterProtocol>): void {
-    this.#former.set(peer, identity);
-    if (this.#knownTo.delete(peer)) effects.put(registerKeys.known(peer), undefined);
-    this.#allKnow = undefined;
-  }
-
-  /** From now on, or no longer, peers are asked to admit this disk in place of the one that they know. */
-  takeOver(takesOver: boolean, effects: Effects<RegisterProtocol>): void {
-    const begins = takesOver && !this.#takesOver;
-    this.#takesOver = takesOver;
-    if (begins) this.introduce(effects);
+    this.#renewed.delete(peer);
+    if (this.#knownTo.has(peer)) return;
+    this.#knownTo.add(peer);
+    effects.put(registerKeys.known(peer), { kind: 'known' });
   }
 
   get status(): PeerStatus[] {
@@ -234,7 +206,6 @@ export class DiskRegistration {
 
   introduceTo(peer: NodeId, effects: Effects<RegisterProtocol>): void {
     if (this.#knownTo.has(peer) && !this.#renewed.has(peer)) return;
-    const replaces = this.#takesOver ? this.#former.get(peer) : undefined;
-    effects.to(peer, { type: 'introduce', identity: this.#identity, replaces });
+    effects.to(peer, { type: 'introduce', identity: this.#identity, replaces: undefined });
   }
 }

@@ -6,7 +6,7 @@ import type { RegisterProtocol, ReplaceCommand } from '../protocol.js';
 import { registerKeys, type MemberState } from '../replica/records.js';
 import { admissionsIn, initialConfigId, type ConfigId, type Configuration, type Replacement } from './configuration.js';
 import { DiskRegistration } from './disk-registration.js';
-import type { Incarnation } from './incarnation.js';
+import { noDisk, type Incarnation } from './incarnation.js';
 import type { MembershipOptions } from './membership-options.js';
 import { Refill } from './refill.js';
 import { Replacements } from './replacements.js';
@@ -15,17 +15,18 @@ import { Standing } from './standing.js';
 /** The states that may follow each one. A disk that the operator names again begins to copy again, whatever its state. */
 const successors: Readonly<Record<MemberState, readonly MemberState[]>> = {
   member: ['lost', 'copying', 'member'],
-  lost: ['member', 'copying'],
+  lost: ['copying', 'member'],
   waiting: ['member', 'copying'],
-  copying: ['member', 'copying'],
+  copying: ['member', 'lost', 'copying'],
 };
 
 /**
  * Moves this node from one `MemberState` to the next. `Standing` says what it may do in each.
  *
- * - `member` to `lost`: a peer knows the node by another disk.
- * - Any state to `copying`: a replacement gives this disk to the node.
- * - `lost` or `copying` to `member`: the `Refill` is complete.
+ * - `member` or `copying` to `lost`: the node has another disk on record, or none.
+ * - Any state to `copying`: a replacement gives this disk to the node. A `lost` disk claims one, and a `waiting` one waits for the operator.
+ * - `copying` to `member`: the `Refill` is complete.
+ * - `lost` to `member`: a layout leaves the node without peers, so there is nothing to copy.
  * - `waiting` to `member`: a layout adds the node, so there is no former disk whose keys it must copy.
  */
 export class Membership {
@@ -61,12 +62,18 @@ export class Membership {
     this.#refill.setMembers(members);
   }
 
-  /** Stores what follows from the layout that was set. A node that has waited for it becomes a member. */
-  meetLayout(layout: Layout, linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>): void {
-    const nodes = nodesIn(layout, layout.previous);
-    // A disk outside the history may have met only other empty disks, so the layout knows better.
-    if (!this.#configuration.isInHistory) this.registration.adoptNamed(nodes, effects);
-    this.registration.meet(nodes, linked, effects);
+  /**
+   * Stores what follows from the layout that was set. A node that has waited for it becomes a member.
+   *
+   * @param isNew - No layout with this number was stored before.
+   */
+  meetLayout(layout: Layout, isNew: boolean, linked: ReadonlySet<NodeId>, effects: Effects<RegisterProtocol>): void {
+    // A disk outside the history may have met only other empty disks.
+    if (!this.#configuration.isInHistory) this.registration.forgetPeers(effects);
+    // The node may have been removed and added again while this disk was away.
+    const isPassedOver = layout.nodes.some(({ id }) => id === this.#self) && !this.standing.isNamed;
+    if (isNew && isPassedOver) this.registration.forgetConfirmations(effects);
+    this.registration.meet(nodesIn(layout, layout.previous), linked, effects);
     const admissions = admissionsIn(layout);
     const isNews = ({ node, version }: Replacement): boolean => version > (this.#configuration.of(node)?.version ?? 0);
     this.#take(admissions.filter(isNews), effects);
@@ -74,7 +81,7 @@ export class Membership {
     // A disk that is to replace another goes on waiting, unless the layout itself names it.
     const isAdded = this.standing.isNamed || !this.#options.replacement;
     if (this.standing.state === 'waiting' && isAdded) this.#enter('member', effects);
-    this.#endIfComplete(effects);
+    this.#advance(effects);
   }
 
   recoverReplacement(replacement: Replacement): void {
@@ -114,6 +121,8 @@ export class Membership {
 
   link(peer: NodeId, up: boolean, effects: Effects<RegisterProtocol>): void {
     this.registration.link(peer, up);
+    // The peer may be gone, or back without its disk, so a claim must not rest on its earlier answer.
+    if (this.standing.state === 'lost' && this.standing.isPeer(peer)) this.#refill.restart();
     if (!this.registration.linked.has(peer)) return;
     this.#refill.askAgain(peer);
     if (this.standing.state !== 'waiting') this.registration.introduceTo(peer, effects);
@@ -135,31 +144,32 @@ export class Membership {
     this.#replacements.tick(linked, effects, now);
   }
 
-  /** `claimed` is the disk's identity if it says that it may serve with this node. */
-  introduced(from: NodeId, message: Introduce, effects: Effects<RegisterProtocol>, claimed?: Incarnation): void {
-    // It does not know whom its former disk knew, and must not let empty disks into a history that it has yet to copy.
-    const { state } = this.standing;
-    const cannotKnow = (state === 'lost' || state === 'waiting') && this.standing.hasHistory;
-    if (cannotKnow && !this.#refill.isNewerThanLayout && this.standing.diskOf(from) === undefined) return;
-    // The layout may name a former disk of that peer. If the peer took itself for lost, each would wait for the other's pages.
-    const isUnexpected = claimed !== undefined && !this.standing.counts(from, claimed);
-    if (isUnexpected && message.replaces === undefined && this.standing.knowsPeersFromLayoutOnly) return;
-    this.registration.introduced(from, message, effects);
+  /** Answers an introduction. Returns whether quorums are of other disks now. */
+  introduced(from: NodeId, { identity, replaces }: Introduce, effects: Effects<RegisterProtocol>): boolean {
+    const { standing, registration } = this;
+    const recorded = standing.diskOf(from);
+    if (recorded === undefined && standing.recordsFounders) registration.learnFirst(from, identity, effects);
+    // Its former disk may have known one, so only a node that holds all that it should can say that there is none.
+    else if (recorded === undefined && !standing.isReady) return false;
+    // This is how a lost disk claims its place if it runs a release up to 0.4.0. It then copies as a replacement.
+    const isClaim = replaces === (recorded ?? noDisk) && standing.isReady && !this.#configuration.of(from);
+    const hasNewDisks = isClaim && this.#take([this.#replacements.claimOf(from, identity)], effects);
+    registration.answer(from, effects);
+    return hasNewDisks;
   }
 
-  /**
-   * A peer that knows the disk which this one replaces has not heard of that yet. One that waits to replace has introduced
-   * itself to nobody: such an answer was for the disk before.
-   */
-  acquainted(from: NodeId, message: Acquainted, effects: Effects<RegisterProtocol>): void {
-    if (this.standing.state === 'waiting') return;
-    const knowsOtherDisk = message.identity !== this.#identity;
-    if (knowsOtherDisk && this.standing.isReplacement) return this.#replacements.sendTo(from, effects);
-    const wasKnown = this.registration.isKnownTo([from]);
-    const isLost = this.registration.acquainted(from, message, effects);
-    if (!wasKnown && !isLost) this.#refill.askAgain(from); // its pages count from now on
-    if (isLost && this.standing.state === 'member') this.#enter('lost', effects);
-    this.#endIfComplete(effects);
+  acquainted(from: NodeId, { identity, sender }: Acquainted, effects: Effects<RegisterProtocol>): void {
+    const { standing, registration } = this;
+    // A waiting disk has introduced itself to nobody, so the answer was for the disk before.
+    if (standing.state === 'waiting') return;
+    if (identity === this.#identity) {
+      registration.confirmed(from, sender, effects);
+    } else if (standing.isReplacement) {
+      // The peer has not heard of the replacement yet.
+      this.#replacements.sendTo(from, effects);
+    } else if (standing.state === 'member' && !registration.isKnownTo([from])) {
+      this.#enter('lost', effects);
+    }
   }
 
   copy(from: NodeId, copy: Copy, effects: Effects<RegisterProtocol>): void {
@@ -171,7 +181,7 @@ export class Membership {
 
   paged(from: NodeId, page: Page, effects: Effects<RegisterProtocol>, now: Time): void {
     const isAdopted = this.#refill.adopt(from, page, effects, now);
-    if (isAdopted) this.#endIfComplete(effects);
+    if (isAdopted) this.#advance(effects);
   }
 
   /** Returns whether quorums are of other disks now. */
@@ -203,18 +213,31 @@ export class Membership {
     const { mark } = this.standing;
     const former = this.#configuration.of(this.#self);
     const changed = this.#replacements.take(replacements, effects);
+    // A disk that has finished copying can supply pages from now on.
+    for (const { node } of changed) this.#refill.askAgain(node);
     if (this.standing.mark === mark) return false;
     this.registration.renew(changed, this.standing.otherReplicas, effects);
     const own = this.#configuration.of(this.#self);
-    // A disk that waits may hear of an earlier replacement before its own.
-    if (own && own.disk !== this.#identity && this.standing.state !== 'waiting') throw replaced(own, this.#identity);
+    if (own && own.disk !== this.#identity) this.#giveWayTo(own, effects);
     // This includes a disk that was the node's before, because it does not know what the others did without it.
-    const isGivenThisDisk = own?.disk === this.#identity && own.version !== former?.version;
+    const wasGivenBefore = former?.disk === this.#identity && former.version === own?.version;
+    const isGivenThisDisk = own?.disk === this.#identity && !wasGivenBefore;
     // All pages must come from one configuration, so any copying begins again.
     if (!isGivenThisDisk) this.#refill.restart();
     else if (this.#isAddedWith(own)) this.#enter('member', effects);
     else this.#enter('copying', effects);
     return true;
+  }
+
+  /** The configuration names another disk for this node. Throws `SynodError` `replaced` unless this one may still succeed it. */
+  #giveWayTo(own: Replacement, effects: Effects<RegisterProtocol>): void {
+    const { state } = this.standing;
+    // A disk that waits may hear of an earlier replacement before its own.
+    if (state === 'waiting') return;
+    const hasServed = state === 'member' && this.#options.registers.size > 0;
+    // The operator may have moved the node, so an empty disk in its former place must not take it back.
+    if (hasServed || !own.isClaim) throw replaced(own, this.#identity);
+    if (state !== 'lost') this.#enter('lost', effects);
   }
 
   /** A node that a layout has added again takes the place of no disk that held its keys: the handover brings them. */
@@ -228,7 +251,6 @@ export class Membership {
       successors[this.standing.state].includes(state),
       `a disk that is ${this.standing.state} cannot become ${state}`,
     );
-    this.registration.takeOver(false, effects);
     this.standing.state = state;
     this.#reportDisk();
     this.#refill.restart();
@@ -237,7 +259,7 @@ export class Membership {
 
   #reportDisk(): void {
     const own = this.#configuration.of(this.#self);
-    const since = own?.disk === this.#identity ? own.version : 0;
+    const since = own?.disk === this.#identity && !own.isClaim ? own.version : 0;
     this.#options.onDisk?.({ identity: this.#identity, since, waits: this.standing.state === 'waiting' });
   }
 
@@ -248,15 +270,18 @@ export class Membership {
     effects.put(registerKeys.node, { kind: 'node', identity, incarnation, standing: this.standing.state, ...layouts });
   }
 
-  #endIfComplete(effects: Effects<RegisterProtocol>): void {
+  /** Takes the next step of a recovery or a replacement, if the pages so far allow it. */
+  #advance(effects: Effects<RegisterProtocol>): void {
     // Some pages may have come from a superseded disk.
     if (this.#refill.isDisputed) return this.#refill.restart();
-    const { state } = this.standing;
-    if (state === 'lost' && this.#refill.isCompleteAfterLoss) {
-      this.standing.isHealed = true;
-      effects.put(registerKeys.healed, { kind: 'healed' });
+    const { state, others } = this.standing;
+    if (state === 'lost' && others.length === 0) {
       this.#endCopying(effects);
-    } else if (state === 'copying' && this.#refill.isCompleteAfterReplacement) {
+    } else if (state === 'lost' && this.#refill.mayClaim) {
+      this.#replacements.claim(this.#identity, effects);
+      // If no peer gets the claim, the next one must rest on fresh answers.
+      this.#refill.restart();
+    } else if (state === 'copying' && this.#refill.isComplete) {
       this.#endCopying(effects);
       const own = this.#configuration.of(this.#self)!;
       this.#take([{ ...own, done: true }], effects);

@@ -66,12 +66,20 @@ export class Recovery {
     return [...this.#sources.values()].reduce((sum, { from }) => sum + from, 0);
   }
 
-  /** Every peer has sent a page, from a disk that the others know: each of them is up and holds what it should. */
-  get canCopyFromAll(): boolean {
-    return this.#others.every((peer) => this.#disks.has(peer)) && !this.isDisputed;
+  /** Whether the peer has sent a page. It does so only if it holds all that it should. */
+  hasAnswered(peer: NodeId): boolean {
+    return this.#disks.has(peer);
   }
 
-  /** One peer knows another one by a different disk than the one that sent pages: one of the two may be superseded. */
+  /** Whether any peer that has sent a page has a disk on record for this node. */
+  isOnRecord(node: NodeId): boolean {
+    return [...this.#disks.values()].some(({ peers }) => peers.some((peer) => peer.node === node));
+  }
+
+  /**
+   * One peer knows another one by a different disk than the one that sent pages. Releases up to 0.4.0 superseded disks
+   * outside the configuration, so its id does not rule that out.
+   */
   get isDisputed(): boolean {
     const named = [...this.#disks.values()].flatMap(({ peers }) => peers);
     return named.some(({ node, identity }) => (this.#disks.get(node)?.identity ?? identity) !== identity);

@@ -1,12 +1,13 @@
 import { SynodError, type Effects, type NodeId, type OperationId, type Time } from '@synod/kernel';
 import { validateReplacement } from '../checks.js';
+import { nodesIn } from '../layout/layout.js';
 import type { Configuration, Replacement } from './configuration.js';
 import type { Incarnation } from './incarnation.js';
 import type { RegisterOptions, Timing } from '../options.js';
 import type { RegisterProtocol, ReplaceCommand } from '../protocol.js';
 import { registerKeys } from '../replica/records.js';
 
-interface ReplacementsOptions extends Pick<RegisterOptions, 'self' | 'onReplacements'> {
+interface ReplacementsOptions extends Pick<RegisterOptions, 'self' | 'onReplacements' | 'layouts'> {
   readonly others: readonly NodeId[];
   readonly timing: Timing;
   readonly configuration: Configuration;
@@ -19,22 +20,26 @@ interface Waiting {
   readonly arrived: Time;
 }
 
-/** Keeps and spreads what is known of replacements, and begins those that the operator asks for. */
+/** Keeps and spreads what is known of replacements, and begins those that the operator or a lost disk asks for. */
 export class Replacements {
   readonly #self: NodeId;
   others: readonly NodeId[];
   readonly #timing: Timing;
   readonly #configuration: Configuration;
   readonly #onReplacements: RegisterOptions['onReplacements'];
+  readonly #layouts: RegisterOptions['layouts'];
   #waiting: readonly Waiting[] = [];
+  /** The last claim that this process has sent. */
+  #claim: Replacement | undefined;
   #askedAt: Time = Number.NEGATIVE_INFINITY;
 
-  constructor({ self, others, timing, configuration, onReplacements }: ReplacementsOptions) {
+  constructor({ self, others, timing, configuration, onReplacements, layouts }: ReplacementsOptions) {
     this.#self = self;
     this.others = others;
     this.#timing = timing;
     this.#configuration = configuration;
     this.#onReplacements = onReplacements;
+    this.#layouts = layouts;
   }
 
   /** What was known in an earlier incarnation. */
@@ -42,10 +47,10 @@ export class Replacements {
     this.#configuration.merge([replacement]);
   }
 
-  /** Passes the known replacements to `onReplacements`. */
+  /** Passes the operator's replacements to `onReplacements`. */
   announce(): void {
-    const { replacements } = this.#configuration;
-    if (replacements.length > 0) this.#onReplacements?.(replacements);
+    const { moves } = this.#configuration;
+    if (moves.length > 0) this.#onReplacements?.(moves);
   }
 
   get isIdle(): boolean {
@@ -54,7 +59,7 @@ export class Replacements {
 
   /** Stores new replacements and sends them to all peers, even those that know them. Returns the new ones. */
   take(replacements: readonly Replacement[], effects: Effects<RegisterProtocol>): readonly Replacement[] {
-    const changed = this.#configuration.merge(replacements);
+    const changed = this.#configuration.merge(replacements.map((each) => this.#recogniseClaim(each)));
     if (changed.length === 0) return changed;
     for (const { node, ...replacement } of changed) {
       effects.put(registerKeys.replacement(node), { kind: 'replacement', ...replacement });
@@ -69,6 +74,26 @@ export class Replacements {
     effects.to(peer, this.#configuration.message);
   }
 
+  /** The replacement by which a disk claims the place of its node. */
+  claimOf(node: NodeId, disk: Incarnation): Replacement {
+    const { layout = this.#layouts?.first } = this.#configuration;
+    const version = (this.#configuration.of(node)?.version ?? 0) + 1;
+    // Without layouts the machine knows no addresses, and a message must have one.
+    const address = nodesIn(layout, layout?.previous).find(({ id }) => id === node)?.address ?? node;
+    return { node, version, disk, address, done: false, isClaim: true };
+  }
+
+  /**
+   * Sends this disk's claim to all peers, and takes it only when one of them sends it back. A claim that no peer has stored
+   * thus ends with the process, and cannot supersede a disk at some later start.
+   */
+  claim(disk: Incarnation, effects: Effects<RegisterProtocol>): void {
+    const { message } = this.#configuration;
+    const others = message.replacements.filter(({ node }) => node !== this.#self);
+    this.#claim = this.claimOf(this.#self, disk);
+    effects.toAll(this.others, { ...message, replacements: [...others, this.#claim] });
+  }
+
   /** The replacement that a command is for; undefined: it is refused, and answered. */
   begin(
     id: OperationId,
@@ -79,7 +104,7 @@ export class Replacements {
   ): Replacement | undefined {
     const { node, disk, address } = command;
     const known = this.#configuration.of(node);
-    const isKnown = known?.disk === disk && known.address === address;
+    const isKnown = known?.disk === disk && known.address === address && !known.isClaim;
     const rejection = isKnown
       ? undefined
       : validateReplacement(this.#self, this.others, command, this.#configuration, diskOf);
@@ -107,6 +132,12 @@ export class Replacements {
       effects.answer(id, { type: 'error', error: new SynodError('deadline', message, { definite: false }) });
       return false;
     });
+  }
+
+  /** A release up to 0.4.0 sends a claim back as the operator's replacement. */
+  #recogniseClaim(replacement: Replacement): Replacement {
+    const isOwnClaim = replacement.disk === this.#claim?.disk && replacement.version === this.#claim.version;
+    return isOwnClaim ? { ...replacement, isClaim: true } : replacement;
   }
 
   #answerDone(effects: Effects<RegisterProtocol>): void {

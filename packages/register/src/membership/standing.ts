@@ -15,25 +15,29 @@ import type { MembershipOptions } from './membership-options.js';
  * Where this node stands in its cluster, and what follows from that: what it may serve, what it claims, and which disks
  * it counts. It sends and stores nothing, and only `Membership` changes it.
  *
+ * The disk that counts for a node is the one that its latest replacement names. Without one, it is the one that the layout
+ * names, or that all peers have confirmed at the founding. Every other disk must become a replacement before it serves.
+ *
  * | state | stored as | serves | supplies pages | claims in its hello |
  * | --- | --- | --- | --- | --- |
- * | unconfirmed | `member` | sets whose other replicas have all confirmed it | if all shared peers have confirmed it | who has confirmed it |
- * | outside the history | `member`, with a layout that no peer has sent | nothing | no | as if unconfirmed or named |
- * | confirmed | `member` | all its sets | yes | who has confirmed it |
+ * | founder | `member` | sets whose other replicas have all confirmed it | if all shared peers have confirmed it | who has confirmed it |
+ * | outside the history | `member`, with a layout that no peer has sent | nothing | no | as a founder, or as named |
  * | named | `member`, and the layout names it | all its sets | yes | also that it may serve with all nodes |
- * | healed | `member`, after `lost` | as if unconfirmed or confirmed | the same, but the node that asks need not have confirmed it | also the disks of its peers |
  * | replacement | `member`, after `copying` | all its sets | yes | nothing: the mark names it |
- * | lost | `lost` | nothing | no, unless both are newer than the layout | nothing |
+ * | lost | `lost` | nothing | no | nothing |
  * | waiting | `waiting` | nothing | no | nothing |
  * | copying | `copying` | nothing | no | nothing |
  *
  * No state serves a set that is sealed. A state that serves counts a peer's vote only under its own mark, and only from the
  * disk that it has on record or that a replacement names. Every state but `waiting` counts a confirmation, and only from the
- * disk on record. `lost` counts the pages of peers that have recorded it, and `copying` all pages under its mark.
+ * disk on record. `copying` counts all pages under its mark.
+ *
+ * Releases up to 0.4.0 admitted a recovered disk by confirmations alone. Such a disk counts as a founder, and `isHealed`,
+ * `isSuperseded` and `counts` keep its predecessors out.
  */
 export class Standing {
   state: MemberState;
-  /** This disk has copied all that a lost one held. */
+  /** This disk has recovered under a release up to 0.4.0. */
   isHealed = false;
   /** The layout names this disk. */
   isNamed = false;
@@ -94,7 +98,7 @@ export class Standing {
 
   /** This disk was given to the node in place of another one. */
   get isReplacement(): boolean {
-    return this.#configuration.of(this.#self) !== undefined;
+    return this.#configuration.of(this.#self)?.disk === this.#identity;
   }
 
   /** The node had another disk before this one. What it issued there may surface at any time. */
@@ -110,7 +114,8 @@ export class Standing {
 
   /** A disk that a configuration names is known to all who have that one, and nobody else counts what it says. */
   isKnownTo(nodes: readonly NodeId[]): boolean {
-    return this.isReplacement || this.isNamed || this.#registration.isKnownTo(nodes);
+    if (this.#configuration.of(this.#self)) return this.isReplacement;
+    return this.isNamed || this.#registration.isKnownTo(nodes);
   }
 
   /** Whether it may serve all its sets. */
@@ -168,14 +173,12 @@ export class Standing {
     return this.#registration.knownTo.length >= Math.min(forMajority, withoutReplacedNode);
   }
 
-  /** Whether this disk may follow a lost one under a layout, and has yet to learn from pages which disks its peers have. */
-  get knowsPeersFromLayoutOnly(): boolean {
-    const { layout } = this.#configuration;
-    if (!layout || this.isHealed) return false;
-    if (!this.isAdmitted) return true;
-    // No peer has told it of its loss yet, but the layout shows it.
-    const named = layout.nodes.find(({ id }) => id === this.#self)?.disk;
-    return named !== undefined && !this.isNamed && !this.isReplacement;
+  /** Whether this node records the first disk that a peer introduces. Under a layout, such a peer must claim its place. */
+  get recordsFounders(): boolean {
+    if (this.#configuration.layout) return false;
+    // It does not know whom its former disk knew, and must not let empty disks into a history that it has yet to copy.
+    const hasYetToCopy = this.state === 'lost' || this.state === 'waiting';
+    return !(hasYetToCopy && this.hasHistory);
   }
 
   /** See `Machine.clusterView`. */
@@ -215,7 +218,7 @@ export class Standing {
       identity: this.#identity,
       standing: this.state,
       ready: this.isReady,
-      replacements: this.#configuration.replacements,
+      replacements: this.#configuration.moves,
       peers: this.#registration.status,
     };
   }

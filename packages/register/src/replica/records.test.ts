@@ -24,6 +24,7 @@ const anyRecord: fc.Arbitrary<RegisterRecord> = fc.oneof(
     disk: name,
     address: name,
     done: fc.boolean(),
+    isClaim: fc.constantFrom(true, undefined),
   }),
   fc.record({
     kind: fc.constant('cell' as const),

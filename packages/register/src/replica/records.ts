@@ -11,7 +11,7 @@ export type RegisterRecord =
   | { readonly kind: 'peer'; readonly identity: Incarnation }
   /** The peer knows this disk, durably. */
   | { readonly kind: 'known' }
-  /** This disk began empty, though peers knew the node, and was filled from them. */
+  /** Only releases up to 0.4.0 write this: the disk began empty, though peers knew the node, and was filled from them. */
   | { readonly kind: 'healed' }
   /** The writer and replicas of the registers whose cells name this set. */
   | { readonly kind: 'set'; readonly writer: NodeId; readonly replicas: readonly NodeId[] }
@@ -20,8 +20,8 @@ export type RegisterRecord =
   | ({ readonly kind: 'replacement' } & Omit<Replacement, 'node'>);
 
 /**
- * The durable admission state of a node. `member`: ready once its peers know it. `lost`: a former disk is lost, and not
- * all registers are copied yet. `waiting`: a new disk that no configuration names yet. `copying`: a disk that a
+ * The durable admission state of a node. `member`: ready once its peers know it. `lost`: a disk that does not count, and
+ * has yet to claim its node's place. `waiting`: a new disk that no configuration names yet. `copying`: a disk that a
  * configuration names, and that is still copying its data.
  */
 export type MemberState = (typeof memberStates)[number];
@@ -108,6 +108,7 @@ export const registerRecordCodec: RecordCodec<RegisterRecord> = {
         break;
       case 'replacement':
         writer.number(record.version).text(record.disk).text(record.address).boolean(record.done);
+        if (record.isClaim) writer.boolean(true);
         break;
     }
   },
@@ -158,6 +159,7 @@ function readRecord(reader: ByteReader): RegisterRecord {
         disk: reader.text(),
         address: reader.text(),
         done: reader.boolean(),
+        ...(reader.hasMore && { isClaim: reader.boolean() }),
       };
     default:
       throw new SynodError('corrupt', 'stored record is damaged: unknown kind');

@@ -1,7 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import type { DiskImage, Simulation } from '@synod/simulator';
 import { setsIn } from '../layout/layout.js';
-import type { StoredLayouts } from '../membership/configuration.js';
+import { Configuration, type Replacement, type StoredLayouts } from '../membership/configuration.js';
 import type { RegisterProtocol } from '../protocol.js';
 import { registerKeys, registerRecordCodec, type RegisterRecord } from '../replica/records.js';
 import { nodeAt, type Place } from './place.js';
@@ -23,10 +23,8 @@ export class DiskKeeper {
   readonly exchanges = new Map<NodeId, number>();
   readonly #cluster: Cluster;
   readonly #founders: readonly NodeId[];
-  /** Disks in whose place a peer has admitted another one, and that have not recovered since. */
-  readonly #superseded = new Set<string>();
-  /** Those of them that had begun to recover when the refusal of their handshake arrived. */
-  readonly #refused = new Set<string>();
+  /** All replacements that any node has stored. */
+  readonly #replacements = new Configuration();
 
   /** The nodes whose disk a fault or the operator has taken, and that have not filled another one since. */
   readonly #struck = new Set<NodeId>();
@@ -36,11 +34,11 @@ export class DiskKeeper {
     this.#founders = founders;
   }
 
-  /** A node has written a record. */
-  stored(place: Place, key: string, record: RegisterRecord | undefined): void {
-    if (record?.kind === 'peer' && key === registerKeys.superseded(record.identity))
-      this.#superseded.add(record.identity);
-    else if (record?.kind === 'healed') this.#superseded.delete(this.#identityAt(place) ?? '');
+  /** A node has written a replacement. Returns whether it is the first to give the node this disk. */
+  stored(replacement: Replacement): boolean {
+    const before = this.#replacements.of(replacement.node);
+    this.#replacements.merge([replacement]);
+    return this.#replacements.of(replacement.node)!.disk !== before?.disk;
   }
 
   /** A fault or the operator takes the node's disk, or some of what is on it. */
@@ -59,25 +57,15 @@ export class DiskKeeper {
     return this.#struck.has(node) && this.isRecovering(node);
   }
 
-  isSuperseded(identity: string): boolean {
-    return this.#superseded.has(identity);
-  }
-
-  /** Whether the disk at this place has another disk on record for a peer than this superseded one, and so ignores its votes. */
-  knowsSuccessor(place: Place, peer: NodeId, identity: string): boolean {
-    if (!this.isSuperseded(identity)) return false;
-    const recorded = this.#record(place, registerKeys.peer(peer));
-    return recorded?.kind === 'peer' && recorded.identity !== identity;
-  }
-
-  supersede(place: Place): void {
-    this.#superseded.add(this.#identityAt(place) ?? '');
+  /** Whether the disk at this place has been a member, and another one has claimed its node's place. */
+  isSuperseded(place: Place): boolean {
+    const latest = this.#replacements.of(nodeAt(place));
+    return latest?.isClaim === true && this.#isMember(place) && latest.disk !== this.#identityAt(place);
   }
 
   /** What an operator does with a disk that peers refuse. */
   giveUp(node: NodeId): boolean {
     const { simulation } = this.#cluster;
-    if (!this.isToBeGivenUp(node) && !this.#isMember(node)) this.#refused.add(this.#identityAt(node) ?? '');
     if (!this.isToBeGivenUp(node)) return false;
     if (simulation.disk(node).swapped) return true; // its own comes back
     simulation.after(replacedAfterMs, () => {
@@ -94,24 +82,17 @@ export class DiskKeeper {
   /** Two nodes cannot recover from each other, so then the disk that has superseded this one is mounted again. */
   #successorIfNeeded(place: Place): DiskImage | undefined {
     if (!this.#cluster.nodes.some((node) => node !== place && this.isRecovering(node))) return undefined;
-    const known = this.#cluster.nodes.map((peer) =>
-      this.#record(this.#cluster.placeOf(peer), registerKeys.peer(place)),
-    );
+    const successor = this.#replacements.of(nodeAt(place))?.disk;
     return this.#cluster.simulation.disk(place).former.findLast(({ records }) => {
       const own = recordIn(records, registerKeys.node);
-      return known.some((peer) => peer?.kind === 'peer' && own?.kind === 'node' && peer.identity === own.identity);
+      return own?.kind === 'node' && own.identity === successor;
     });
   }
 
-  /** Whether its disk has lost writes, or was a member before a peer accepted another disk in its place. */
+  /** Whether its disk has lost writes, or is superseded. */
   isToBeGivenUp(place: Place): boolean {
-    const { cut, former } = this.#cluster.simulation.disk(place);
-    if (cut || former.length === 0) return cut;
-    return (
-      (this.#isMember(place) || this.#refused.has(this.#identityAt(place)!)) &&
-      !this.#cluster.wasReplaced(nodeAt(place)) &&
-      this.#superseded.has(this.#identityAt(place)!)
-    );
+    if (this.#cluster.simulation.disk(place).cut) return true;
+    return !this.#cluster.wasReplaced(nodeAt(place)) && this.isSuperseded(place);
   }
 
   #identityAt(place: Place): string | undefined {
@@ -146,7 +127,7 @@ export class DiskKeeper {
     if (!this.#isMember(place) || (layout && !isInHistory)) return true;
     const disk = this.#cluster.simulation.durable(place);
     const isKnown = nodes.every((other) => other === node || disk.has(registerKeys.known(other)));
-    return !isKnown && !this.#cluster.wasReplaced(node);
+    return !isKnown && !this.#cluster.wasReplaced(node) && !disk.has(registerKeys.replacement(node));
   }
 }
 

@@ -72,17 +72,16 @@ export class Healing {
    * stay without a disk, because the faults have left too few to copy from.
    */
   heal(): NodeId[] {
-    const struck = (): NodeId[] => this.#cluster.nodes.filter((node) => this.#disks.isStruck(node));
     const isReady = (): boolean =>
       !this.#cluster.isReplacing && !this.#cluster.nodes.some((node) => this.#cluster.isRecovering(node));
     for (;;) {
       const giveUpAt = this.#cluster.simulation.now + 8_000;
-      const isStuck = (): boolean => this.#cluster.simulation.now > giveUpAt && this.#waitForEachOther(struck());
+      const isStuck = (): boolean => this.#cluster.simulation.now > giveUpAt && this.#withoutDisk.length > 1;
       this.#cluster.simulation.runUntil(() => isReady() || isStuck(), {
         within: 10_000,
         goal: 'that every node is ready',
       });
-      const lost = struck();
+      const lost = this.#withoutDisk;
       const [first, ...others] = lost;
       const canCopy = (replicas: readonly NodeId[]): boolean =>
         replicas.filter((node) => !lost.includes(node)).length >= copiesNeeded(replicas.length);
@@ -94,11 +93,14 @@ export class Healing {
     }
   }
 
-  /** A node that was missing when it was added supplies nothing before all have confirmed it, like a second lost disk. */
-  #waitForEachOther(lost: readonly NodeId[]): boolean {
-    const added = this.#layouts?.latest.nodes ?? [];
-    const unconfirmed = added.filter(({ id, gainsRole, disk }) => gainsRole && !disk && this.#cluster.isRecovering(id));
-    return lost.length > 0 && new Set([...lost, ...unconfirmed.map(({ id }) => id)]).size > 1;
+  /** The nodes that have yet to fill a disk, because a fault took theirs, or because they were missing when they were added. */
+  get #withoutDisk(): NodeId[] {
+    const missing = this.#layouts?.latest.nodes.filter(({ disk }) => disk === undefined) ?? [];
+    const hasChanged = this.#layouts !== undefined && numberOf(this.#layouts.latest) > 0;
+    const wasMissing = (node: NodeId): boolean => hasChanged && missing.some(({ id }) => id === node);
+    return this.#cluster.nodes.filter(
+      (node) => this.#disks.isStruck(node) || (wasMissing(node) && this.#cluster.isRecovering(node)),
+    );
   }
 
   /** Checks that the servers finish the latest change without a command, and that each new replica then has its keys. */

@@ -7,8 +7,8 @@ import { isNewer, type Timestamp } from '../timestamp.js';
 interface Exceptions {
   /** The node runs on a disk that all its peers refuse, so nobody counts what it acknowledges. */
   readonly isRefused: () => boolean;
-  /** The node's disk may never have met the superseded one of this peer: it takes its replies in, and ignores them. */
-  readonly cannotRefuse: (peer: NodeId, claimedDisk: string | undefined) => boolean;
+  /** Another disk has claimed the node's place. This one answers only under a former configuration, which has no quorum left. */
+  readonly isSuperseded: () => boolean;
 }
 
 /**
@@ -20,13 +20,13 @@ export class InvariantChecker {
   /** Replies that show less, and what is wrong with them. */
   readonly #behind = new Map<RegisterMessage, string>();
 
-  observer(node: NodeId, { isRefused, cannotRefuse }: Exceptions): Observer<RegisterProtocol> {
+  observer(node: NodeId, { isRefused, isSuperseded }: Exceptions): Observer<RegisterProtocol> {
     return {
       released: ({ send }, input) => {
         if (input.kind !== 'deliver' || input.from === node) return;
         const { message } = input;
         for (const { message: reply } of send) {
-          if (reply.type === 'value') this.#shows(node, reply);
+          if (reply.type === 'value' && !isSuperseded()) this.#shows(node, reply);
           else if (reply.type === 'ack' && message.type === 'write' && !isRefused())
             this.#vouches(node, reply, message);
         }
@@ -34,7 +34,7 @@ export class InvariantChecker {
       stepped: (input) => {
         if (input.kind !== 'deliver') return;
         const problem = this.#behind.get(input.message);
-        invariant(problem === undefined || cannotRefuse(input.from, input.disk), problem ?? '');
+        invariant(problem === undefined, problem ?? '');
       },
     };
   }

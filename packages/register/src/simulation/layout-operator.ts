@@ -53,6 +53,7 @@ export class LayoutOperator {
   optionsOf(
     self: NodeId,
     random: Random,
+    onLayout: () => void,
   ): Pick<RegisterOptions, 'members' | 'replicaSetOf' | 'replicaSets' | 'layouts'> {
     const isNewNode = !lists(this.#chosen[0]!, self);
     const everywhere = new Map([['any', { writer: 'any', replicas: this.#nodes }]]);
@@ -62,7 +63,7 @@ export class LayoutOperator {
       members: first.nodes.map(({ id }) => id),
       replicaSetOf: patternsIn(first),
       replicaSets: first.registers,
-      layouts: { first, fetched, isNewNode },
+      layouts: { first, fetched, isNewNode, onLayout },
     };
   }
 

@@ -23,8 +23,11 @@ export class Neighbourhood {
   readonly #spares: readonly Place[];
   readonly #addresses = new Map<NodeId, Place>();
   readonly #up = new Set<Place>();
+  /** Real links refuse a new node for the fingerprint of its file, until it has a layout. */
+  #hasOtherFingerprint: boolean;
 
-  constructor(place: Place, nodes: readonly NodeId[], spares: readonly Place[]) {
+  constructor(place: Place, nodes: readonly NodeId[], spares: readonly Place[], isNewNode: boolean) {
+    this.#hasOtherFingerprint = isNewNode;
     this.#nodes = nodes;
     this.#spares = spares.filter((spare) => spare !== place);
     this.#place = place;
@@ -33,6 +36,11 @@ export class Neighbourhood {
   /** The machine's callback. */
   readonly learn = (replacements: readonly Replacement[]): void => {
     for (const { node, address } of replacements) this.#addresses.set(node, address);
+  };
+
+  /** The machine's callback. */
+  readonly onLayout = (): void => {
+    this.#hasOtherFingerprint = false;
   };
 
   /** The machine, which knows names only, as a loop at this place runs it. */
@@ -97,7 +105,11 @@ export class Neighbourhood {
 
   /** A connection with somebody who is not where this node takes him to be is none. */
   #named(input: Input<RegisterProtocol>): Input<RegisterProtocol> {
-    if (input.kind === 'deliver') return { ...input, from: nodeAt(input.from) };
+    if (input.kind === 'deliver') {
+      // This stands in for the layout that a real server fetches when it is refused.
+      const hasLayout = input.message.type === 'configuration' && input.message.layout !== undefined;
+      return this.#hasOtherFingerprint && !hasLayout ? { kind: 'wake' } : { ...input, from: nodeAt(input.from) };
+    }
     if (input.kind !== 'link') return input;
     const node = nodeAt(input.peer);
     return this.#placeOf(node) === input.peer ? { ...input, peer: node } : { kind: 'wake' };

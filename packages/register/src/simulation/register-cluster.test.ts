@@ -1,7 +1,6 @@
 // Rare situations in which the simulated operator or transport must not report a fault that the registers do not have.
 import { describe, expect, test } from '@jest/globals';
 import { nodesUpTo } from '@synod/simulator';
-import { DiskKeeper } from './disk-keeper.js';
 import { RegisterCluster } from './register-cluster.js';
 
 /** Applies random layouts until one leaves out a founder. S1 stays. */
@@ -48,23 +47,6 @@ describe('a removed node of five', () => {
 });
 
 describe('a superseded disk', () => {
-  test('that has begun to recover is exchanged once a peer refuses it', () => {
-    const cluster = new RegisterCluster({ seed: 1, nodes: nodesUpTo(3) });
-    const { simulation } = cluster;
-    const keeper = new DiskKeeper(cluster, cluster.nodes);
-    simulation.crash('S2'); // so that the recovery cannot end
-    cluster.loseDisk('S3');
-    simulation.restart('S3');
-    simulation.run({ for: 1000 });
-    keeper.supersede('S3');
-    expect(keeper.isRecovering('S3')).toBe(true);
-    expect(keeper.isToBeGivenUp('S3')).toBe(false);
-
-    expect(keeper.giveUp('S3')).toBe(true);
-    simulation.run({ for: 1000 });
-    expect(keeper.exchanges.get('S3')).toBe(1);
-  });
-
   test('that is exchanged during a read leaves the answer to its successor', () => {
     const cluster = new RegisterCluster({ seed: 1, nodes: nodesUpTo(3) });
     const { simulation } = cluster;
@@ -78,7 +60,6 @@ describe('a superseded disk', () => {
     simulation.restart('S3');
 
     expect(cluster.ask('S3', 'any', 'read')).toMatchObject({ type: 'value', tag: [1, 'S1'] });
-    expect(simulation.counts.incidents.refuse).toBeGreaterThan(0);
     expect(simulation.disk('S3').image().name).not.toBe(superseded.name);
   });
 });

@@ -1,11 +1,12 @@
 import { SynodError, type NodeId, type Observer, type Random } from '@synod/kernel';
-import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import { seededRandom, Simulation, type SimulationOptions } from '@synod/simulator';
 import { countExcuse, Disturbances } from '@synod/simulator/internal/excuses';
 import { numberOf, patternsIn, setsIn, stageOf, type LayoutNode } from '../layout/layout.js';
 import { registerMachine } from '../machine.js';
+import type { Replacement } from '../membership/configuration.js';
 import { defaultTiming, type RegisterOptions, type Replication } from '../options.js';
 import type { RegisterCommand, RegisterProtocol, RegisterResult } from '../protocol.js';
+import { nameInKey } from '../replica/records.js';
 import { tagOf } from '../timestamp.js';
 import { answerOf, valueOf, type Excuse, type RareAnswer, type registerAnswers } from './answers.js';
 import { ColdKeys } from './cold-keys.js';
@@ -81,15 +82,15 @@ export class RegisterCluster {
       disturbances: this.disturbances,
       nodes: [...nodes, ...spares.map(sparePlace)],
       definition: (place, random) => {
-        const neighbourhood = new Neighbourhood(place, nodes, spares.map(sparePlace));
         const self = nodeAt(place);
+        const neighbourhood = new Neighbourhood(place, nodes, spares.map(sparePlace), !founders.includes(self));
         return neighbourhood.house(
           registerMachine({
             self,
             members: nodes,
             replicaSetOf: (key) => this.#replication.get(key),
             replicaSets: [...this.#replication.values()],
-            ...this.#layouts?.optionsOf(self, this.#random),
+            ...this.#layouts?.optionsOf(self, this.#random, neighbourhood.onLayout),
             replacement: this.#moves.isNew(place),
             random,
             limits,
@@ -101,13 +102,9 @@ export class RegisterCluster {
       observer: (place) => this.#observer(place),
       expected: (error, place) => {
         if (!(error instanceof SynodError)) return false;
-        if (error.code === 'replaced') return this.#moves.isFormer(place);
-        // A backup may remember this disk as superseded, from before it recovered.
-        const { supersededAccordingTo } = fieldsOf(error);
-        const isByBackup = this.nodes.some((node) => node === supersededAccordingTo && this.simulation.disk(node).cut);
-        if (isByBackup) this.#disks.supersede(place);
-        if (error.code !== 'disk_cut') return false;
-        return this.#disks.giveUp(place);
+        if (error.code === 'replaced' && this.#moves.isFormer(place)) return true;
+        const isRefused = error.code === 'replaced' || error.code === 'disk_cut';
+        return isRefused && this.#disks.giveUp(place);
       },
     });
     this.#moves = new Moves(this.simulation);
@@ -229,14 +226,10 @@ export class RegisterCluster {
   }
 
   #observer(place: Place): Observer<RegisterProtocol> {
-    const cannotRefuse = (peer: Place, claimedDisk: string | undefined): boolean => {
-      if (claimedDisk !== undefined && this.#disks.knowsSuccessor(place, nodeAt(peer), claimedDisk)) return true;
-      const isLater = place !== nodeAt(place) || this.simulation.disk(place).former.length > 0;
-      // The peer may have mounted another disk while the reply was in flight.
-      if (isLater && claimedDisk !== undefined && this.#disks.isSuperseded(claimedDisk)) return true;
-      return isLater && this.isToBeGivenUp(peer) && !this.simulation.disk(peer).cut;
-    };
-    const checks = this.#checker.observer(place, { isRefused: () => this.isToBeGivenUp(place), cannotRefuse });
+    const checks = this.#checker.observer(place, {
+      isRefused: () => this.isToBeGivenUp(place),
+      isSuperseded: () => this.#disks.isSuperseded(place),
+    });
     return {
       ...checks,
       released: (output, input, ...rest) => {
@@ -246,7 +239,7 @@ export class RegisterCluster {
       stepped: (input, output, now) => {
         checks.stepped?.(input, output, now);
         for (const { key, value } of output.persist) {
-          this.#disks.stored(place, key, value);
+          if (value?.kind === 'replacement') this.#noteReplacement({ ...value, node: nameInKey(key) });
           const layout = value?.kind === 'node' ? value.layouts?.layout : undefined;
           if (!layout || !this.#layouts!.stored(place, layout)) continue;
           // A node that leaves a set, loses its disk and comes back holds less than it once acknowledged.
@@ -254,6 +247,12 @@ export class RegisterCluster {
         }
       },
     };
+  }
+
+  #noteReplacement(replacement: Replacement): void {
+    const isNewDisk = this.#disks.stored(replacement);
+    // It copies only from a majority, which may lack a write that never completed.
+    if (isNewDisk && replacement.isClaim) this.#checker.forget(replacement.node);
   }
 
   get isReplacing(): boolean {

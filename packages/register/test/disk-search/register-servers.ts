@@ -7,7 +7,6 @@ import { nodesIn, patternsIn, type Layout } from '../../src/layout/layout.js';
 import type { Polls } from '../../src/layout/polls.js';
 import { registerMachine } from '../../src/machine.js';
 import type { LayoutCommand, LayoutReport, RegisterProtocol } from '../../src/protocol.js';
-import { registerKeys } from '../../src/replica/records.js';
 import { key, latestLayoutIn, membersOf, nodeIn } from './stored-disk.js';
 
 /** How long a poll waits for its answers, and the pause after a failed attempt, in virtual ms. */
@@ -52,18 +51,15 @@ export class RegisterServers implements Servers<RegisterProtocol> {
     });
   }
 
-  observer(node: NodeId): Observer<RegisterProtocol> {
-    const { admit, admitFirst, simulation } = this.#world;
+  observer(): Observer<RegisterProtocol> {
+    const { admit, admitFirst } = this.#world;
     return {
-      released({ persist }, input) {
-        const message = input.kind === 'deliver' ? input.message : undefined;
-        for (const { key: storageKey, value } of persist) {
-          if (value?.kind === 'replacement') admit(value.disk);
-          if (value?.kind === 'healed') admit(nodeIn(simulation.durable(node))!.identity);
+      released({ persist }) {
+        for (const { value } of persist) {
+          if (value?.kind === 'replacement')
+            admit(value.disk, `${String(value.version).padStart(4, '0')} ${value.disk}`);
           const named = value?.kind === 'node' ? value.layouts?.layout?.nodes : undefined;
           for (const { disk } of named ?? []) if (disk !== undefined) admitFirst(disk);
-          const isTakeover = value?.kind === 'peer' && storageKey === registerKeys.superseded(value.identity);
-          if (isTakeover && message?.type === 'introduce') admit(message.identity);
         }
       },
     };

@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import type { Records, SearchSubject } from '@synod/simulator/internal/disk-search';
-import { nodesIn, type Layout } from '../../src/layout/layout.js';
+import { nodesIn } from '../../src/layout/layout.js';
 import type { RegisterProtocol } from '../../src/protocol.js';
 import { registerKeys } from '../../src/replica/records.js';
 import { restore } from '../../src/simulation/register-lifecycle.js';
@@ -30,18 +30,7 @@ function excuseFor(disks: ReadonlyMap<NodeId, Records>): string | undefined {
   const layout = latestLayoutIn([...disks.values()]);
   const members = layout ? membersOf({ nodes: nodesIn(layout, layout.previous) }) : [...disks.keys()];
   const unfilled = members.filter((node) => disks.has(node) && !isFilled(disks.get(node)!));
-  if (unfilled.length > 1) return 'two nodes have no filled disk';
-  const others = [...disks].filter(([node]) => !unfilled.includes(node));
-  const isAnotherTakenForLost = others.some(([node, records]) => layout && isTakenForLost(node, records, layout));
-  return unfilled.length > 0 && isAnotherTakenForLost ? 'a lost disk takes a recovered one for lost' : undefined;
-}
-
-/** Whether the layout names an earlier disk of the node, and lists a peer that knows no better (docs/concepts/registers.md). */
-function isTakenForLost(node: NodeId, records: Records, layout: Layout): boolean {
-  const named = layout.nodes.find(({ id }) => id === node)?.disk;
-  if (named === undefined || named === nodeIn(records)!.identity || records.has(registerKeys.replacement(node)))
-    return false;
-  return membersOf(layout).some((peer) => peer !== node && !records.has(registerKeys.known(peer)));
+  return unfilled.length > 1 ? 'two nodes have no filled disk' : undefined;
 }
 
 /** Whether a disk is a member that holds the key, or that a layout names and that may therefore serve without it. */

@@ -54,7 +54,12 @@ function describeRecord(name: string, record: RegisterRecord): string[] {
     case 'peer':
       return [`${name}=${record.identity}`];
     case 'replacement':
-      return [`${name}=${record.disk}`, `version=${record.version}`, record.done ? 'done' : 'begun'];
+      return [
+        `${name}=${record.disk}`,
+        `version=${record.version}`,
+        record.done ? 'done' : 'begun',
+        record.isClaim ? 'claim' : 'move',
+      ];
     case 'cell':
     case 'known':
     case 'healed':

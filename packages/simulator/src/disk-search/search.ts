@@ -219,7 +219,8 @@ export class DiskSearch<P extends Protocol> {
     const { disks, bound } = this.#context;
     const images = new Map(disks.map(({ name }) => [name, newImage(name, new Map())]));
     const latest = new Map(bound.founders.map((node) => [node, disks.find((disk) => disk.node === node)!]));
-    const outline = { disks: this.#outlinesOf(images, 0), latest, snapshotOf: undefined, changes: 0, cuts: 0 };
+    const outlines = this.#outlinesOf(images, 0);
+    const outline = { disks: outlines, latest, ranks: new Map(), snapshotOf: undefined, changes: 0, cuts: 0 };
     return { outline, images, value: 0, path: [] };
   }
 

@@ -20,6 +20,8 @@ export interface Outline {
   readonly disks: ReadonlyMap<string, DiskOutline>;
   /** The disk of each node that was admitted last. A node that has not been added yet has none. */
   readonly latest: ReadonlyMap<NodeId, SearchDisk>;
+  /** The highest rank among the admissions of each node. It follows from the disks, so no key includes it. */
+  readonly ranks: ReadonlyMap<NodeId, string>;
   /** The disk of which the snapshot was taken, once it is. */
   readonly snapshotOf: string | undefined;
   /** How many changes and cuts of the bound are used. */
@@ -42,6 +44,8 @@ export interface Admission {
   readonly disk: SearchDisk;
   /** It takes the place of no other disk. */
   readonly isFirst: boolean;
+  /** See `World.admit`. */
+  readonly rank?: string | undefined;
 }
 
 /** What one step has done to an outline. It depends only on the disks that ran, so it holds for other states too. */
@@ -74,16 +78,22 @@ export function outlineAfter(before: Outline, effect: Effect): Outline {
     const absent = missedWrite ? { ...disk, isFresh: false } : disk;
     disks.set(name, effect.disks.get(name) ?? absent);
   }
-  const latest = new Map(before.latest);
-  for (const { disk, isFirst } of effect.admitted) {
-    const former = latest.get(disk.node);
-    if (former && isFirst) continue;
-    // The operator's decision is final, although a peer that has missed it may still admit another disk.
-    if (former?.kind !== 'replacement') latest.set(disk.node, disk);
-  }
   const changes = before.changes + Number(effect.hasChanged);
   const cuts = before.cuts + Number(effect.isCut);
-  return { disks, latest, snapshotOf: before.snapshotOf, changes, cuts };
+  return { disks, ...latestAfter(before, effect.admitted), snapshotOf: before.snapshotOf, changes, cuts };
+}
+
+export function latestAfter(before: Outline, admitted: readonly Admission[]): Pick<Outline, 'latest' | 'ranks'> {
+  const latest = new Map(before.latest);
+  const ranks = new Map(before.ranks);
+  for (const { disk, isFirst, rank } of admitted) {
+    if (isFirst && latest.has(disk.node)) continue;
+    const isOutranked = rank !== undefined && rank <= (ranks.get(disk.node) ?? '');
+    if (isOutranked) continue;
+    if (rank !== undefined) ranks.set(disk.node, rank);
+    latest.set(disk.node, disk);
+  }
+  return { latest, ranks };
 }
 
 /** Equal for equal outlines. */

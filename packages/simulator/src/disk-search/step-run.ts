@@ -5,7 +5,7 @@ import { refusals } from '../lifecycle/lifecycle-system.js';
 import type { Topology } from '../network.js';
 import { drawIndex, seededRandom } from '../random.js';
 import { Simulation } from '../simulation.js';
-import type { Admission, State } from './state.js';
+import { latestAfter, type Admission, type State } from './state.js';
 import { labelOf, type Step } from './steps.js';
 import type { Bound, SearchDisk, SearchSubject, Servers } from './subject.js';
 
@@ -86,7 +86,7 @@ export class StepRun<P extends Protocol> {
       bound,
       simulation: this.#simulation,
       mounted: this.#mounted,
-      admit: (identity) => this.#admitted.push({ disk: this.#diskWith(identity), isFirst: false }),
+      admit: (identity, rank) => this.#admitted.push({ disk: this.#diskWith(identity), isFirst: false, rank }),
       admitFirst: (identity) => this.#admitted.push({ disk: this.#diskWith(identity), isFirst: true }),
       reviewLinks: (node) => this.#network!.reviewLinks(node),
     });
@@ -234,8 +234,12 @@ export class StepRun<P extends Protocol> {
     const { subject, bound } = this.#context;
     const disks = this.#step.mounted.map((disk) => this.#recordsOf(disk));
     // A replacement that was half chosen may have taken effect in this step. The next state heals on that disk.
-    const replaced = this.#admitted.filter(({ disk, isFirst }) => !isFirst && !this.#step.mounted.includes(disk));
-    const members = subject.membersIn(disks, bound).filter((node) => replaced.every(({ disk }) => disk.node !== node));
+    const { latest } = latestAfter(this.#state.outline, this.#admitted);
+    const isReplaced = (node: NodeId): boolean => {
+      const disk = latest.get(node);
+      return disk !== this.#state.outline.latest.get(node) && disk !== this.#mounted.get(node);
+    };
+    const members = subject.membersIn(disks, bound).filter((node) => !isReplaced(node));
     return members.filter((node) => !serving.includes(node));
   }
 

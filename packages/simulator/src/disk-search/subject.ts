@@ -45,8 +45,11 @@ export interface World<P extends Protocol> {
   readonly simulation: Simulation<P>;
   /** The disks that run in this step. */
   readonly mounted: ReadonlyMap<NodeId, SearchDisk>;
-  /** Reports that the disk with this identity has durably taken the place of its node's other disks. */
-  readonly admit: (identity: string) => void;
+  /**
+   * Reports that the disk with this identity has durably taken the place of its node's other disks. If servers may learn of
+   * admissions in any order, `rank` orders those of one node, as text.
+   */
+  readonly admit: (identity: string, rank?: string) => void;
   /** The same for a disk that counts only if its node has had no admitted one. */
   readonly admitFirst: (identity: string) => void;
   /** Has the links of a node judged again, after `Servers.mayLink` has changed for it. */

@@ -68,7 +68,14 @@ const messages: Record<RegisterMessage['type'], fc.Arbitrary<RegisterMessage>> =
   configuration: fc.record({
     type: fc.constant('configuration'),
     replacements: fc.array(
-      fc.record({ node: name, version: count, disk: incarnation, address: name, done: fc.boolean() }),
+      fc.record({
+        node: name,
+        version: count,
+        disk: incarnation,
+        address: name,
+        done: fc.boolean(),
+        isClaim: fc.constantFrom(true, undefined),
+      }),
       { maxLength: 3 },
     ),
   }),

@@ -137,17 +137,18 @@ function writeConfigId(mark: ConfigId): bigint {
   return mark === initialConfigId ? 0n : writeIncarnation(mark);
 }
 
-function writeReplacement({ node, version, disk, address, done }: Replacement): wire.Replacement {
-  return { node, version, disk: writeIncarnation(disk), address, done };
+function writeReplacement({ node, version, disk, address, done, isClaim }: Replacement): wire.Replacement {
+  return { node, version, disk: writeIncarnation(disk), address, done, isClaim };
 }
 
-function readReplacement({ node, version, disk, address, done }: wire.Replacement): Replacement {
+function readReplacement({ node, version, disk, address, done, isClaim }: wire.Replacement): Replacement {
   return {
     node: nonEmpty(node, 'replacements.node'),
     version: positive(version, 'replacements.version'),
     disk: readIncarnation(disk),
     address: nonEmpty(address, 'replacements.address'),
     done,
+    ...(isClaim && { isClaim }),
   };
 }
 
