@@ -807,6 +807,14 @@ const directed = [
     killedBy: { file: diskPaths, test: 'helps no two replacements' },
   },
   {
+    name: 'a copying disk that confirms empty founders',
+    rule: 'a disk that has yet to copy lets no disk into its history',
+    file: 'src/membership/standing.ts',
+    find: "return this.state === 'member' || !this.hasHistory;",
+    replace: "return this.state !== 'lost' || !this.hasHistory;",
+    killedBy: { file: scenarios, test: '25-recovering-admits-no-stranger' },
+  },
+  {
     name: 'a claim without enough peers to copy from',
     rule: 'until then the lost disk may come back, and may be needed',
     file: 'src/membership/refill.ts',

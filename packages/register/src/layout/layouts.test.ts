@@ -176,6 +176,21 @@ test('a new node forgets the stand-in that it met before its first layout, and c
   expect(node.last('acquainted')).toEqual({ type: 'acquainted', identity: named, sender: incarnationOf(1) });
 });
 
+test('under a layout, an empty disk supplies no page to the only other replica', () => {
+  const first = { ...placement('AB', 'ABC'), registers: placement('AB').registers.slice(0, 1) };
+  const fetched = { ...first, fingerprints: ['first', 'next'] };
+  const layouts = { first: { ...first, fingerprints: ['first'] }, fetched };
+  const node = new LoneNode({ self: 'A', members: [...'AB'], replicaSetOf: patternsIn(first), layouts });
+  node.deliver('C', { type: 'configuration', replacements: [], layout: fetched });
+  const request = { incarnation: incarnationOf(20), number: 1 };
+  const copy = { type: 'copy', request, mark: '2'.padStart(16, '0'), from: 0, members: [...'AB'] } as const;
+  node.deliver('B', copy);
+  expect(node.sent).toEqual([]);
+  node.deliver('B', { type: 'acquainted', identity: incarnationOf(1) });
+  node.deliver('B', copy);
+  expect(node.last('page').request).toEqual(request);
+});
+
 describe('nodes that were missing when they were added', () => {
   const everywhere = (nodes: string) => ({
     ...placement(nodes, nodes),

@@ -46,7 +46,9 @@ export class Refill {
   /** Answers unless something of this node's own may be lost, known already or still to be found out. */
   supply(to: NodeId, copy: Copy, effects: Effects<RegisterProtocol>): void {
     const standing = this.#standing;
-    const common = standing.others.filter((node) => copy.members.includes(node));
+    const shared = standing.others.filter((node) => copy.members.includes(node));
+    // A disk that has yet to copy records no founder, so it can confirm this one only after this page.
+    const common = this.#options.configuration.layout ? shared : shared.filter((node) => node !== to);
     const hasLostNothing = standing.isAdmitted && standing.isKnownTo(common);
     if (hasLostNothing) effects.to(to, pageFor(to, copy, this.#options, this.#registration.peers));
   }

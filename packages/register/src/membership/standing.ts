@@ -20,7 +20,7 @@ import type { MembershipOptions } from './membership-options.js';
  *
  * | state | stored as | serves | supplies pages | claims in its hello |
  * | --- | --- | --- | --- | --- |
- * | founder | `member` | sets whose other replicas have all confirmed it | if all shared peers have confirmed it | who has confirmed it |
+ * | founder | `member` | sets whose other replicas have all confirmed it | if all other shared peers have confirmed it | who has confirmed it |
  * | outside the history | `member`, with a layout that no peer has sent | nothing | no | as a founder, or as named |
  * | named | `member`, and the layout names it | all its sets | yes | also that it may serve with all nodes |
  * | replacement | `member`, after `copying` | all its sets | yes | nothing: the mark names it |
@@ -177,8 +177,7 @@ export class Standing {
   get recordsFounders(): boolean {
     if (this.#configuration.layout) return false;
     // It does not know whom its former disk knew, and must not let empty disks into a history that it has yet to copy.
-    const hasYetToCopy = this.state === 'lost' || this.state === 'waiting';
-    return !(hasYetToCopy && this.hasHistory);
+    return this.state === 'member' || !this.hasHistory;
   }
 
   /** See `Machine.clusterView`. */
