@@ -22,11 +22,15 @@ export const registers: System<RegisterRecord> = {
 
   async check(images) {
     const keys = new Set<string>();
+    const omissions: string[] = [];
     for (const image of images) {
       const unknownSets = new Set<string>();
       // Cells sort before sets.
       for await (const [key, record] of recordsIn(image, 'state/register/', codec)) {
         if (record.kind === 'set') unknownSets.delete(key);
+        const isUnfilled = record.kind === 'node' && record.standing !== 'member';
+        if (isUnfilled)
+          omissions.push(`all that ${image.server} had yet to copy: its recovery or replacement has not finished`);
         if (record.kind !== 'cell') continue;
         unknownSets.add(registerKeys.set(record.set));
         keys.add(key);
@@ -34,7 +38,7 @@ export const registers: System<RegisterRecord> = {
       const [unknown] = unknownSets;
       if (unknown) throw corrupt(`the record ${unknown} of ${image.server} is missing`);
     }
-    return { summary: counted(keys.size, 'register'), omissions: [] };
+    return { summary: counted(keys.size, 'register'), omissions };
   },
 
   async plan(images, configFile) {

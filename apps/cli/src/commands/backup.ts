@@ -79,7 +79,9 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     const { findings = [] } = report;
     const isSound = findings.every(({ isMended }) => isMended);
     const verdict = `${path} ${isSound ? 'is sound' : 'needs mending'}: ${describe(report)}`;
-    await writeFound(report, { json, render: () => [verdict, ...findings.map(describeFinding)] });
+    // A disk of registers omits something only while it copies, and must not pass for a whole one then.
+    const omissions = report.system === 'registers' ? report.omissions.map((omission) => `not in it: ${omission}`) : [];
+    await writeFound(report, { json, render: () => [verdict, ...omissions, ...findings.map(describeFinding)] });
     if (!isSound) end(exitCodes.failed);
   });
 }
