@@ -42,6 +42,8 @@ export function recordOfNode(records: readonly StoredRecord[]): NodeRecord | und
 /** The options decide the state of a disk that was never admitted. */
 export function stateAtStart(records: readonly StoredRecord[], hasCells: boolean, isReplacement = false): MemberState {
   const stored = recordOfNode(records)?.standing;
+  // The operator restarts a disk as a replacement if a peer that its recovery needs is gone.
+  if (stored === 'lost' && isReplacement && !hasCells) return 'waiting';
   if (stored && records.some(([, { kind }]) => kind === 'known' || kind === 'replacement')) return stored;
   if (stored && stored !== 'waiting' && recordOfNode(records)?.layouts?.layout) return stored;
   if (stored === undefined || stored === 'waiting') return isReplacement ? 'waiting' : 'member';

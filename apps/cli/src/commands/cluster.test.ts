@@ -143,13 +143,18 @@ describe('a server of the ledger', () => {
   });
 });
 
-/** A mock of the replica S1, which is ready and accepts its own replacement in block 2. */
-function startAcceptingServer(address: string): Promise<GrpcHost> {
+/** A mock of the replica S1, which is ready and accepts its own replacement in block 2. It first names `earlierDisks`. */
+function startAcceptingServer(address: string, earlierDisks: string[] = []): Promise<GrpcHost> {
   const servers = [{ id: 'S1', address }];
   const description = { cluster: 'words', server: 'S1', servers, services: [], disk: 'a'.repeat(16), waits: false };
   const replace: AdminBackend['replace'] = async () => ({ type: 'block', height: 2, sequence: 0 });
+  const node = {
+    get description() {
+      return { ...description, since: 1, disk: earlierDisks.shift() ?? description.disk };
+    },
+  };
   const services = [
-    nodeService({ description: { ...description, since: 1 } } as unknown as NodeBackend),
+    nodeService(node as unknown as NodeBackend),
     adminService({ replace } as AdminBackend, { allowFaults: false }),
   ];
   return GrpcHost.listen({ address, services });
@@ -198,6 +203,19 @@ test('a new server that does not answer at first is asked again', async () => {
   const host = await startAcceptingServer(address);
   try {
     expect(await replaced).toMatchObject({ code: exitCodes.done, stderr: '' });
+  } finally {
+    await host.close(0);
+  }
+});
+
+test('a new server that has not opened its disk yet is asked again', async () => {
+  const address = await freeAddress();
+  const earlierDisks: string[] = [];
+  const host = await startAcceptingServer(address, earlierDisks);
+  earlierDisks.push('', '');
+  try {
+    const replaced = await runMain('cluster', 'replace', 'S1', address, '--connect', address);
+    expect([replaced.code, replaced.stderr, earlierDisks]).toEqual([exitCodes.done, '', []]);
   } finally {
     await host.close(0);
   }

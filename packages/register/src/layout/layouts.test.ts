@@ -191,6 +191,19 @@ test('under a layout, an empty disk supplies no page to the only other replica',
   expect(node.last('page').request).toEqual(request);
 });
 
+test('a lost disk with a layout waits for the operator once it is restarted as a replacement', () => {
+  const first = { ...placement('ABC', 'ABC'), fingerprints: ['first'] };
+  const layouts = { first, fetched: { ...first, fingerprints: ['first', 'next'] } };
+  const options = { self: 'A', members: [...'ABC'], replicaSetOf: patternsIn(first), layouts };
+  const stateOf = (node: LoneNode) => node.answers.get(node.invoke({ type: 'status' }));
+  const lost = new LoneNode(options);
+  lost.deliver('B', { type: 'acquainted', identity: incarnationOf(7) });
+  expect(stateOf(lost)).toMatchObject({ status: { standing: 'lost' } });
+  const replacement = new LoneNode({ ...options, replacement: true }, 2);
+  for (const [key, record] of lost.stored) replacement.stored.set(key, record);
+  expect(stateOf(replacement)).toMatchObject({ status: { standing: 'waiting' } });
+});
+
 describe('nodes that were missing when they were added', () => {
   const everywhere = (nodes: string) => ({
     ...placement(nodes, nodes),

@@ -74,12 +74,14 @@ export async function replaceServer({ server, address, ask, timeoutMs }: Replace
 async function describeOnceStarted(address: string, left: () => number): Promise<NodeDescription> {
   const giveUpAt = performance.now() + startLimitMs;
   for (;;) {
+    const hasTime = (): boolean => performance.now() < giveUpAt && left() > 2 * pauseMs;
     try {
-      return await describe(address, left());
+      const description = await describe(address, left());
+      // A server listens before it has opened its disk.
+      if (description.disk !== '' || !hasTime()) return description;
     } catch (error) {
       const isAbsent = error instanceof SynodError && error.code === 'unavailable';
-      const hasTime = performance.now() < giveUpAt && left() > 2 * pauseMs;
-      if (!isAbsent || !hasTime) throw error;
+      if (!isAbsent || !hasTime()) throw error;
     }
     await sleep(pauseMs);
   }
@@ -101,7 +103,7 @@ function refuseOther(next: NodeDescription, server: string, address: string, has
   if (!names.includes(server))
     throw wrong(`cluster ${cluster} has no server ${server}; expected one of ${names.join(', ')}`);
   if (id !== server) throw wrong(`is ${id} of cluster ${cluster}, not ${server}: start the new server as ${server}`);
-  if (disk === '') throw wrong(`servers of this kind cannot be replaced`);
+  if (disk === '') throw wrong(`servers of this kind cannot be replaced, or it is still starting`);
   const isReplica = next.services.includes('synod.replica.v1.ReplicaService');
   // A replica's founder may have moved with its disk.
   if (waits || since > 0 || (isReplica && hasHistory)) return;
