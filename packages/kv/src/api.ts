@@ -152,6 +152,8 @@ export interface LockOptions {
 export interface RunOnceOptions extends Pick<LockOptions, 'ttl' | 'signal'> {
   /** Seconds for which the record lasts; at least 2. `Infinity` keeps it for ever. Default: a week. */
   readonly keep?: number | undefined;
+  /** Bounds the starts among all callers that wait together, who then reject with the last failure. Default: no limit. */
+  readonly attempts?: number | undefined;
   /**
    * Limits the wait before the task, and again the wait for its record, but not the task. With 0, the call does not
    * wait for another runner. Default: no limit.
@@ -164,7 +166,7 @@ export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { rea
 
 export interface CloseOptions {
   /**
-   * Lets the running tasks of `lock`, `elect` and `runOnce` finish for up to so many milliseconds, or `Infinity`. Their
+   * Lets the running tasks of `lock`, `elect`, `runOnce` and `defineJob` finish for up to so many milliseconds, or `Infinity`. Their
    * locks are renewed, and they can use the store. Every wait for a lock is cancelled at once. Default 0.
    */
   readonly graceMs?: number | undefined;

@@ -33,6 +33,8 @@ export type {
   WatchEvent,
   WatchOptions,
 } from './api.js';
+export { defineJob } from './define-job.js';
+export type { Job, JobAttempt, JobContext, JobOptions, JobRun, JobRunsOptions } from './jobs/api.js';
 export { openKv } from './open-kv.js';
 export type {
   AloneOptions,

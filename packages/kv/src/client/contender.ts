@@ -15,6 +15,8 @@ import type { Waiter } from './waiters.js';
 
 /** A holder begins to watch its own key after this time, so that a short task costs no watch. */
 const watchAfterMs = 100;
+/** A task is reported as stuck if it outlasts its signal by this long, or by its TTL if that is shorter. */
+const stuckAfterMs = 5_000;
 const retryMs = 200;
 const keyIsGone = 'has expired or was revoked, or its key was deleted or written without it';
 
@@ -36,6 +38,8 @@ export class Contender {
   readonly #wait = new AbortController();
   /** Tells the task to stop. */
   readonly #controller = new LazyController(() => this.isLost);
+  /** Set while a task of the program runs whose signal has not fired. */
+  #onSignal: (() => void) | undefined;
   #hasHeld = false;
   #token = 0;
 
@@ -54,6 +58,11 @@ export class Contender {
 
   get isLost(): boolean {
     return this.#lease.isLost;
+  }
+
+  /** The lock was lost because no renewal succeeded in time. */
+  get hasTimedOut(): boolean {
+    return this.#lease.hasTimedOut;
   }
 
   /** Joins the queue. Resolves to `waits` only if it may not wait. */
@@ -78,7 +87,7 @@ export class Contender {
   async run<T>(task: Task<T>): Promise<{ value: T } | { lost: SynodError }> {
     const { clock, closing, tasks, spareLeases } = this.#context;
     this.#hasHeld = true;
-    const abort = (reason: unknown): void => this.#controller.abort(() => reason);
+    const abort = (reason: unknown): void => this.#signal(() => reason);
     const unfollow = follow({ abort }, closing, this.#callerSignal);
     const endTask = tasks.begin();
     const cancelWatch = after(clock, watchAfterMs, () => void this.#watchOwnKey());
@@ -95,6 +104,36 @@ export class Contender {
       spareLeases.released(this.#ttl, this.#followsRelease);
       await this.release();
     }
+  }
+
+  /**
+   * Runs a task of the program under this lock, and warns if it goes on long after its signal. The lock stays with it.
+   *
+   * @param subject - Names the task in the warning.
+   */
+  async supervise<T>(subject: string, task: () => T | PromiseLike<T>, onStuck?: () => void): Promise<T> {
+    const delayMs = Math.min(this.#lease.ttl * 1000, stuckAfterMs);
+    let cancelReport: (() => void) | undefined;
+    const report = (): void => {
+      this.#warnOfStuckTask(subject, delayMs);
+      onStuck?.();
+    };
+    this.#onSignal = () => {
+      cancelReport = after(this.#context.clock, delayMs, report, { background: true });
+    };
+    try {
+      return await task();
+    } finally {
+      this.#onSignal = undefined;
+      cancelReport?.();
+    }
+  }
+
+  /** `consequence` is a sentence without its full stop. */
+  warnOfLoss(subject: string, consequence: string): void {
+    const { message } = this.#lease.signal.reason as Error;
+    const advice = 'If the task blocks the event loop, make it asynchronous, or set `ttl` above its longest block';
+    this.#context.warn('task-lost-lock', `${subject} has lost its lock: ${message}. ${consequence}. ${advice}`);
   }
 
   /** Resolves to whether the store has confirmed it within a second. */
@@ -143,8 +182,24 @@ export class Contender {
     }
   }
 
+  #signal(makeReason: () => unknown): void {
+    const onSignal = this.#onSignal;
+    this.#onSignal = undefined;
+    this.#controller.abort(makeReason);
+    onSignal?.();
+  }
+
+  #warnOfStuckTask(subject: string, delayMs: number): void {
+    const effect = this.isLost ? 'Its lock is lost, so another may run beside it' : 'It keeps its lock, so others wait';
+    const advice = `Make the task end when its signal fires; to end it now, restart the process ${process.pid}`;
+    this.#context.warn(
+      'task-stuck',
+      `${subject} is stuck: it still runs ${delayMs / 1000} s after its signal. ${effect}. ${advice}`,
+    );
+  }
+
   #leaseLost(): void {
-    this.#controller.abort(() => this.#lease.signal.reason);
+    this.#signal(() => this.#lease.signal.reason);
     if (!this.#hasHeld) this.stopWaiting();
   }
 

@@ -2,6 +2,7 @@ import type { KvClock } from '../clock.js';
 import type { Backend } from '../protocol.js';
 import type { Cleanups } from './cleanups.js';
 import type { OwnValues } from './own-value.js';
+import type { WarningKind } from './reporter.js';
 import type { RunningTasks } from './running-tasks.js';
 import type { SpareLeases } from './spare-leases.js';
 import type { LockQueues } from './waiters.js';
@@ -17,6 +18,8 @@ export interface ClientContext {
   readonly spareLeases: SpareLeases;
   readonly ownValues: OwnValues;
   readonly tasks: RunningTasks;
+  /** Never throws. */
+  readonly warn: (kind: WarningKind, message: string) => void;
   /** Fires when `close` is called. No task begins afterwards. */
   readonly draining: AbortSignal;
   /** Fires when the client closes, which is after the grace period of its tasks. */

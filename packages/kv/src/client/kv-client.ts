@@ -3,13 +3,14 @@ import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
 import { nextTurn, realClock, type KvClock } from '../clock.js';
 import { ignoring } from '../errors.js';
+import { ClientJobs, jobsKey } from '../jobs/client-jobs.js';
+import type { ClientParts } from '../jobs/record-store.js';
 import { pb, type Backend, type BackendOptions, type Method, type Request, type Response } from '../protocol.js';
 import { WriteOrder, type Place } from '../write-order.js';
 import { Cleanups } from './cleanups.js';
 import type { ClientContext } from './context.js';
 import { RenewedLease } from './lease.js';
 import { elect, lock } from './lock.js';
-import type { ClientParts } from './once-call.js';
 import { OwnValues } from './own-value.js';
 import { holdersOf, keysBelow, leaders } from './queue.js';
 import { register } from './registration.js';
@@ -66,10 +67,9 @@ const check = {
 /** A hidden property, which unlike a private field is also found through a proxy. */
 const partsKey = Symbol('parts');
 
+/** For tests and the simulation. */
 export function partsOf(kv: api.Kv): ClientParts {
-  const parts = (kv as { readonly [partsKey]?: ClientParts } | undefined)?.[partsKey];
-  if (!parts) throw invalid('kv', 'be the client that openKv resolves to (in tests, use memory: true)', kv);
-  return parts;
+  return (kv as api.Kv & { readonly [partsKey]: ClientParts })[partsKey];
 }
 
 /** Implements {@link api.FullKv} on any backend. */
@@ -86,7 +86,7 @@ export class KvClient implements api.FullKv {
   readonly #ttls: TtlLeases;
   #closed: Promise<void> | undefined;
 
-  /** `defaultTimeoutMs` applies to calls that have no limit of their own. `reporter` hears of waits during an outage. */
+  /** `defaultTimeoutMs` applies to calls that have no limit of their own. `reporter` gets the warnings. */
   constructor(
     backend: Backend,
     defaultTimeoutMs: number | undefined,
@@ -120,12 +120,14 @@ export class KvClient implements api.FullKv {
       spareLeases: new SpareLeases({ backend: this.#backend, clock, cleanups, draining }),
       ownValues: new OwnValues(),
       tasks: new RunningTasks(clock),
+      warn: (kind, message) => reporter?.warn(message, kind),
       draining,
       closing: this.#closing.signal,
     };
     this.#ttls = new TtlLeases(this.#context, random);
     const parts: ClientParts = { context: this.#context, ttls: this.#ttls };
     Object.defineProperty(this, partsKey, { value: parts });
+    Object.defineProperty(this, jobsKey, { value: new ClientJobs(this, parts) });
   }
 
   async get(key: api.Key, options: api.ReadOptions = {}): Promise<api.Entry | undefined> {

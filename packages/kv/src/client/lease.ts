@@ -18,7 +18,7 @@ const busyCheck = { from: 1 / 7, every: 1 / 20, late: 1 / 40 };
 /** A lease that was granted ahead is renewed at its first use, unless less than this share of its TTL has passed. */
 const freshShare = 1 / 100;
 const retryMs = 50;
-const defaultTtl = 10;
+export const defaultTtl = 10;
 /** A timer of Node that is set for longer runs at once. */
 const maxTimerMs = 2 ** 31 - 2;
 
@@ -44,6 +44,8 @@ export class RenewedLease implements Lease {
   /** 0 until it is granted. */
   id = 0n;
   ttl: number;
+  /** It was lost because no renewal succeeded in time. */
+  hasTimedOut = false;
   readonly #context: ClientContext;
   readonly #clock: KvClock;
   readonly #controller = new LazyController(() => this.#check());
@@ -133,8 +135,10 @@ export class RenewedLease implements Lease {
   /** Returns the time that is left. */
   #check(): number {
     const leftMs = this.#ttlMs * trustedShare - msSince(this.#clock, this.#renewedAt);
-    if (this.#state === 'active' && leftMs <= 0)
+    if (this.#state === 'active' && leftMs <= 0) {
+      this.hasTimedOut = true;
       this.lose(`was not renewed within its TTL of ${this.ttl} s, and may have expired`);
+    }
     return leftMs;
   }
 

@@ -19,7 +19,7 @@ let defaultValue: Buffer | undefined;
 
 export async function lock<T>(context: ClientContext, name: string, task: Task<T>, options: LockOptions): Promise<T> {
   const holder = await acquire(context, name, task, options);
-  const outcome = await holder.run(task);
+  const outcome = await runTask(holder, `the task of the lock ${name}`, task);
   if ('lost' in outcome) throw outcome.lost;
   return outcome.value;
 }
@@ -27,9 +27,15 @@ export async function lock<T>(context: ClientContext, name: string, task: Task<T
 export async function elect<T>(context: ClientContext, name: string, lead: Task<T>, options: LockOptions): Promise<T> {
   for (;;) {
     const holder = await acquire(context, name, lead, { ...options, timeoutMs: Infinity });
-    const outcome = await holder.run(lead);
+    const outcome = await runTask(holder, `the leader's task of ${name}`, lead);
     if ('value' in outcome) return outcome.value;
   }
+}
+
+async function runTask<T>(holder: Contender, subject: string, task: Task<T>): ReturnType<typeof holder.run<T>> {
+  const outcome = await holder.run((held) => holder.supervise(subject, () => task(held)));
+  if ('lost' in outcome && holder.hasTimedOut) holder.warnOfLoss(subject, 'Another holder may have run beside it');
+  return outcome;
 }
 
 export function checkWait(task: unknown, { signal, timeoutMs = Infinity }: CallOptions): void {

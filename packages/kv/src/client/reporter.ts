@@ -3,13 +3,21 @@ import { fieldsOf, withoutNothingDone } from '@synod/kernel/internal/error-field
 import type { Logger, Replica } from '@synod/replica';
 import type { RemoteOptions } from '../options.js';
 
-const kind = 'store-unreachable';
+/** The `kind` of a warning for a logger. The code of a process warning is made from it, as in `SYNOD_TASK_STUCK`. */
+export type WarningKind =
+  | 'store-unreachable'
+  | 'task-stuck'
+  | 'task-lost-lock'
+  | 'job-failed'
+  | 'job-interrupted'
+  | 'job-backlog'
+  | 'job-refused';
 
 export interface Reporter {
   /** The reason for an outage and the next step, given the error of a read. */
   explain(failure: Error): string;
-  /** Never throws. */
-  warn(message: string): void;
+  /** Never throws. The default kind is `store-unreachable`. */
+  warn(message: string, kind?: WarningKind): void;
 }
 
 export function remoteReporter({ endpoints, logger }: Pick<RemoteOptions, 'endpoints' | 'logger'>): Reporter {
@@ -19,7 +27,7 @@ export function remoteReporter({ endpoints, logger }: Pick<RemoteOptions, 'endpo
   const advice = `Check \`endpoints\` (${String(endpoints)}) and \`tls\`, and that a majority of the servers is running`;
   return {
     explain: (failure) => `${reasonOf(failure)}. ${advice}`,
-    warn: (message) => warn(logger, message),
+    warn: (message, kind) => warn(logger, message, kind),
   };
 }
 
@@ -27,7 +35,7 @@ export function embeddedReporter(replica: Pick<Replica<never, unknown>, 'status'
   const advice = 'Check that enough servers are running and reach each other; `kv.replica.status()` shows the members';
   return {
     explain: (failure) => `${replica.status().problem ?? reasonOf(failure)}. ${advice}`,
-    warn: (message) => warn(logger, message),
+    warn: (message, kind) => warn(logger, message, kind),
   };
 }
 
@@ -36,7 +44,7 @@ export function sharedReporter(dataDirectory: string, problem: () => string | un
   const advice = `See server.log in ${dataDirectory}: it names the process that runs the store, and what that waits for`;
   return {
     explain: (failure) => `${problem() ?? reasonOf(failure)}. ${advice}`,
-    warn: (message) => warn(logger, message),
+    warn: (message, kind) => warn(logger, message, kind),
   };
 }
 
@@ -46,8 +54,9 @@ function reasonOf(failure: Error): string {
 }
 
 /** If there is no logger, or it throws or rejects, the process gets the warning. */
-function warn(logger: Logger | undefined, message: string): void {
-  const warnProcess = (): void => process.emitWarning(message, { code: 'SYNOD_STORE_UNREACHABLE' });
+function warn(logger: Logger | undefined, message: string, kind: WarningKind = 'store-unreachable'): void {
+  const code = `SYNOD_${kind.toUpperCase().replaceAll('-', '_')}`;
+  const warnProcess = (): void => process.emitWarning(message, { code });
   if (logger) new Promise((resolve) => resolve(logger.warn(message, { kind }))).catch(warnProcess);
   else warnProcess();
 }

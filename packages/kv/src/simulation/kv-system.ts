@@ -2,7 +2,8 @@ import { inspect } from 'node:util';
 import { invariant, type Clock, type NodeId, type Random } from '@synod/kernel';
 import type { Replica } from '@synod/replica';
 import { OperatedCluster, replicaSystem } from '@synod/replica/simulation';
-import { seededRandom, type Fault, type Probe, type RunningSystem, type Schedule, type System } from '@synod/simulator';
+import { drawIndex, seededRandom } from '@synod/simulator';
+import type { Fault, Probe, RunningSystem, Schedule, System } from '@synod/simulator';
 import { KvClient, partsOf } from '../client/kv-client.js';
 import type { QueueLimits } from '../client/queue-reader.js';
 import { sleep } from '../clock.js';
@@ -13,6 +14,8 @@ import type { Lease } from '../store/state.js';
 import { ClientProcess } from '../testing/client-process.js';
 import { memoryClient, MemoryPort } from '../testing/memory-channel.js';
 import { ceilings } from './failures.js';
+import { drawJobOperations, jobOperationTypes, type JobOperation } from './job-operations.js';
+import { JobWorkers } from './job-workers.js';
 import {
   drawCopies,
   drawCrowds,
@@ -28,26 +31,26 @@ import {
 } from './operations.js';
 import { Workload, type Client } from './workload.js';
 
-type Operation = KvOperation | Parameters<OperatedCluster<Command>['operate']>[0];
+type Operation = KvOperation | JobOperation | Parameters<OperatedCluster<Command>['operate']>[0];
 type Machine = ConstructorParameters<typeof OperatedCluster<Command>>[1]['machine'];
 
 const lockKey = /^(run-once\/)?lock\//;
 /** The keys that must all be gone once the clients have closed. */
-const temporaryKey = /^(lock|run-once\/lock|ttl|service)/;
+const temporaryKey = /^(lock|run-once\/(job-)?lock|ttl|service)/;
 /** With these, a queue of a few contenders makes a client sleep, and read further windows. */
 const shortQueues: QueueLimits = { windows: [3, 5], near: 1, wakeAhead: 2 };
 
 /**
  * The store, its lease clock and its clients, under the faults and the operator of the replica. Clients are cut off, slow,
- * repeated, stalled and crashed. In all runs: linearizable keys, mutual exclusion, rising tokens, exact guards and gapless
- * watches. A call fails, and a watch ends, only for an injected fault. After healing every call ends, each kind of call
+ * repeated, stalled and crashed. In all runs: linearizable keys, mutual exclusion, rising tokens, exact guards, gapless
+ * watches, and jobs that are never lost. A call fails, and a watch ends, only for an injected fault. After healing every call ends, each kind of call
  * succeeds, and no key or lease of a living client is left over.
  */
 export const kvSystem: System = {
   ...replicaSystem,
   name: 'kv',
   isAsync: true,
-  operations: [...operationTypes, 'join', 'remove', 'replace', 'stop'],
+  operations: [...operationTypes, ...jobOperationTypes, 'join', 'remove', 'replace', 'stop'],
   answers: [
     ...[
       'read',
@@ -64,6 +67,7 @@ export const kvSystem: System = {
     ],
     ...['held', 'shared', 'released', 'busy', 'lost', 'guarded', 'fenced', 'ran', 'skipped'],
     ...['mirrored', 'observed'],
+    ...['job done', 'job left to others', 'job failed', 'job handed on', 'job retried'],
   ],
   ceilings,
   plan(seed, options = {}) {
@@ -72,7 +76,9 @@ export const kvSystem: System = {
       operations.push(...drawServices(seededRandom(seed, 'services'), draw.scaled, operations));
       operations.push(...drawCrowds(seededRandom(seed, 'crowds'), draw.scaled, operations));
       operations.push(...drawCopies(seededRandom(seed, 'copies'), draw.scaled, operations));
-      return operations;
+      const random = seededRandom(seed, 'jobs');
+      const momentOfOthers = (): number => operations[drawIndex(random, operations.length)]?.at ?? 0;
+      return [...operations, ...drawJobOperations(random, Array.from({ length: draw.scaled(2) }, momentOfOthers))];
     });
     // Its commands and snapshots are larger than those of the replica's own system.
     const snapshotEvery = limits['snapshotEvery']! * 4;
@@ -90,6 +96,7 @@ class Run implements RunningSystem<Operation> {
   readonly #random: Random;
   readonly #servers = new Map<NodeId, { node: KvNode; level: number; port?: MemoryPort; client?: Client }>();
   readonly #remote: Client[];
+  readonly #jobs: JobWorkers;
   /** The index of the first command that enabled a level. */
   #enabledAt = Infinity;
 
@@ -110,6 +117,7 @@ class Run implements RunningSystem<Operation> {
     this.#clock = clockOf(simulation);
     this.#remote = Array.from({ length: remoteClients }, (_, i) => this.#connect(i));
     this.#cluster.start();
+    this.#jobs = new JobWorkers(simulation, this.#workload, (index) => this.#connect(index));
     // A swap crashes its server without asking, even if it then finds no disk that it may mount.
     for (const fault of schedule.faults.filter(({ kind }) => kind === 'swapped-disk')) {
       simulation.after(fault.at, () => this.#workload.disturbances.ofServers(fault));
@@ -134,6 +142,10 @@ class Run implements RunningSystem<Operation> {
       const hasBegun = this.#cluster.operate(operation);
       if (hasBegun) this.#workload.disturbances.ofMembers();
       return hasBegun;
+    }
+    if ('worker' in operation) {
+      this.#jobs.operate(operation);
+      return true;
     }
     const { client: index } = operation;
     const client = isRemote(index) ? this.#remote[index] : this.#servers.get(this.#cluster.pick(index))?.client;
@@ -160,6 +172,7 @@ class Run implements RunningSystem<Operation> {
     const workload = this.#workload;
     const janitor = this.#connect(0);
     for (const { process } of this.#remote) process.heal();
+    this.#jobs.heal();
     let intact: NodeId[] = [];
     // It is read in the same step, because the simulation goes on during the await.
     await this.#until('every change has ended', () => {
@@ -172,13 +185,14 @@ class Run implements RunningSystem<Operation> {
     // The living clients finish their work, which frees every lock.
     const open = (): unknown[] => this.#openOperations();
     await this.#untilNone('every call ends, and every watch and registration is up to date', open, janitor);
+    await this.#untilNone('every run of a job ends', () => this.#jobs.unfinished, janitor);
     await this.#untilNone('a released lock is free', () => this.#keysLike(lockKey), janitor);
     await this.#callAfterHealing(intact, janitor);
 
     // A client that closes tries for three seconds only.
     await sleep(this.#clock, 2_000);
     const embedded = [...this.#servers.values()].flatMap(({ client }) => client ?? []);
-    const living = [...this.#remote, ...embedded].filter(({ process }) => process.isAlive);
+    const living = [...this.#remote, ...embedded, ...this.#jobs.clients].filter(({ process }) => process.isAlive);
     for (const client of living) workload.closed.add(client);
     await Promise.all(living.map(({ kv, process }) => kv.close().then(() => process.crash())));
 
@@ -192,6 +206,7 @@ class Run implements RunningSystem<Operation> {
     await this.#until('all states are equal', () => areAlike(machines));
     workload.checkLinearizable();
     workload.jobs.checkRecords();
+    this.#jobs.checkRecords();
   }
 
   describe(node: NodeId): readonly string[] {
@@ -213,7 +228,9 @@ class Run implements RunningSystem<Operation> {
     for (const [round, caller] of callers.entries()) {
       for (const operation of eachKindOfCall(round)) workload.start(caller, operation);
     }
-    await this.#untilNone('each kind of call succeeds', () => this.#openOperations(), janitor);
+    this.#jobs.callEachJob();
+    const open = (): unknown[] => [...this.#openOperations(), ...this.#jobs.unfinished];
+    await this.#untilNone('each kind of call succeeds', open, janitor);
   }
 
   /** Ends the embedded clients of all other servers. */

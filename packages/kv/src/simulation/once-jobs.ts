@@ -1,6 +1,7 @@
 import { invariant } from '@synod/kernel';
 import type { Holding, RunOnceResult } from '../api.js';
-import { oncePrefixes } from '../client/once-call.js';
+import { attemptOf, parseRecord, type RunRecord } from '../jobs/attempts.js';
+import { oncePrefixes } from '../jobs/keys.js';
 import type { Change } from '../store/revisions.js';
 import type { Truth } from './truth.js';
 
@@ -18,9 +19,26 @@ export class OnceJobs {
    * `isSafe`: the lock was not broken, and no clock was wrong. Otherwise a caller that has not heard of its loss may
    * start late, but never if the record is older than its place in the queue.
    */
-  started(name: string, { token }: Holding, isSafe: boolean): void {
+  started(name: string, { token }: Holding, isSafe: boolean, limit = Infinity): void {
     const record = this.#recordOf(name);
     invariant(!record || (!isSafe && record.mod > token), () => `the job ${name} does not start after its record`);
+    const versions = this.#attemptsOf(name);
+    const own = versions.findIndex(({ record }) => attemptOf(record, token));
+    invariant(own >= 0, () => `an attempt of the job ${name} is recorded before its task starts`);
+    // It has waited since its key was made, together with whoever has started since.
+    const tokens = versions
+      .slice(0, own)
+      .flatMap(({ mod, record }) => (mod > token ? record.attempts.at(-1)!.token : []));
+    invariant(
+      new Set(tokens).size < limit,
+      () => `callers that wait together start the job ${name} at most ${limit} times`,
+    );
+  }
+
+  /** A call has rejected because its attempts are used up. */
+  exhausted(name: string, limit = Infinity): void {
+    const starts = this.#attemptsOf(name).at(-1)?.record.attempts.length ?? 0;
+    invariant(starts >= limit, () => `a call for the job ${name} gives up only after ${limit} starts`);
   }
 
   returned(id: string, { signal, token }: Holding): void {
@@ -47,6 +65,11 @@ export class OnceJobs {
       const [holder] = contenders.sort((a, b) => a.create - b.create);
       invariant(holder?.value === id, () => `the job ${name} is recorded by the holder of its lock`);
     }
+  }
+
+  #attemptsOf(name: string): { readonly mod: number; readonly record: RunRecord }[] {
+    const versions = this.#truth.changes.filter(({ key }) => key === oncePrefixes.attempts + name);
+    return versions.map(({ mod, value }) => ({ mod, record: parseRecord(value) }));
   }
 
   #recordOf(name: string): Change | undefined {

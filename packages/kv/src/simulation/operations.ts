@@ -1,6 +1,6 @@
 import type { Random } from '@synod/kernel';
 import { drawIndex, type OperationDraw, type Timed } from '@synod/simulator';
-import { oncePrefixes } from '../client/once-call.js';
+import { oncePrefixes } from '../jobs/keys.js';
 
 export const remoteClients = 4;
 const lockNames = ['lock/a', 'lock/b', 'lock/c'];
@@ -50,7 +50,13 @@ type Action =
       readonly pauseMs: number;
     })
   /** If `throws`, its task fails. */
-  | (OnLock & { readonly type: 'run-once'; readonly id: string; readonly keep: number; readonly throws: boolean })
+  | (OnLock & {
+      readonly type: 'run-once';
+      readonly id: string;
+      readonly keep: number;
+      readonly throws: boolean;
+      readonly attempts?: number | undefined;
+    })
   /** Somebody else writes or deletes a contender's key, or revokes its lease. */
   | { readonly type: (typeof intrusions)[number]; readonly name: string; readonly which: number }
   /** A fault of the client's process or network, which heals after `forMs`. */
@@ -137,7 +143,10 @@ export function drawServices(
   const dice = new Dice(random, others.length);
   // The name of each job begins with that of the last.
   const names = Array.from({ length: scaled(4) }, (_, index) => `job${'/1'.repeat(index)}`);
-  const jobs = names.flatMap((name) => drawJob(dice, name, dice.momentOf(others)));
+  const limits = [undefined, 1, undefined, 2];
+  const jobs = names.flatMap((name, index) =>
+    drawJob(dice, name, limits[index % limits.length], dice.momentOf(others)),
+  );
   const updates = Array.from({ length: scaled(1) }, () => drawUpdate(dice, dice.momentOf(others)));
   return [...jobs, ...updates];
 }
@@ -217,14 +226,15 @@ function drawTrouble(dice: Dice): KvOperation {
 }
 
 /** Three callers fire at the same time, as a scheduler's do. Sometimes an intruder follows. */
-function drawJob(dice: Dice, name: string, at: number): Timed<KvOperation>[] {
+function drawJob(dice: Dice, name: string, attempts: number | undefined, at: number): Timed<KvOperation>[] {
   const calls = Array.from({ length: 3 }, (): Timed<KvOperation> => {
     const waitMs = dice.oneOf([noLimit, noLimit, noLimit, 0, 3_000]);
     const holdMs = dice.upTo([0, 300, 3_000]);
     const ttl = dice.oneOf(ttls);
     const keep = dice.oneOf([forEver, recordTtl]);
     const throws = dice.random() < 0.2;
-    return { at, type: 'run-once', client: dice.client(), id: dice.nextId(), name, waitMs, holdMs, ttl, keep, throws };
+    const options = { waitMs, holdMs, ttl, keep, throws, ...(attempts && { attempts }) };
+    return { at, type: 'run-once', client: dice.client(), id: dice.nextId(), name, ...options };
   });
   if (dice.random() < 0.6) return calls;
   const intrusion = { type: dice.oneOf(intrusions), name: oncePrefixes.lock + name, which: dice.random() };

@@ -4,9 +4,10 @@ import type { SimulationControls } from '@synod/simulator';
 import { countExcuse } from '@synod/simulator/internal/excuses';
 import type { Holding, FullKv } from '../api.js';
 import { partsOf } from '../client/kv-client.js';
-import { OnceCall, oncePrefixes } from '../client/once-call.js';
 import { sleep } from '../clock.js';
 import { hasCode, isTransient } from '../errors.js';
+import { ClientJobs } from '../jobs/client-jobs.js';
+import { oncePrefixes } from '../jobs/keys.js';
 import { emptiedLevel } from '../store/commands.js';
 import { emptiedLimits } from '../store/emptied-leases.js';
 import type { Change } from '../store/revisions.js';
@@ -65,7 +66,7 @@ interface Hold extends Owner {
 /** Runs the clients' operations, and checks each against what has been committed. */
 export class Workload {
   readonly answers: Record<string, number> = {};
-  readonly truth = new Truth((previous) => queueMicrotask(() => this.#check(() => this.#deleted(previous))));
+  readonly truth = new Truth((previous) => queueMicrotask(() => this.check(() => this.#deleted(previous))));
   readonly jobs = new OnceJobs(this.truth);
   /** The calls that have not ended, and for each watch and registration whether it is up to date. */
   readonly open = new Set<OpenCall>();
@@ -128,13 +129,36 @@ export class Workload {
   }
 
   /** The call that has put a key. */
-  ownerOf({ value }: Change): Owner | undefined {
+  ownerOf({ key, value }: Change): Owner | undefined {
+    // A record of attempts names its callers too, and outlives them.
+    if (key.startsWith(oncePrefixes.attempts)) return undefined;
     return this.#owners.get(/v\d+/.exec(value)?.[0] ?? '');
   }
 
   /** From now on the key may be deleted at any time. */
   giveUp(key: string): void {
     this.#broken.add(key);
+  }
+
+  /** Runs the work of a task under an exclusive lock, and checks that it is alone. */
+  async hold(client: Client, name: string, ttl: number, held: Holding, work: () => Promise<unknown>): Promise<void> {
+    const hold = { client, ttl, askedAt: this.#simulation.now, name, permits: 1, held };
+    this.check(() => this.#begin(hold));
+    try {
+      await work();
+    } finally {
+      this.#holds.delete(hold);
+    }
+  }
+
+  /** Ends the run if the check throws, because a throw inside a task would pass for the task's own. */
+  check<T>(check: () => T): T | undefined {
+    try {
+      return check();
+    } catch (error) {
+      this.#simulation.violation((error as Error).message, error);
+      return undefined;
+    }
   }
 
   checkLinearizable(): void {
@@ -148,7 +172,7 @@ export class Workload {
       await calls();
       return true;
     } catch (error) {
-      this.#check(() => this.#failed(attempt, error as Error));
+      this.check(() => this.#failed(attempt, error as Error));
       return false;
     }
   }
@@ -164,6 +188,8 @@ export class Workload {
     else this.count(hasCode(error, 'lock_lost') ? 'lost' : 'failed');
     if (error === plannedFailure) return;
     const { client, operation } = attempt;
+    if (operation.type === 'run-once' && hasCode(error, 'refused'))
+      return this.jobs.exhausted(operation.name, operation.attempts);
     const keys = this.#queueDuring(attempt);
     const owner = 'id' in operation ? this.#owners.get(operation.id) : undefined;
     const excuse = excuseFor(operation, error, {
@@ -255,7 +281,7 @@ export class Workload {
     const task = async (held: Holding): Promise<void> => {
       hasRun = true;
       const hold = { ...this.#owners.get(id)!, name, permits, held };
-      this.#check(() => this.#begin(hold));
+      this.check(() => this.#begin(hold));
       try {
         await sleep(process, holdMs);
         // These calls are the task's own. A loss of the lock fails the first, whenever it has happened.
@@ -304,19 +330,19 @@ export class Workload {
   }
 
   async #runOnce({ kv, process }: Client, operation: Of<'run-once'>): Promise<void> {
-    const { name, id, ttl, keep, waitMs } = operation;
+    const { name, id, ttl, keep, waitMs, attempts } = operation;
     const task = async (held: Holding): Promise<number> => {
       const hold = { ...this.#owners.get(id)!, name: oncePrefixes.lock + name, permits: 1, held };
-      this.#check(() => this.#begin(hold));
-      this.#check(() => this.jobs.started(name, held, this.#isSafe(hold)));
+      this.check(() => this.#begin(hold));
+      this.check(() => this.jobs.started(name, held, this.#isSafe(hold), attempts));
       await sleep(process, operation.holdMs);
       this.#holds.delete(hold);
       if (operation.throws) throw plannedFailure;
       this.jobs.returned(id, held);
       return held.token;
     };
-    const options = { ttl, keep: keep || Infinity, timeoutMs: waitMs < 0 ? undefined : waitMs };
-    const result = await new OnceCall(partsOf(kv), name, task, options, id).run().catch((error: unknown) => {
+    const options = { ttl, attempts, keep: keep || Infinity, timeoutMs: waitMs < 0 ? undefined : waitMs };
+    const result = await new ClientJobs(kv, partsOf(kv), id).runOnce(name, task, options).catch((error: unknown) => {
       invariant(waitMs >= 0 || !isTransient(error), 'a job without a time limit outlasts every outage');
       throw error;
     });
@@ -440,14 +466,5 @@ export class Workload {
 
   #ended(client: Client, what: string): void {
     invariant(this.closed.has(client) || !client.process.isAlive, `${what} ends only with its client`);
-  }
-
-  /** A throw inside a task would pass for the task's own. */
-  #check(check: () => void): void {
-    try {
-      check();
-    } catch (error) {
-      this.#simulation.violation((error as Error).message, error);
-    }
   }
 }

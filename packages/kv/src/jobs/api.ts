@@ -1,0 +1,73 @@
+// The interface of `defineJob`.
+import type { CallOptions } from '@synod/replica';
+import type { Holding, LockOptions, RunOnceResult } from '../api.js';
+
+export interface JobOptions extends Pick<LockOptions, 'ttl'> {
+  /** How many attempts of one run may fail or be lost, among all workers, before the run has failed. Default 3. */
+  readonly attempts?: number | undefined;
+  /** Milliseconds between the first failure of a run and its next attempt. It doubles each time, up to five minutes. Default 1,000. */
+  readonly pauseMs?: number | undefined;
+  /** Fires the signal of an attempt after so many milliseconds. Default: no limit, but an attempt counts as stuck after an hour. */
+  readonly limitMs?: number | undefined;
+  /** What becomes of a run while an earlier one has not ended. Default `wait`. */
+  readonly overlap?: 'wait' | 'skip' | undefined;
+  /** Seconds for which a run is remembered after its end; at least 2. `Infinity` keeps it for ever. Default: a week. */
+  readonly keep?: number | undefined;
+}
+
+/** What the task of a job is called with. */
+export interface JobContext extends Holding {
+  /** As it was given to {@link Job.run}. */
+  readonly id: string;
+  /** Counts the starts of this run, from 1. */
+  readonly attempt: number;
+}
+
+/** One start of a task. Times are in milliseconds since 1970, on the clock of the process that has recorded them. */
+export interface JobAttempt {
+  /** From 1. */
+  readonly number: number;
+  readonly host: string;
+  readonly pid: number;
+  readonly startedAt: number;
+  /** For a lost attempt, when the next worker has found it. */
+  readonly endedAt?: number | undefined;
+  /**
+   * `stuck`: it is still running, long after its signal or its expected time. `interrupted`: its process was stopping.
+   * `lost`: its process has died, or has lost the lock.
+   */
+  readonly outcome: 'running' | 'stuck' | 'done' | 'failed' | 'interrupted' | 'lost';
+  /** The first line of what the task has thrown. */
+  readonly error?: string | undefined;
+}
+
+/** One run of a job. */
+export interface JobRun {
+  readonly id: string;
+  /** `waiting`: for an earlier run, for its next attempt, or for a process that defines the job. */
+  readonly state: 'waiting' | 'running' | 'stuck' | 'done' | 'failed' | 'skipped';
+  readonly queuedAt: number;
+  readonly endedAt?: number | undefined;
+  /** The latest ten, oldest first. */
+  readonly attempts: readonly JobAttempt[];
+}
+
+export interface JobRunsOptions extends CallOptions {
+  /** Default 100. */
+  readonly limit?: number | undefined;
+}
+
+/** What {@link defineJob} returns. Later releases may add methods. */
+export interface Job<T> {
+  readonly name: string;
+  /**
+   * Queues the run with this id unless the store knows it, and waits for its end. `ran` says whether this process has
+   * completed it for this caller. The options end only the wait: a run that has reached the store goes on.
+   *
+   * @throws The task's last error if that was thrown in this process, or a `SynodError`: `refused` with the last failure,
+   * `cancelled` by the signal or by `close`, and `deadline` or the error of an outage after `timeoutMs`.
+   */
+  run(id: string, options?: CallOptions): Promise<RunOnceResult<T>>;
+  /** The runs that the store remembers, newest first. */
+  runs(options?: JobRunsOptions): Promise<JobRun[]>;
+}

@@ -1,0 +1,137 @@
+// The record of attempts that `runOnce` and `defineJob` keep for each run, and how it changes. It does no IO.
+import { inspect } from 'node:util';
+import type { JobAttempt, JobRun } from './api.js';
+
+/** A record keeps the latest attempts, and the start of each error. */
+const limits = { attempts: 10, errorLength: 300 };
+
+/** The process that makes an attempt. */
+export type Runner = Pick<JobAttempt, 'host' | 'pid'>;
+
+export interface StoredAttempt extends JobAttempt {
+  /** The token of the lock under which it runs, which no other attempt has. */
+  readonly token: number;
+  /** Its process has begun to close the client, so its end is no fault of the task. */
+  readonly isStopping?: boolean;
+}
+
+/** This is stored as JSON, so later releases may only add fields. */
+export interface RunRecord {
+  readonly queuedAt: number;
+  /** The latest attempts, oldest first. */
+  readonly attempts: readonly StoredAttempt[];
+  /** How many attempts have failed or were lost. For a job, since the run was last queued. */
+  readonly failures: number;
+  /** Only for `runOnce`: how many starts the callers that wait together have made. */
+  readonly round?: number;
+  /** Only for a job: the revision at which the run was first queued, once that is no longer its key's create revision. */
+  readonly order?: number;
+  /** Only for a job: how the run has ended, and when. */
+  readonly end?: { readonly state: EndState; readonly at: number };
+}
+
+export type EndState = Extract<JobRun['state'], 'done' | 'failed' | 'skipped'>;
+
+/** How one attempt has ended. */
+export interface Ending {
+  readonly token: number;
+  readonly outcome: Exclude<JobAttempt['outcome'], 'running' | 'stuck'>;
+  readonly endedAt: number;
+  readonly error?: string | undefined;
+}
+
+export function newRecord(queuedAt: number): RunRecord {
+  return { queuedAt, attempts: [], failures: 0 };
+}
+
+/** A value that somebody has overwritten reads as a new record, so that it cannot stop the job for good. */
+export function parseRecord(value: string): RunRecord {
+  try {
+    const record = JSON.parse(value) as RunRecord;
+    const hasAttempts = record.attempts.every((attempt) => typeof attempt.number === 'number');
+    if (hasAttempts && typeof record.failures === 'number') return record;
+  } catch {
+    // It is no JSON, or has another shape.
+  }
+  return newRecord(0);
+}
+
+export function attemptOf({ attempts }: RunRecord, token: number): StoredAttempt | undefined {
+  return attempts.find((attempt) => attempt.token === token);
+}
+
+/** The attempt whose end is not recorded. Only the latest can be one. */
+export function openAttemptOf({ attempts }: RunRecord): StoredAttempt | undefined {
+  const latest = attempts.at(-1);
+  return latest?.outcome === 'running' || latest?.outcome === 'stuck' ? latest : undefined;
+}
+
+export function withStart(record: RunRecord, token: number, { host, pid }: Runner, startedAt: number): RunRecord {
+  const number = (record.attempts.at(-1)?.number ?? 0) + 1;
+  const attempt: StoredAttempt = { number, host, pid, startedAt, outcome: 'running', token };
+  return { ...record, attempts: [...record.attempts, attempt].slice(-limits.attempts) };
+}
+
+/** What a runner may say about its attempt before the end. */
+export type Note = { readonly outcome: 'stuck' } | { readonly isStopping: true };
+
+/** Returns the record itself if the attempt has ended, or has that note. */
+export function withNote(record: RunRecord, token: number, note: Note): RunRecord {
+  const open = openAttemptOf(record);
+  if (open?.token !== token) return record;
+  const isNoted = 'outcome' in note ? open.outcome === note.outcome : open.isStopping;
+  return isNoted ? record : withAttempt(record, { ...open, ...note });
+}
+
+/** Returns the record itself if the attempt has ended before. One that was given up as lost may still prove to be done. */
+export function withEnding(record: RunRecord, ending: Ending): RunRecord {
+  const attempt = attemptOf(record, ending.token);
+  if (!attempt) return record;
+  const isOpen = attempt === openAttemptOf(record);
+  const provesDone = ending.outcome === 'done' && attempt.outcome !== 'done';
+  if (!isOpen && !provesDone) return record;
+  const isFailure = ending.outcome === 'failed' || ending.outcome === 'lost';
+  const ended = withAttempt(record, { ...attempt, ...ending });
+  return isFailure ? { ...ended, failures: record.failures + 1 } : ended;
+}
+
+/** Ends the open attempt, if there is one. Whoever calls this knows that its runner no longer holds the lock. */
+export function withoutRunner(record: RunRecord, now: number): RunRecord {
+  const open = openAttemptOf(record);
+  return open ? withEnding(record, { token: open.token, outcome: outcomeWithoutRunner(open), endedAt: now }) : record;
+}
+
+export function outcomeWithoutRunner({ isStopping }: StoredAttempt): Ending['outcome'] {
+  return isStopping ? 'interrupted' : 'lost';
+}
+
+/** The first line of whatever a task has thrown. */
+export function firstLineOf(error: unknown): string {
+  const { message } = (error ?? {}) as { readonly message?: unknown };
+  const hasMessage = typeof message === 'string' && message.trim() !== '';
+  let text: string;
+  if (hasMessage) text = message;
+  else if (typeof error === 'string') text = error;
+  else text = inspect(error, { breakLength: Infinity });
+  const [line = ''] = text.trim().split(/[\r\n]/, 1);
+  return line.length > limits.errorLength ? `${line.slice(0, limits.errorLength)}…` : line;
+}
+
+/** For example `attempt 2 (web-1, process 4711) has failed: no such table`. */
+export function describeAttempt({ number, host, pid, outcome, error }: JobAttempt): string {
+  const phrases = {
+    running: 'is running',
+    stuck: 'is stuck',
+    done: 'is done',
+    failed: 'has failed',
+    interrupted: 'was interrupted',
+    lost: 'was lost with its process or its lock',
+  };
+  const reason = error === undefined ? '' : `: ${error}`;
+  return `attempt ${number} (${host}, process ${pid}) ${phrases[outcome]}${reason}`;
+}
+
+function withAttempt(record: RunRecord, changed: StoredAttempt): RunRecord {
+  const attempts = record.attempts.map((attempt) => (attempt.token === changed.token ? changed : attempt));
+  return { ...record, attempts };
+}

@@ -1,0 +1,49 @@
+import { checkWait } from '../client/lock.js';
+import { invalid, optionCheck } from '../client/requests.js';
+import type { JobContext, JobOptions } from './api.js';
+import { checkIsObject, checkName, checkRunOptions, defaultKeep } from './checks.js';
+import { keysOfJob, type JobKeys } from './keys.js';
+
+/** A timer of Node that is set for longer runs at once. */
+const maxTimerMs = 2 ** 31 - 2;
+const checkNames = optionCheck('defineJob', 'ttl', 'keep', 'attempts', 'pauseMs', 'limitMs', 'overlap');
+
+export type JobTask<T> = (context: JobContext) => T | PromiseLike<T>;
+
+/** The arguments of `defineJob`, checked and with their defaults. */
+export interface Definition<T> {
+  readonly name: string;
+  readonly keys: JobKeys;
+  readonly task: JobTask<T>;
+  readonly ttl: number | undefined;
+  readonly keep: number;
+  readonly attempts: number;
+  readonly pauseMs: number;
+  /** Undefined if there is none. `Infinity` also turns off the report of a stuck attempt. */
+  readonly limitMs: number | undefined;
+  readonly overlap: 'wait' | 'skip';
+}
+
+export function definitionOf<T>(name: string, task: JobTask<T>, options: JobOptions): Definition<T> {
+  checkName('name', name);
+  checkWait(task, {});
+  checkIsObject(options);
+  checkNames(options);
+  checkRunOptions(options);
+  const { ttl, keep = defaultKeep, attempts = 3, pauseMs = 1_000, limitMs, overlap = 'wait' } = options;
+  if (!isDuration(pauseMs)) throw invalid('pauseMs', `be 0 to ${maxTimerMs} milliseconds`, pauseMs);
+  const isLimit = limitMs === undefined || limitMs === Infinity || (isDuration(limitMs) && limitMs > 0);
+  if (!isLimit)
+    throw invalid('limitMs', `be a positive number of milliseconds up to ${maxTimerMs}, or Infinity`, limitMs);
+  if (overlap !== 'wait' && overlap !== 'skip') throw invalid('overlap', 'be wait or skip', overlap);
+  return { name, keys: keysOfJob(name), task, ttl, keep, attempts, pauseMs, limitMs, overlap };
+}
+
+/** Names a run in errors and warnings. */
+export function subjectOf(job: string, id: string): string {
+  return `the run ${id} of the job ${job}`;
+}
+
+function isDuration(ms: unknown): boolean {
+  return typeof ms === 'number' && ms >= 0 && ms <= maxTimerMs;
+}

@@ -1,0 +1,133 @@
+// What the store remembers of runs, for `Job.runs` and `synod kv jobs`. It needs no definition of a job.
+import { SynodError } from '@synod/kernel';
+import type { CallOptions } from '@synod/replica';
+import type { Entry, Kv } from '../api.js';
+import type { JobAttempt, JobRun } from './api.js';
+import { openAttemptOf, outcomeWithoutRunner, parseRecord, type RunRecord, type StoredAttempt } from './attempts.js';
+import { subjectOf } from './definition.js';
+import { jobInKey, jobPrefixes, keysOfJob, oncePrefixes } from './keys.js';
+
+export { describeAttempt } from './attempts.js';
+
+/** A run, and the revision at which it was first queued. */
+interface Ordered {
+  readonly run: JobRun;
+  readonly order: number;
+}
+
+/** The newest runs of a job, newest first. */
+export async function runsOf(kv: Kv, job: string, limit: number, options: CallOptions = {}): Promise<JobRun[]> {
+  const keys = keysOfJob(job);
+  // The lock is read at the same revision, because it tells a running attempt from a lost one.
+  const gets = [keys.open, `${keys.lock}/`].map((get) => ({ get, prefix: true }));
+  const { results } = await kv.transaction({ then: gets }, options);
+  const [openEntries = [], contenders = []] = results;
+  const open = openEntries.map((entry) => orderedOf(entry, keys.open, contenders));
+  const ended = await newestEnded(kv, keys.ended, limit, options);
+  // A run that has ended between the two reads is in both.
+  const byId = new Map([...open, ...ended].map((each) => [each.run.id, each]));
+  const newest = newestFirst([...byId.values()]).slice(0, limit);
+  return newest.map(({ run }) => run);
+}
+
+/** The names of all jobs that have a run in the store, in order. */
+export async function jobNames(kv: Kv): Promise<string[]> {
+  const names = new Set<string>();
+  for (const prefix of [jobPrefixes.open, jobPrefixes.ended]) {
+    for (const { key } of await kv.list(prefix, { keysOnly: true })) names.add(jobInKey(key, prefix));
+  }
+  return [...names].sort();
+}
+
+/**
+ * The newest names of `runOnce` that begin with a prefix, as runs with those ids. Nothing takes such a run up by itself, so it
+ * has failed once its last attempt has. Release 0.4.0 records neither attempts nor times, so its runs have the time 0.
+ */
+export async function onceRunsOf(kv: Kv, prefix: string, limit: number): Promise<JobRun[]> {
+  const newest = { sortBy: 'modRevision', reverse: true, limit } as const;
+  const orders = new Map<string, number>();
+  for (const kind of [oncePrefixes.record, oncePrefixes.attempts]) {
+    for (const { key, modRevision } of await kv.list(kind + prefix, newest)) {
+      const name = key.slice(kind.length);
+      orders.set(name, Math.max(modRevision, orders.get(name) ?? 0));
+    }
+  }
+  const names = [...orders.keys()].sort((a, b) => orders.get(b)! - orders.get(a)!).slice(0, limit);
+  return Promise.all(names.map((name) => onceRunOf(kv, name)));
+}
+
+/** Queues a run that has ended again, with all its attempts. Throws `SynodError` `unknown_key` or `refused`. */
+export async function retryRun(kv: Kv, job: string, id: string): Promise<void> {
+  const keys = keysOfJob(job);
+  const open = keys.open + id;
+  const ended = keys.ended + id;
+  for (;;) {
+    const { results } = await kv.transaction({ then: [{ get: open }, { get: ended }] });
+    const [openEntry, entry] = results.map(([found]) => found);
+    if (openEntry) throw new SynodError('refused', `${subjectOf(job, id)} has not ended, so it needs no retry`);
+    if (!entry) throw new SynodError('unknown_key', `the store does not know ${subjectOf(job, id)}`);
+    const value = { order: entry.createRevision, ...parseRecord(entry.value), failures: 0, end: undefined };
+    const { succeeded } = await kv.transaction({
+      if: [{ key: ended, modRevision: entry.modRevision }],
+      then: [{ delete: ended }, { put: open, value }],
+    });
+    if (succeeded) return;
+  }
+}
+
+/** The store sorts runs by their end. A long or repeated run ends after later ones, so this may have to read further. */
+async function newestEnded(kv: Kv, prefix: string, limit: number, options: CallOptions): Promise<Ordered[]> {
+  for (let count = limit + 1; ; count *= 4) {
+    const entries = await kv.list(prefix, { ...options, sortBy: 'createRevision', reverse: true, limit: count });
+    const runs = newestFirst(entries.map((entry) => orderedOf(entry, prefix, [])));
+    if (entries.length < count) return runs;
+    // A run that was not read has ended, and so was queued, before the last one that was.
+    const isEnough = runs[limit - 1]!.order >= entries.at(-1)!.createRevision;
+    if (isEnough) return runs;
+  }
+}
+
+async function onceRunOf(kv: Kv, name: string): Promise<JobRun> {
+  const { results } = await kv.transaction({
+    then: [
+      { get: oncePrefixes.record + name },
+      { get: oncePrefixes.attempts + name },
+      { get: `${oncePrefixes.lock}${name}/`, prefix: true },
+    ],
+  });
+  const [[done] = [], [entry] = [], contenders = []] = results;
+  const run = runOf(name, parseRecord(entry?.value ?? ''), contenders);
+  const last = run.attempts.at(-1);
+  if (done) return { ...run, state: 'done', endedAt: last?.endedAt ?? last?.startedAt };
+  const hasNoCaller = run.state === 'waiting' && contenders.length === 0;
+  return hasNoCaller ? { ...run, state: 'failed', endedAt: last?.endedAt ?? last?.startedAt } : run;
+}
+
+function orderedOf(entry: Entry, prefix: string, contenders: readonly Entry[]): Ordered {
+  const record = parseRecord(entry.value);
+  const run = runOf(entry.key.slice(prefix.length), record, contenders);
+  return { run, order: record.order ?? entry.createRevision };
+}
+
+function runOf(id: string, record: RunRecord, contenders: readonly Entry[]): JobRun {
+  const { queuedAt, end } = record;
+  const open = openAttemptOf(record);
+  const hasRunner = contenders.some(({ createRevision }) => createRevision === open?.token);
+  const attempts = record.attempts.map((attempt) => {
+    const isAbandoned = attempt === open && !hasRunner;
+    return shown(isAbandoned ? { ...attempt, outcome: outcomeWithoutRunner(attempt) } : attempt);
+  });
+  if (end) return { id, state: end.state, queuedAt, endedAt: end.at, attempts };
+  if (!hasRunner) return { id, state: 'waiting', queuedAt, attempts };
+  return { id, state: open?.outcome === 'stuck' ? 'stuck' : 'running', queuedAt, attempts };
+}
+
+function shown({ number, host, pid, startedAt, endedAt, outcome, error }: StoredAttempt): JobAttempt {
+  const end = endedAt === undefined ? {} : { endedAt };
+  const failure = error === undefined ? {} : { error };
+  return { number, host, pid, startedAt, ...end, outcome, ...failure };
+}
+
+function newestFirst(runs: Ordered[]): Ordered[] {
+  return runs.sort((a, b) => b.order - a.order);
+}

@@ -1,0 +1,26 @@
+// Where runs are stored. All releases must agree on these keys (docs/reference/formats.md).
+
+/** Records lie apart from locks, because a lock looks through all keys below its name. Each is followed by the name. */
+export const oncePrefixes = { record: 'run-once/done/', lock: 'run-once/lock/', attempts: 'run-once/attempts/' };
+
+/** Each is followed by the job's escaped name. A run's key moves from `open` to `ended`, so that no tick reads past runs. */
+export const jobPrefixes = { open: 'run-once/open/', ended: 'run-once/ended/', lock: 'run-once/job-lock/' };
+
+/** The name of a job's lock, and the prefixes that the ids of its runs follow. */
+export type JobKeys = Readonly<typeof jobPrefixes>;
+
+/** The name is escaped, so that the keys of the job `a` do not include those of `a/b`. */
+export function keysOfJob(name: string): JobKeys {
+  const escaped = name.replaceAll('%', '%25').replaceAll('/', '%2F');
+  return {
+    open: `${jobPrefixes.open}${escaped}/`,
+    ended: `${jobPrefixes.ended}${escaped}/`,
+    lock: `${jobPrefixes.lock}${escaped}`,
+  };
+}
+
+/** The job of a run's key, which begins with this prefix. */
+export function jobInKey(key: string, prefix: string): string {
+  const [escaped = ''] = key.slice(prefix.length).split('/', 1);
+  return escaped.replaceAll('%2F', '/').replaceAll('%25', '%');
+}

@@ -1,0 +1,130 @@
+import { invariant } from '@synod/kernel';
+import type { RunOnceResult } from '../api.js';
+import { attemptOf, parseRecord, type RunRecord } from '../jobs/attempts.js';
+import { keysOfJob } from '../jobs/keys.js';
+import type { Change } from '../store/revisions.js';
+import { jobDefinitions, type JobName, type RunPlan } from './job-operations.js';
+import type { Truth } from './truth.js';
+
+type Run = Pick<RunPlan, 'job' | 'run'>;
+
+/** One start of a task, as the task itself has seen it. */
+export interface Start extends Run {
+  readonly token: number;
+  /** Whether its task has done all its work. */
+  isComplete: boolean;
+  /** Whether it has given itself a reason to fail. */
+  hasMisbehaved: boolean;
+}
+
+/** Checks the runs of `defineJob` against what has been committed. No record expires within a run. */
+export class JobChecks {
+  readonly #truth: Truth;
+  readonly #starts = new Map<number, Start>();
+  /** The tokens of the attempts whose value a caller has got. */
+  readonly #delivered = new Set<number>();
+
+  constructor(truth: Truth) {
+    this.#truth = truth;
+  }
+
+  /** A task has started, on the worker with this name. */
+  started({ job, run }: Run, number: number, worker: string): Start {
+    const versions = this.#versionsOf(keysOfJob(job).open + run);
+    const attempts = versions.flatMap((version) => parseRecord(version.value).attempts);
+    const attempt = attempts.findLast((each) => each.number === number && each.host === worker);
+    invariant(attempt, () => `attempt ${number} of ${run} is recorded before its task starts`);
+    invariant(!this.#starts.has(attempt.token), () => `attempt ${number} of ${run} starts once`);
+    const start = { job, run, token: attempt.token, isComplete: false, hasMisbehaved: false };
+    this.#starts.set(attempt.token, start);
+    return start;
+  }
+
+  /** The task's value is its token. */
+  resolved(run: Run, result: RunOnceResult<number>): void {
+    const ends = this.#endsOf(run);
+    const hasSucceeded = ends.some(({ end }) => end!.state !== 'failed');
+    invariant(hasSucceeded, () => `a call for ${run.run} resolves only once the run is done or skipped`);
+    if (!result.ran) return;
+    const isRecorded = ends.some((record) => attemptOf(record, result.value)?.outcome === 'done');
+    invariant(isRecorded, () => `a call for ${run.run} gets only the value of the attempt that is recorded`);
+    invariant(!this.#delivered.has(result.value), () => `one call for ${run.run} has run it`);
+    this.#delivered.add(result.value);
+  }
+
+  hasFailed(run: Run): boolean {
+    return this.#endsOf(run).some(({ end }) => end!.state === 'failed');
+  }
+
+  /** The keys of the runs that have not ended. */
+  get openRuns(): string[] {
+    const prefixes = Object.keys(jobDefinitions).map((job) => keysOfJob(job).open);
+    return [...this.#truth.keys.keys()].filter((key) => prefixes.some((prefix) => key.startsWith(prefix)));
+  }
+
+  /** `mayFail` says whether an injected fault explains the failure of an attempt that has behaved. */
+  checkRecords(mayFail: (worker: string, token: number) => boolean): void {
+    for (const job of Object.keys(jobDefinitions) as JobName[]) {
+      const keys = keysOfJob(job);
+      for (const change of this.#truth.changes) {
+        if (change.key.startsWith(keys.open)) this.#checkOpen(job, change);
+        else if (change.key.startsWith(keys.ended) && change.version > 0) this.#checkEnd(job, change, mayFail);
+      }
+    }
+  }
+
+  #checkOpen(job: JobName, change: Change): void {
+    const keys = keysOfJob(job);
+    const id = change.key.slice(keys.open.length);
+    const [ended] = this.#truth.keysAt(keys.ended + id, change.mod);
+    if (change.version === 0) return invariant(ended, () => `the run ${id} leaves the queue only by its end`);
+    invariant(!ended, () => `the run ${id} is not queued after its end`);
+    const open = this.#truth.keysAt(keys.open, change.mod);
+    const record = parseRecord(change.value);
+    const isNew = change.version === 1;
+    if (isNew && record.order === undefined && jobDefinitions[job].overlap === 'skip')
+      invariant(open.length === 1, () => `the run ${id} is skipped if it would wait`);
+    if (isNew) return;
+    const isOldest = open.every(({ create }) => create >= change.create);
+    invariant(isOldest, () => `the run ${id} gets no attempt while an earlier one is open`);
+    invariant(record.failures < jobDefinitions[job].attempts, () => `the run ${id} ends when its attempts are used up`);
+    const [earlier] = this.#truth.keysAt(change.key, change.mod - 1);
+    const before = parseRecord(earlier!.value);
+    for (const attempt of before.attempts.filter(({ endedAt }) => endedAt !== undefined)) {
+      const { outcome = attempt.outcome } = attemptOf(record, attempt.token) ?? {};
+      invariant(outcome === attempt.outcome, () => `the end of attempt ${attempt.number} of ${id} stays recorded`);
+    }
+    const last = record.attempts.at(-1)!;
+    if (attemptOf(before, last.token)) return;
+    const [holder] = this.#truth.keysAt(`${keys.lock}/`, change.mod).sort((a, b) => a.create - b.create);
+    invariant(holder?.create === last.token, () => `an attempt of ${id} is recorded by the holder of the lock`);
+  }
+
+  #checkEnd(job: JobName, change: Change, mayFail: (worker: string, token: number) => boolean): void {
+    const id = change.key.slice(keysOfJob(job).ended.length);
+    const { end, attempts, failures } = parseRecord(change.value);
+    invariant(change.version === 1, () => `the run ${id} ends once`);
+    const isComplete = attempts.some(({ token, outcome }) => outcome === 'done' && this.#starts.get(token)?.isComplete);
+    if (end!.state === 'done') invariant(isComplete, () => `the run ${id} is done only if an attempt was complete`);
+    if (end!.state === 'failed')
+      invariant(failures === jobDefinitions[job].attempts, () => `the run ${id} fails only after all its attempts`);
+    if (end!.state === 'skipped') {
+      const maySkip = jobDefinitions[job].overlap === 'skip' && attempts.length === 0;
+      invariant(maySkip, () => `the run ${id} is skipped only if its job says so`);
+    }
+    for (const { number, token, host, outcome } of attempts) {
+      invariant(outcome !== 'running' && outcome !== 'stuck', () => `no attempt of ${id} outlasts its run`);
+      const isFailure = outcome === 'failed' || outcome === 'lost';
+      const isExplained = !isFailure || this.#starts.get(token)?.hasMisbehaved || mayFail(host, token);
+      invariant(isExplained, () => `attempt ${number} of ${id} is ${outcome} only for a fault`);
+    }
+  }
+
+  #endsOf({ job, run }: Run): RunRecord[] {
+    return this.#versionsOf(keysOfJob(job).ended + run).map(({ value }) => parseRecord(value));
+  }
+
+  #versionsOf(key: string): Change[] {
+    return this.#truth.changes.filter((change) => change.key === key && change.version > 0);
+  }
+}

@@ -1,0 +1,79 @@
+// What happens to the workers of `defineJob` in a simulated run.
+import type { Random } from '@synod/kernel';
+import { drawIndex, type Timed } from '@synod/simulator';
+import type { JobOptions } from '../jobs/api.js';
+import { recordTtl } from './operations.js';
+
+export const jobWorkers = 3;
+
+/** Every worker defines both. The name of the second begins with that of the first. */
+export const jobDefinitions = {
+  ticks: { ttl: 2, attempts: 3, pauseMs: 200, limitMs: 4_000, overlap: 'wait', keep: recordTtl },
+  'ticks/skipped': { ttl: 3, attempts: 2, pauseMs: 200, limitMs: 4_000, overlap: 'skip', keep: Infinity },
+} as const satisfies Record<string, JobOptions>;
+
+export type JobName = keyof typeof jobDefinitions;
+
+/** What the task does in one attempt. `is slow` exceeds `limitMs`, and `blocks` stalls its process for longer than the TTL. */
+export type Behaviour = 'returns' | 'throws' | 'crashes' | 'is slow' | 'blocks';
+
+/** How the task of one run behaves. */
+export interface RunPlan {
+  readonly job: JobName;
+  readonly run: string;
+  /** For its first starts. Later ones return. */
+  readonly behaviours: readonly Behaviour[];
+  readonly holdMs: number;
+  /** The task reads neither its signal nor its token. */
+  readonly isBlind: boolean;
+}
+
+const troubles = ['cut', 'delay', 'repeat', 'stall', 'reset', 'crash', 'close', 'close'] as const;
+const behaviours: readonly Behaviour[] = ['throws', 'throws', 'crashes', 'is slow', 'blocks'];
+
+export type JobOperation = { readonly worker: number } & (
+  | ({ readonly type: 'job-run' } & RunPlan)
+  /** The operator's command, from a client of its own. */
+  | ({ readonly type: 'job-retry' } & Pick<RunPlan, 'job' | 'run'>)
+  /** It heals after `forMs`, or a new process starts then. For `close`, `ms` is the grace period. */
+  | {
+      readonly type: 'job-trouble';
+      readonly trouble: (typeof troubles)[number];
+      readonly ms: number;
+      readonly forMs: number;
+    }
+);
+
+export const jobOperationTypes: readonly JobOperation['type'][] = ['job-run', 'job-retry', 'job-trouble'];
+
+/** Each of `moments` begins a few ticks in a row, among troubles of the workers. */
+export function drawJobOperations(random: Random, moments: readonly number[]): Timed<JobOperation>[] {
+  const oneOf = <const T>(items: readonly T[]): T => items[drawIndex(random, items.length)]!;
+  const worker = (): number => drawIndex(random, jobWorkers);
+  const operations: Timed<JobOperation>[] = [];
+  for (const [series, start] of moments.entries()) {
+    const job = oneOf(['ticks', 'ticks', 'ticks/skipped']);
+    const everyMs = oneOf([50, 1_000]);
+    for (let tick = 0; tick < 3; tick++) {
+      const at = start + tick * everyMs;
+      const run = `${series}/${tick}`;
+      const plan: RunPlan = {
+        job,
+        run,
+        behaviours: Array.from({ length: oneOf([0, 0, 0, 1, 1, 3]) }, () => oneOf(behaviours)),
+        holdMs: oneOf([0, 300, 2_000]) * random(),
+        isBlind: random() < 0.3,
+      };
+      for (let callers = oneOf([1, 3]); callers > 0; callers--)
+        operations.push({ at: at + 20 * random(), type: 'job-run', worker: worker(), ...plan });
+      if (random() < 0.2) operations.push({ at: at + 8_000 * random(), type: 'job-retry', worker: 0, job, run });
+    }
+    for (let count = oneOf([0, 1, 2, 3]); count > 0; count--) {
+      const ms = 10 ** (1.5 + 2 * random()); // about 30 ms to 3 s
+      const forMs = 10 ** (2 + 2 * random()); // about 100 ms to 10 s
+      const at = start + 3_000 * random();
+      operations.push({ at, type: 'job-trouble', worker: worker(), trouble: oneOf(troubles), ms, forMs });
+    }
+  }
+  return operations;
+}

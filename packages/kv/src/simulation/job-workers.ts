@@ -1,0 +1,201 @@
+import { invariant, SynodError } from '@synod/kernel';
+import type { SimulationControls } from '@synod/simulator';
+import { partsOf } from '../client/kv-client.js';
+import { sleepUnless } from '../client/signals.js';
+import { sleep } from '../clock.js';
+import { hasCode, isTransient } from '../errors.js';
+import type { Job, JobContext } from '../jobs/api.js';
+import { ClientJobs } from '../jobs/client-jobs.js';
+import { retryRun } from '../jobs/history.js';
+import { keysOfJob } from '../jobs/keys.js';
+import { JobChecks, type Start } from './job-checks.js';
+import { jobDefinitions, jobWorkers, type JobName, type JobOperation, type RunPlan } from './job-operations.js';
+import type { Client, Workload } from './workload.js';
+
+/** A process that has died in a task is started again after this time. */
+const restartMs = 500;
+const plannedFailure = new Error('the task has failed');
+
+/** One process that defines the jobs. */
+interface Worker extends Client {
+  readonly index: number;
+  readonly name: string;
+  readonly jobs: ReadonlyMap<JobName, Job<number>>;
+  readonly startedAt: number;
+  /** How many of its calls have not ended. */
+  openCalls: number;
+  hasCrashed: boolean;
+  isClosing: boolean;
+}
+
+/** The processes that work on the jobs of a simulated run. Each is replaced after it has crashed or closed. */
+export class JobWorkers {
+  readonly #simulation: SimulationControls;
+  readonly #workload: Workload;
+  readonly #connect: (index: number) => Client;
+  readonly #checks: JobChecks;
+  readonly #current: Worker[] = [];
+  readonly #all = new Map<string, Worker>();
+  readonly #plans = new Map<string, RunPlan>();
+  /** When each worker's attempts began, by their tokens. */
+  readonly #startedAt = new Map<number, number>();
+  #operator: Client | undefined;
+  #openRetries = 0;
+
+  constructor(simulation: SimulationControls, workload: Workload, connect: (index: number) => Client) {
+    this.#simulation = simulation;
+    this.#workload = workload;
+    this.#connect = connect;
+    this.#checks = new JobChecks(workload.truth);
+    for (let index = 0; index < jobWorkers; index++) this.#start(index);
+  }
+
+  /** The clients that have lived to the end. */
+  get clients(): Client[] {
+    return this.#operator ? [...this.#current, this.#operator] : [...this.#current];
+  }
+
+  /** What has yet to end after healing. */
+  get unfinished(): string[] {
+    const busy = [...this.#all.values()].filter((worker) => worker.process.isAlive && worker.openCalls > 0);
+    const away = this.#current.filter(({ process, isClosing }) => isClosing || !process.isAlive);
+    const retries = this.#openRetries > 0 ? ['a retry'] : [];
+    return [...this.#checks.openRuns, ...[...busy, ...away].map(({ name }) => name), ...retries];
+  }
+
+  operate(operation: JobOperation): void {
+    const worker = this.#current[operation.worker]!;
+    if (operation.type === 'job-retry') return void this.#retry(operation.job, operation.run);
+    // A tick that fires while no process runs is not made up for.
+    if (!worker.process.isAlive) return;
+    if (operation.type === 'job-run') return worker.process.run(() => void this.#call(worker, operation));
+    const { trouble, ms, forMs } = operation;
+    if (trouble === 'close') return worker.process.run(() => void this.#close(worker, ms, forMs));
+    if (trouble === 'crash') return this.#crash(worker, forMs);
+    this.#workload.disturbances.ofClient(worker.process, trouble === 'reset' ? 0 : forMs + ms);
+    if (trouble === 'delay') worker.process.delay(ms / 4, ms);
+    else worker.process[trouble](ms);
+    this.#simulation.after(forMs, () => worker.process.heal());
+  }
+
+  heal(): void {
+    for (const { process } of this.#all.values()) process.heal();
+  }
+
+  /** After healing, a run of each job is done at its first attempt. */
+  callEachJob(): void {
+    for (const job of Object.keys(jobDefinitions) as JobName[])
+      this.operate({ type: 'job-run', worker: 0, job, run: 'healed', behaviours: [], holdMs: 0, isBlind: false });
+  }
+
+  checkRecords(): void {
+    this.#checks.checkRecords((name, token) => {
+      const { hasCrashed, process, startedAt } = this.#all.get(name)!;
+      const since = this.#startedAt.get(token) ?? startedAt;
+      const mayFail = hasCrashed || this.#workload.disturbances.causeSince(since, process) !== undefined;
+      if (mayFail) this.#workload.excuse('an attempt under a fault');
+      return mayFail;
+    });
+  }
+
+  #start(index: number): void {
+    const client = this.#connect(index);
+    const name = `w${this.#all.size}`;
+    const jobs = new Map<JobName, Job<number>>();
+    const state = { startedAt: this.#simulation.now, openCalls: 0, hasCrashed: false, isClosing: false };
+    const worker: Worker = { ...client, index, name, jobs, ...state };
+    const definer = new ClientJobs(client.kv, partsOf(client.kv), name);
+    for (const [job, options] of Object.entries(jobDefinitions) as [JobName, (typeof jobDefinitions)[JobName]][]) {
+      const task = (context: JobContext): Promise<number> => this.#task(worker, job, context);
+      jobs.set(job, definer.defineJob(job, task, options));
+    }
+    this.#current[index] = worker;
+    this.#all.set(name, worker);
+  }
+
+  #crash(worker: Worker, downMs: number): void {
+    if (!worker.process.isAlive) return;
+    worker.hasCrashed = true;
+    this.#end(worker, downMs);
+  }
+
+  async #close(worker: Worker, graceMs: number, downMs: number): Promise<void> {
+    if (worker.isClosing) return;
+    worker.isClosing = true;
+    await worker.kv.close({ graceMs });
+    this.#end(worker, downMs);
+  }
+
+  #end(worker: Worker, downMs: number): void {
+    if (!worker.process.isAlive) return;
+    worker.process.crash();
+    this.#simulation.after(downMs, () => this.#start(worker.index));
+  }
+
+  async #call(worker: Worker, plan: RunPlan): Promise<void> {
+    this.#plans.set(`${plan.job} ${plan.run}`, plan);
+    worker.openCalls++;
+    try {
+      const result = await worker.jobs.get(plan.job)!.run(plan.run);
+      this.#workload.check(() => this.#checks.resolved(plan, result));
+      this.#workload.check(() => invariant(result.ran || plan.run !== 'healed', 'a job runs after healing'));
+      this.#workload.count(result.ran ? 'job done' : 'job left to others');
+    } catch (error) {
+      const isCancelled = worker.isClosing && hasCode(error, 'cancelled');
+      const isRight = isCancelled || !worker.process.isAlive || this.#checks.hasFailed(plan);
+      const message = `a call for ${plan.run} rejects only if the run has failed, not with: ${(error as Error).message}`;
+      this.#workload.check(() => invariant(isRight, message));
+      this.#workload.count(isCancelled ? 'job handed on' : 'job failed');
+    } finally {
+      worker.openCalls--;
+    }
+  }
+
+  async #retry(job: JobName, run: string): Promise<void> {
+    this.#operator ??= this.#connect(0);
+    this.#openRetries++;
+    try {
+      await retryRun(this.#operator.kv, job, run);
+      this.#workload.count('job retried');
+    } catch (error) {
+      const isRefusal = hasCode(error, 'refused') || hasCode(error, 'unknown_key');
+      this.#workload.check(() => invariant(isRefusal || isTransient(error), `a retry fails with: ${String(error)}`));
+    } finally {
+      this.#openRetries--;
+    }
+  }
+
+  /** Resolves to the token of its attempt. */
+  async #task(worker: Worker, job: JobName, context: JobContext): Promise<number> {
+    const { id: run, attempt } = context;
+    const plan = this.#plans.get(`${job} ${run}`)!;
+    const start = this.#workload.check(() => this.#checks.started(plan, attempt, worker.name));
+    if (!start) throw new SynodError('internal', 'the run has ended with a violation');
+    this.#startedAt.set(start.token, this.#simulation.now);
+    const behave = (): Promise<void> => this.#behave(worker, plan, start, context);
+    if (plan.isBlind) await behave();
+    else await this.#workload.hold(worker, keysOfJob(job).lock, jobDefinitions[job].ttl, context, behave);
+    start.isComplete = plan.isBlind || !context.signal.aborted;
+    return start.token;
+  }
+
+  async #behave(worker: Worker, plan: RunPlan, start: Start, context: JobContext): Promise<void> {
+    const { process } = worker;
+    const { ttl, limitMs } = jobDefinitions[plan.job];
+    const behaviour = plan.behaviours[context.attempt - 1] ?? 'returns';
+    start.hasMisbehaved = behaviour !== 'returns';
+    if (behaviour === 'blocks') {
+      const blockMs = 1_200 * ttl;
+      this.#workload.disturbances.ofClient(process, blockMs);
+      process.stall();
+      this.#simulation.after(blockMs, () => process.resume());
+    }
+    const ms = behaviour === 'is slow' ? limitMs + 500 : plan.holdMs;
+    if (plan.isBlind) await sleep(process, ms);
+    else await sleepUnless(process, ms, context.signal);
+    if (behaviour === 'throws') throw plannedFailure;
+    if (behaviour !== 'crashes') return;
+    this.#crash(worker, restartMs);
+    await new Promise(() => {});
+  }
+}

@@ -1,0 +1,36 @@
+import { KvClient, partsOf } from '../src/client/kv-client.js';
+import type { Backend } from '../src/protocol.js';
+import { startStore } from './store.js';
+
+/** A store on the test clock. Each worker is a process with its own faults, that keeps its warnings and counts its requests. */
+export async function startWorkers() {
+  const { store, kv: observer } = await startStore(1);
+  function worker() {
+    const client = store.client();
+    const { backend, clock } = partsOf(client).context;
+    const warnings: string[] = [];
+    const requests: string[] = [];
+    const counting: Backend = {
+      ...backend,
+      call: (method, ...rest) => (requests.push(method), backend.call(method, ...rest)),
+      watch: (...args) => (requests.push('watch'), backend.watch(...args)),
+    };
+    const reporter = { explain: String, warn: (message: string, kind = '') => warnings.push(`${kind}: ${message}`) };
+    const kv = new KvClient(counting, undefined, clock, undefined, reporter);
+    return { kv, faults: client.faults, warnings, requests };
+  }
+  /** Stalls a worker for so long, as a synchronous call does. */
+  async function block({ faults }: ReturnType<typeof worker>, ms: number) {
+    faults.stall();
+    await store.advance(ms);
+    faults.heal();
+  }
+  return { store, observer, worker, block };
+}
+
+/** Resolves to the result or the error, so that a rejection is handled from the start. */
+export function settled<T>(call: Promise<T>): Promise<unknown> {
+  return call.catch((error: unknown) => error);
+}
+
+export const never = () => new Promise<never>(() => {});
