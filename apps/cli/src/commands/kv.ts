@@ -5,6 +5,7 @@ import { importStore, type Imported, type OnProgress } from '@synod/kv/internal/
 import { tlsOptionsOf, useTls } from '@synod/transport/internal/client-tls';
 import { counted } from '@synod/server/internal/backup';
 import type { ExitCode } from '../exit-codes.js';
+import { addJobCommands } from './kv-jobs.js';
 import { addKeyCommands } from './kv-keys.js';
 import { addLockCommands } from './kv-locks.js';
 import { endpointsIn, storeIn, withStore, type StoreChoices } from './kv-store.js';
@@ -22,6 +23,7 @@ export function addKv(program: Command, end: (code: ExitCode) => void): void {
   const kv = program.command('kv').description('work with a key-value store');
   addKeyCommands(kv, end);
   addLockCommands(kv, end);
+  addJobCommands(kv, end);
   const importing = kv
     .command('import')
     .description('copy an etcd whose writers are stopped into an empty store, with its revisions and leases')

@@ -1,0 +1,87 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { freeAddresses } from '@synod/cluster';
+import { until } from '@synod/kernel/testing';
+import { defineJob, openKv, runOnce, type FullKv, type JobContext } from '@synod/kv';
+import { runMain } from '../../test/run-main.js';
+import { exitCodes } from '../exit-codes.js';
+
+const quiet = { debug() {}, info() {}, warn() {}, error() {} };
+const failsOnce = ({ id, attempt }: JobContext) => {
+  if (id === 'bad' && attempt === 1) throw new Error('no such table\u001b[2J');
+};
+
+let folder: string;
+let address: string;
+let kv: FullKv;
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'synod-jobs-'));
+  [address] = (await freeAddresses(1)) as [string];
+  kv = await openKv({ dataDirectory: folder, client: address, logger: quiet });
+});
+afterEach(async () => {
+  await kv.close();
+  await rm(folder, { recursive: true, force: true });
+});
+
+const jobs = (...args: string[]) => runMain('kv', 'jobs', ...args, '--connect', address);
+const json = async (...args: string[]) => JSON.parse((await jobs(...args, '--json')).stdout) as Record<string, unknown>;
+
+test('it lists the runs of each job and of runOnce, newest first, as a table and as JSON', async () => {
+  const job = defineJob(kv, 'invoices', failsOnce, { attempts: 1 });
+  for (const id of ['first', 'good', 'bad']) await job.run(id).catch(() => {});
+  await runOnce(kv, 'migration-7', () => {});
+  const { code, stdout } = await jobs('--limit', '2');
+  const cells = stdout.trimEnd().split('\n');
+  expect(code).toBe(exitCodes.done);
+  expect(cells).toEqual([
+    expect.stringMatching(/^ +job +run +state +queued +ended +last attempt$/),
+    expect.stringMatching(/^ +invoices +bad +failed +\d{4}-\S+Z +\S+Z +attempt 1 .* has failed: no such table/),
+    expect.stringMatching(/^ +invoices +good +done /),
+    expect.stringMatching(/^ +- +migration-7 +done /),
+  ]);
+  expect(stdout).not.toContain('\u001b');
+  expect(await json('invoices')).toEqual({ runs: (await job.runs()).map((run) => ({ job: 'invoices', ...run })) });
+  expect(await json('migration-')).toMatchObject({ runs: [{ job: null, id: 'migration-7', state: 'done' }] });
+});
+
+test('--check fails for a failed last run until a retry has finished it', async () => {
+  const job = defineJob(kv, 'invoices', failsOnce, { attempts: 1 });
+  await job.run('bad').catch(() => {});
+  const stderr = 'synod: the last run of the job invoices, bad, has failed\n';
+  expect(await jobs('invoices', '--check')).toMatchObject({ code: exitCodes.failed, stderr });
+  expect(await jobs('--check')).toMatchObject({ code: exitCodes.failed, stderr });
+  expect(await json('retry', 'invoices', 'bad')).toEqual({ job: 'invoices', id: 'bad', queued: true });
+  await until(async () => (await job.runs())[0]!.state === 'done', 'the retry is done');
+  expect(await jobs('invoices', '--check')).toMatchObject({ code: exitCodes.done, stderr: '' });
+});
+
+test('--max-age goes by the last run that is done, however many were skipped since', async () => {
+  let finish = () => {};
+  const task = ({ id }: JobContext) => new Promise<void>((resolve) => (id === 'slow' ? (finish = resolve) : resolve()));
+  const job = defineJob(kv, 'invoices', task, { overlap: 'skip' });
+  await job.run('done');
+  const slow = job.run('slow');
+  await until(async () => (await job.runs())[0]!.state === 'running', 'the slow run has begun');
+  for (let i = 0; i < 12; i++) await job.run(`skipped-${i}`);
+  expect(await json('invoices', '--max-age', '1h')).toMatchObject({ problems: [] });
+  const late = { code: exitCodes.failed, stderr: expect.stringContaining('the job invoices was last done at') };
+  expect(await jobs('invoices', '--max-age', '0')).toMatchObject(late);
+  finish();
+  await slow;
+});
+
+test('an unknown name lists nothing, and fails a check', async () => {
+  expect(await jobs('typo')).toEqual({ code: exitCodes.done, stdout: 'the store knows no run of typo\n', stderr: '' });
+  expect(await jobs('typo', '--check')).toMatchObject({ code: exitCodes.failed });
+});
+
+test.each([
+  [['retry', 'invoices', 'monday'], exitCodes.refused, 'does not know the run monday of the job invoices'],
+  [['retry', 'invoices'], exitCodes.usage, 'retry NAME ID'],
+  [['--max-age', 'yesterday'], exitCodes.usage, '26h'],
+])('%j is refused', async (args, code, text) => {
+  expect(await jobs(...args)).toMatchObject({ code, stderr: expect.stringContaining(text) });
+});
