@@ -1,4 +1,4 @@
-// Follows the tutorial "Run a job once" from the tarball, with real pm2 and node-cron.
+// Follows the tutorial "Run a job once" from the tarball, with real pm2 and real schedulers.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -7,6 +7,7 @@ import { afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { until } from '@synod/kernel/testing';
 import { openKv } from '@synod/kv';
+import { runsOf } from '@synod/kv/internal/job-history';
 import { installTimeoutMs, npmInstall, packRoot, run, scratch } from '../install/installed-package.mjs';
 import { repository } from '../build/shipped.mjs';
 
@@ -15,15 +16,17 @@ jest.setTimeout(installTimeoutMs);
 const page = readFileSync(join(repository, 'docs/start/run-a-job-once.md'), 'utf8');
 const blocks = (language) =>
   [...page.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'))].map(([, code]) => code);
-const [storeOfOneHost, jobs, storeOfHosts] = blocks('js');
-const [startWorkers, reload, killOwner] = blocks('sh');
-const recordPrefix = 'run-once/done/';
+const [storeOfOneHost, jobs, storeOfHosts, tick] = blocks('js');
+const [startWorkers, reload, killOwner, check] = blocks('sh');
+const [nestService] = blocks('ts');
+const nest = ['@nestjs/core@11', '@nestjs/common@11', '@nestjs/schedule@6', 'reflect-metadata@0.2', 'rxjs@7'];
 
 let project;
 const cleanups = [];
 
 beforeAll(async () => {
-  project = await npmInstall([await packRoot(), 'pm2@7.0.4', 'node-cron@4.6.2']);
+  const schedulers = ['node-cron@4.6.2', 'croner@9', ...nest, 'typescript@5', '@types/node@22'];
+  project = await npmInstall([await packRoot(), 'pm2@7.0.4', ...schedulers]);
 });
 
 afterEach(async () => {
@@ -31,21 +34,10 @@ afterEach(async () => {
 });
 
 test('four workers record every tick once through a reload and a kill of the owner, and none crashes', async () => {
-  const folder = deploy('workers', storeOfOneHost);
-  const home = join(scratch, 'pm2');
-  // The last two keep pm2 from asking its makers for a newer version.
-  const env = { PM2_HOME: home, PM2_DISCRETE_MODE: 'true', PM2_DISABLE_VERSION_CHECK: 'true' };
-  const shell = (command) => run('sh', ['-c', command], folder, env);
-  const logs = (stream) =>
-    readdirSync(join(home, 'logs'))
-      .filter((file) => file.includes(stream))
-      .map((file) => readFileSync(join(home, 'logs', file), 'utf8'))
-      .join('');
+  const { shell, logs, home, folder } = await underPm2('workers', jobs);
   const output = () => logs('-out');
-  const owners = () => readFileSync(join(folder, 'data/server.log'), 'utf8').match(/(?<=the process )\d+/g);
-  cleanups.push(() => shell('npx pm2 kill'));
+  const owners = () => readFileSync(join(dataOf(folder), 'server.log'), 'utf8').match(/(?<=the process )\d+/g);
 
-  await shell(startWorkers);
   await moreTicks(output);
   const [first] = owners();
   await shell(reload);
@@ -55,9 +47,8 @@ test('four workers record every tick once through a reload and a kill of the own
   await moreTicks(output);
   expect(new Set([first, killed, owners().at(-1)]).size).toBe(3);
   const ticks = ticksUpToNow(output(), logs('-error'));
-  const kv = await openKv({ dataDirectory: join(folder, 'data'), shared: true });
-  cleanups.push(() => kv.close());
-  await expectRecordedOnce(kv, ticks, output, killed);
+  await expectDoneOnce(await share(folder), ticks, output, killed);
+  expect(await shell(check)).toMatch(/invoices +\S+Z +done /);
 
   const workers = JSON.parse(await shell('npx pm2 jlist'));
   expect(workers.map((worker) => worker.pm2_env.restart_time).sort()).toEqual([1, 1, 1, 2]);
@@ -65,6 +56,83 @@ test('four workers record every tick once through a reload and a kill of the own
   const orderly = 'exited with code [0] via signal [SIGINT]';
   expect(exits).toEqual([...Array(4).fill(orderly), 'exited with code [0] via signal [SIGKILL]']);
   expect(logs('-error')).not.toMatch(/has failed|Error/);
+});
+
+test('a run that outlasts the grace period of every old worker is finished by a new one', async () => {
+  const endless = replaced(jobs, ['sleep(500,', 'sleep(600_000,'], ['graceMs: 10_000', 'graceMs: 1_000']);
+  const oneTick = replaced(endless, ['date.toISOString()', "'monday'"]);
+  const { shell, logs, folder } = await underPm2('deploy', oneTick);
+  await until(() => logs('-out').includes('begins'), 'the run has begun');
+  const old = JSON.parse(await shell('npx pm2 jlist')).map(({ pid }) => pid);
+
+  // The new release has a quick task, and its scheduler fires no tick.
+  writeFileSync(join(folder, 'jobs.mjs'), replaced(jobs, ["'* * * * * *'", "'0 0 29 2 *'"]));
+  await shell(reload);
+  const { state, attempts } = await endOf(await share(folder), 'monday');
+  const last = attempts.at(-1);
+  expect([state, old.includes(last.pid)]).toEqual(['done', false]);
+  expect(new Set(attempts.slice(0, -1).map(({ outcome }) => outcome))).toEqual(new Set(['interrupted']));
+});
+
+test('a tick that ends its process costs three of four workers at most, and later ticks run', async () => {
+  const crash = "  if (id === 'bad') process.exit(1);\n  await sleep(500,";
+  const program = replaced(
+    jobs,
+    ['  await sleep(500,', crash],
+    ['{ keep: 3600 });', "{ keep: 3600, ttl: 3 });\ninvoices.run('bad').catch(() => {});"],
+  );
+  const { shell, logs, folder } = await underPm2('crash', program);
+  const { state, attempts } = await endOf(await share(folder), 'bad');
+  expect([state, attempts.map(({ outcome }) => outcome)]).toEqual(['failed', ['lost', 'lost', 'lost']]);
+  await moreTicks(() => logs('-out'));
+  const workers = JSON.parse(await shell('npx pm2 jlist'));
+  expect(workers.reduce((sum, worker) => sum + worker.pm2_env.restart_time, 0)).toBe(3);
+});
+
+test('two processes agree on the ticks of croner and of NestJS', async () => {
+  const folder = deploy('schedulers', storeOfOneHost);
+  const files = {
+    'tick.mjs': tick,
+    'invoices.service.ts': nestService,
+    'croner.mjs': `
+      import { Cron } from 'croner';
+      import { defineJob } from 'synod/kv';
+      import { openStore } from './store.mjs';
+      import { tickId } from './tick.mjs';
+      const invoices = defineJob(await openStore(), 'invoices', ({ id }) => console.log(id + ': sent'));
+      new Cron('* * * * * *', () => invoices.run(tickId(1_000)), { catch: console.error });`,
+    'nest.ts': `
+      import { Module } from '@nestjs/common';
+      import { NestFactory } from '@nestjs/core';
+      import { ScheduleModule } from '@nestjs/schedule';
+      import { InvoicesService } from './invoices.service.js';
+      @Module({ imports: [ScheduleModule.forRoot()], providers: [InvoicesService] })
+      class AppModule {}
+      (await NestFactory.createApplicationContext(AppModule)).enableShutdownHooks();`,
+    'package.json': '{ "type": "module" }',
+  };
+  for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
+  const flags = '--strict --experimentalDecorators --allowJs --skipLibCheck --module nodenext --target es2022';
+  await run('sh', ['-c', `npx tsc ${flags} --outDir ../built nest.ts`], folder);
+  const outputs = [join(folder, 'croner.mjs'), join(folder, '../built/nest.js')].map((program) => {
+    writeFileSync(join(folder, '../built/package.json'), files['package.json']);
+    const child = spawn(process.execPath, [program], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
+    const closed = once(child, 'close');
+    cleanups.push(() => (child.kill('SIGKILL'), closed));
+    const output = { text: '', child, closed };
+    child.stdout.on('data', (text) => (output.text += text));
+    return output;
+  });
+  const all = () => outputs.map(({ text }) => text).join('');
+  await until(() => outputs[1].text.includes('initialized'), 'NestJS has started');
+  await moreTicks(all);
+  // NestJS goes on alone.
+  outputs[0].child.kill('SIGKILL');
+  await outputs[0].closed;
+  await moreTicks(() => outputs[1].text);
+  const runs = await runsOf(await share(folder), 'invoices', 100);
+  expect(runs.filter(({ id }) => !id.endsWith('.000Z'))).toEqual([]);
+  expect(runs.filter(({ state }) => state === 'failed')).toEqual([]);
 });
 
 test('one process grows into three hosts, which keep its records and go on when it is killed', async () => {
@@ -103,23 +171,62 @@ test('one process grows into three hosts, which keep its records and go on when 
   await hosts[0].stop('SIGKILL');
   await moreTicks(() => output);
   const place = { cluster: 'invoices-production', address: addresses[1], discover: DISCOVER };
-  const kv = await openKv({ ...place, dataDirectory: join(project, 'host1/data'), shared: true });
+  const kv = await openKv({ ...place, dataDirectory: join(project, 'host1/invoices-data'), shared: true });
   cleanups.unshift(() => kv.close());
-  await expectRecordedOnce(kv, [...ticksAlone, ...ticksUpToNow(output, errors)], () => output, hosts[0].pid);
+  await expectDoneOnce(kv, [...ticksAlone, ...ticksUpToNow(output, errors)], () => output, hosts[0].pid);
   expect(errors).not.toMatch(/has failed|Error/);
 });
 
 /** Saves the tutorial's files in a folder of the project. */
-function deploy(name, store) {
-  const folder = join(project, name);
+function deploy(name, store, program = jobs) {
+  const folder = join(project, name, 'app');
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'store.mjs'), store);
-  writeFileSync(join(folder, 'jobs.mjs'), jobs);
+  writeFileSync(join(folder, 'jobs.mjs'), program);
   return folder;
 }
 
+/** Starts the tutorial's workers with this program, under a pm2 of their own. */
+async function underPm2(name, program) {
+  const folder = deploy(name, storeOfOneHost, program);
+  const home = join(scratch, `pm2-${name}`);
+  // The last two keep pm2 from asking its makers for a newer version.
+  const env = { PM2_HOME: home, PM2_DISCRETE_MODE: 'true', PM2_DISABLE_VERSION_CHECK: 'true' };
+  const shell = (command) => run('sh', ['-c', command], folder, env);
+  const logs = (stream) =>
+    readdirSync(join(home, 'logs'))
+      .filter((file) => file.includes(stream))
+      .map((file) => readFileSync(join(home, 'logs', file), 'utf8'))
+      .join('');
+  cleanups.push(() => shell('npx pm2 kill'));
+  await shell(startWorkers);
+  return { shell, logs, home, folder };
+}
+
+function replaced(program, ...pairs) {
+  return pairs.reduce((text, [before, after]) => {
+    expect(text).toContain(before);
+    return text.replace(before, after);
+  }, program);
+}
+
+function dataOf(folder) {
+  return join(folder, '../invoices-data');
+}
+
+async function share(folder) {
+  const kv = await openKv({ dataDirectory: dataOf(folder), shared: true });
+  cleanups.unshift(() => kv.close());
+  return kv;
+}
+
+function endOf(kv, id) {
+  const ended = async () => (await runsOf(kv, 'invoices', Infinity)).find((each) => each.id === id && each.endedAt);
+  return until(ended, `the run ${id} has ended`);
+}
+
 function doneIn(output) {
-  return (output.match(/invoices-\S+(?= is done)/g) ?? []).sort();
+  return (output.match(/\S+(?=: sent)/g) ?? []).sort();
 }
 
 async function moreTicks(output) {
@@ -130,25 +237,19 @@ async function moreTicks(output) {
 /** The job of every second from the first to the last that is done, unless the scheduler says that it has not fired. */
 function ticksUpToNow(output, errors) {
   const done = doneIn(output);
-  const timeOf = (name) => Date.parse(name.replace('invoices-', ''));
   const ticks = [];
-  for (let time = timeOf(done[0]); time <= timeOf(done.at(-1)); time += 1000) {
+  for (let time = Date.parse(done[0]); time <= Date.parse(done.at(-1)); time += 1000) {
     const date = new Date(time);
-    const name = `invoices-${date.toISOString()}`;
+    const name = date.toISOString();
     if (output.includes(name) || !errors.includes(`missed execution at ${date}`)) ticks.push(name);
   }
   return ticks;
 }
 
-/** Only a job that the killed process has begun may begin again. */
-async function expectRecordedOnce(kv, ticks, output, killed) {
-  for (const name of ticks) {
-    const record = await until(() => kv.get(recordPrefix + name), `${name} is recorded`);
-    expect(record.version).toBe(1);
-  }
-  const begun = [...output().matchAll(/(\S+) begins in process (\d+)/g)];
-  const bySurvivors = begun.filter(([, , pid]) => pid !== killed).map(([, name]) => name);
+/** Only a run that the killed process has begun may begin again. */
+async function expectDoneOnce(kv, ticks, output, killed) {
+  for (const id of ticks) expect(await endOf(kv, id)).toMatchObject({ state: 'done' });
+  const begun = [...output().matchAll(/(\S+): attempt \d+ begins in process (\d+)/g)];
+  const bySurvivors = begun.filter(([, , pid]) => pid !== killed).map(([, id]) => id);
   expect(bySurvivors).toEqual([...new Set(bySurvivors)]);
-  const done = doneIn(output());
-  expect(done).toEqual([...new Set(done)]);
 }
