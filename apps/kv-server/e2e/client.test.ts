@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '@synod/kernel/testing';
-import { openKv, runOnce, type Entry, type FullKv, type WatchEvent } from '@synod/kv';
+import { defineJob, openKv, runOnce, type Entry, type FullKv, type WatchEvent } from '@synod/kv';
 import { freeAddresses } from '@synod/server/testing';
 import { ForeignClient } from '../test/foreign-client.js';
 import { places, type Place } from '../test/places.js';
@@ -156,6 +156,29 @@ for (const { name, start, isAvailable } of places) {
       expect(results.filter(({ ran }) => ran)).toEqual([{ ran: true, value: 'done' }]);
       const record = await kv.get('run-once/done/job');
       expect(await kv.timeToLive(record!.lease!)).toMatchObject({ ttl: 604_800 });
+    });
+
+    test('hands an interrupted run to another worker, retries it, and skips a run that would overlap', async () => {
+      const options = { ...long, overlap: 'skip', attempts: 2, pauseMs: 0, keep: 3_600 } as const;
+      const stopping = await openKv({ endpoints: place.endpoints });
+      const job = defineJob(stopping, 'ticks', ({ signal }) => once(signal, 'abort'), options);
+      const interrupted = job.run('a').catch((error: unknown) => error);
+      await until(async () => (await job.runs())[0]?.state === 'running', 'the run has begun');
+      expect(await job.run('b')).toEqual({ ran: false });
+      await stopping.close();
+      expect(await interrupted).toMatchObject({ code: 'cancelled' });
+
+      await using worker = await openKv({ endpoints: place.endpoints });
+      const failsOnce = ({ attempt }: { attempt: number }) =>
+        attempt === 2 ? Promise.reject(new Error('no')) : attempt;
+      const successor = defineJob(worker, 'ticks', failsOnce, options);
+      expect(await successor.run('a')).toEqual({ ran: true, value: 3 });
+      const attempts = [{ outcome: 'interrupted' }, { outcome: 'failed', error: 'no' }, { outcome: 'done' }];
+      expect(await successor.runs()).toMatchObject([
+        { id: 'b', state: 'skipped' },
+        { id: 'a', state: 'done', attempts },
+      ]);
+      expect(await kv.timeToLive((await kv.get('run-once/ended/ticks/a'))!.lease!)).toMatchObject({ ttl: 3_600 });
     });
 
     test('puts an update of a registered key under its lease, and deletes the last one at the end', async () => {

@@ -37,6 +37,7 @@ describe('a tick that fires on every worker', () => {
     const results = await store.advanceUntil(Promise.all([...jobs, ...jobs].map((job) => job.run('monday'))));
     expect(results.filter(({ ran }) => ran)).toEqual([{ ran: true, value: 'sent monday' }]);
     expect(await jobs[1]!.run('monday')).toEqual({ ran: false });
+    await store.advance(2_000);
     expect(task).toHaveBeenCalledTimes(1);
     expect(await summary(jobs[2]!)).toEqual(['monday done: done']);
     expect(workers.flatMap(({ warnings }) => warnings)).toEqual([]);
