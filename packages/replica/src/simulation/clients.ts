@@ -17,6 +17,8 @@ interface Call {
   readonly what: string;
   readonly node: NodeId;
   readonly beganAt: Time;
+  /** Its server was still fetching the history up to its own admission. The operator's change goes on until then. */
+  readonly wasJoining: boolean;
 }
 
 /**
@@ -84,7 +86,8 @@ export class Clients {
   }
 
   #begin(what: string, node: NodeId): Call {
-    const call = { what, node, beganAt: this.#cluster.simulation.now };
+    const wasJoining = !this.#cluster.replica(node)!.hasCaughtUp;
+    const call = { what, node, beganAt: this.#cluster.simulation.now, wasJoining };
     this.#open.add(call);
     return call;
   }
@@ -96,10 +99,10 @@ export class Clients {
     countExcuse(this.#history.answers, failedCall);
   }
 
-  #hasCause({ node, beganAt }: Call): boolean {
+  #hasCause({ node, beganAt, wasJoining }: Call): boolean {
     const { disturbances, head, membersChangedAt } = this.#cluster;
     const since = beganAt - aftermathMs;
-    const isChanging = membersChangedAt >= since;
+    const isChanging = membersChangedAt >= since || wasJoining;
     if (isChanging || !this.#cluster.memberAt(node)) return true;
     const voters = head.config.members.filter(({ role }) => role === 'voter');
     // A voter that has been away all the time only counts against the majority.
