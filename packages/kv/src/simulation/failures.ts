@@ -34,7 +34,7 @@ export const ceilings: Readonly<Record<Excuse, Ceiling>> = {
   'a watch behind a compaction': { atMost: 0.55, per: 'seed' },
   'a wrong clock': { atMost: 0.008, per: ['held', 'shared', 'expired'] },
   'a lock that is lost before its task begins': { atMost: 0.006, per: ['held', 'shared'] },
-  'an attempt under a fault': { atMost: 0.5, per: ['job done'] },
+  'an attempt under a fault': { atMost: 0.06, per: ['job done'] },
   'an embedded client without a server': { atMost: 0.002, per: 'operation' },
   'a lease that its client could not revoke': { atMost: 4.5, per: 'seed' },
 };

@@ -78,7 +78,10 @@ export const kvSystem: System = {
       operations.push(...drawCopies(seededRandom(seed, 'copies'), draw.scaled, operations));
       const random = seededRandom(seed, 'jobs');
       const momentOfOthers = (): number => operations[drawIndex(random, operations.length)]?.at ?? 0;
-      return [...operations, ...drawJobOperations(random, Array.from({ length: draw.scaled(2) }, momentOfOthers))];
+      const jobs = drawJobOperations(random, Array.from({ length: draw.scaled(2) }, momentOfOthers));
+      // Nothing may begin once the healing has.
+      const lastAt = Math.max(...operations.map(({ at }) => at));
+      return [...operations, ...jobs.filter(({ at }) => at <= lastAt)];
     });
     // Its commands and snapshots are larger than those of the replica's own system.
     const snapshotEvery = limits['snapshotEvery']! * 4;
