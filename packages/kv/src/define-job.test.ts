@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { describe, expect, jest, test } from '@jest/globals';
 import { gate } from '../test/cluster.js';
 import { never, settled, startWorkers } from '../test/workers.js';
+import type { FullKv } from './api.js';
 import { defineJob } from './define-job.js';
 import type { Job, JobContext } from './jobs/api.js';
 import { jobNames, retryRun } from './jobs/history.js';
@@ -284,6 +285,14 @@ describe('a slow attempt', () => {
     unblocked.open();
     expect([await store.advanceUntil(call), task.mock.calls.length]).toEqual([{ ran: true, value: '7' }, 1]);
     expect(own.warnings).toEqual([expect.stringMatching(/^task-lost-lock: .*`ttl`/)]);
+  });
+
+  test('that blocks whichever worker takes it is done after two starts at most', async () => {
+    const { store, blockingWorkers } = await startWorkers();
+    const define = (kv: FullKv, task: () => Promise<void>) => defineJob(kv, 'migration', task, { ttl: 2, pauseMs: 0 });
+    const { started: jobs, count } = blockingWorkers(define);
+    const results = await store.advanceUntil(Promise.all(jobs.map((job) => job.run('7'))));
+    expect([count.starts, results.filter(({ ran }) => ran).length]).toEqual([2, 1]);
   });
 
   test('gets its signal if somebody deletes the run, and the next run goes on', async () => {

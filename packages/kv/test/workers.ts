@@ -25,7 +25,22 @@ export async function startWorkers() {
     await store.advance(ms);
     faults.heal();
   }
-  return { store, observer, worker, block };
+  /** Four workers whose task blocks its own process for three seconds. Returns what each has started, and how often the task has. */
+  function blockingWorkers<T>(start: (kv: KvClient, task: () => Promise<void>) => T) {
+    const count = { starts: 0 };
+    const started = Array.from({ length: 4 }, () => {
+      const { kv, faults } = worker();
+      const { clock } = partsOf(observer).context;
+      return start(kv, async () => {
+        count.starts++;
+        faults.stall();
+        await new Promise<void>((resolve) => clock.at(clock.now() + 3_000, resolve));
+        faults.heal();
+      });
+    });
+    return { started, count };
+  }
+  return { store, observer, worker, block, blockingWorkers };
 }
 
 /** Resolves to the result or the error, so that a rejection is handled from the start. */

@@ -22,6 +22,8 @@ export interface RunRecord {
   readonly attempts: readonly StoredAttempt[];
   /** How many attempts have failed or were lost. For a job, since the run was last queued. */
   readonly failures: number;
+  /** The token of a complete attempt that has lost its lock. The next holder records the run as done, and starts nothing. */
+  readonly completedBy?: number | undefined;
   /** Only for `runOnce`: how many starts the callers that wait together have made. */
   readonly round?: number;
   /** Only for a job: the revision at which the run was first queued, once that is no longer its key's create revision. */
@@ -93,6 +95,12 @@ export function withEnding(record: RunRecord, ending: Ending): RunRecord {
   const isFailure = ending.outcome === 'failed' || ending.outcome === 'lost';
   const ended = withAttempt(record, { ...attempt, ...ending });
   return isFailure ? { ...ended, failures: record.failures + 1 } : ended;
+}
+
+/** Returns the record itself if it has a completion, or does not know the attempt. */
+export function withCompletion(record: RunRecord, ending: Ending): RunRecord {
+  const isNews = record.completedBy === undefined && attemptOf(record, ending.token) !== undefined;
+  return isNews ? { ...withEnding(record, ending), completedBy: ending.token } : record;
 }
 
 /** Ends the open attempt, if there is one. Whoever calls this knows that its runner no longer holds the lock. */

@@ -1,10 +1,13 @@
 import type { CallOptions } from '@synod/replica';
 import type { Condition } from '../api.js';
 import { isTtlLease, type KeyValue } from '../protocol.js';
-import { newRecord, parseRecord, type RunRecord } from './attempts.js';
+import { newRecord, parseRecord, withCompletion, type Ending, type RunRecord } from './attempts.js';
 import type { RecordStore } from './record-store.js';
 
-/** The record of one run, in the hands of the holder of its lock. */
+/** The note of a completion is tried once. Without it, the task may only start more often. */
+const completionMs = 2_000;
+
+/** The record of one run, written only while some conditions hold, such as the guard of its lock. */
 export class GuardedRecord {
   readonly key: string;
   readonly #store: RecordStore;
@@ -60,6 +63,20 @@ export class GuardedRecord {
       this.saw(stored);
       const isUnchanged = Number(stored?.modRevision ?? 0) === modRevision;
       if (isUnchanged) return false;
+    }
+  }
+
+  /**
+   * Notes that an attempt is complete although it has lost its lock. Its process queues again to record the run, and each worker
+   * that is ahead of it would otherwise start the task once more. It never rejects.
+   */
+  async noteCompletion(ending: Ending): Promise<void> {
+    const limits = { timeoutMs: completionMs };
+    try {
+      await this.read(limits);
+      await this.update((record) => withCompletion(record, ending), limits);
+    } catch {
+      // See `completionMs`.
     }
   }
 

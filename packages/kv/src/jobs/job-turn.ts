@@ -6,7 +6,15 @@ import { acquire } from '../client/lock.js';
 import { sleepUnless } from '../client/signals.js';
 import { after } from '../clock.js';
 import { Attempt, type Result } from './attempt.js';
-import { attemptOf, describeAttempt, parseRecord, withEnding, withoutRunner, withStart } from './attempts.js';
+import {
+  attemptOf,
+  describeAttempt,
+  openAttemptOf,
+  parseRecord,
+  withEnding,
+  withoutRunner,
+  withStart,
+} from './attempts.js';
 import type { Ending, EndState, RunRecord } from './attempts.js';
 import { subjectOf, type Definition } from './definition.js';
 import { GuardedRecord } from './guarded-record.js';
@@ -85,12 +93,20 @@ export class JobTurn<T> {
     const contender = await acquire(this.#store.context, keys.lock, task, options);
     // If the lock is lost, the next turn goes on from the record.
     await contender.run((held) => this.#whileHolding(contender, held));
+    if (this.unrecorded?.outcome === 'done') await this.#recordUnder([this.#hasPlace]).noteCompletion(this.unrecorded);
+  }
+
+  get #hasPlace(): Condition {
+    return { key: this.#job.keys.open + this.run.id, createRevision: this.run.place };
+  }
+
+  #recordUnder(guards: readonly Condition[]): GuardedRecord {
+    return new GuardedRecord(this.#store, this.#job.keys.open + this.run.id, guards, () => Infinity);
   }
 
   async #whileHolding(contender: Contender, held: Holding): Promise<void> {
-    const key = this.#job.keys.open + this.run.id;
-    const guards = [held.guard, { key, createRevision: this.run.place }];
-    const record = new GuardedRecord(this.#store, key, guards, () => Infinity);
+    const guards = [held.guard, this.#hasPlace];
+    const record = this.#recordUnder(guards);
     const hold = { contender, held, guards, record };
     await this.#request(hold, (limits) => record.read(limits));
     if (Number(record.stored?.createRevision) !== this.run.place) {
@@ -117,7 +133,7 @@ export class JobTurn<T> {
     const before = hold.record.record;
     const settled = change(before);
     let state: EndState | undefined;
-    if (ending?.outcome === 'done') state = 'done';
+    if (ending?.outcome === 'done' || settled.completedBy !== undefined) state = 'done';
     else if (settled.failures >= this.#job.attempts) state = 'failed';
     const isRecorded = state
       ? await this.#end(hold, settled, state)
@@ -133,9 +149,11 @@ export class JobTurn<T> {
   async #end(hold: Hold, settled: RunRecord, state: EndState): Promise<boolean> {
     const { id, place } = this.run;
     const key = this.#job.keys.ended + id;
-    const value = { order: place, ...settled, end: { state, at: this.#store.now } };
+    const value = { order: place, ...settled, completedBy: undefined, end: { state, at: this.#store.now } };
+    // A completion that has been noted meanwhile must keep the run from failing.
+    const isUnchanged = { key: hold.record.key, modRevision: Number(hold.record.stored?.modRevision ?? 0) };
     const commit = {
-      conditions: hold.guards,
+      conditions: state === 'failed' ? [...hold.guards, isUnchanged] : hold.guards,
       writes: (lease: bigint | undefined) => [{ delete: hold.record.key }, { put: key, value, lease }],
       keep: this.#job.keep,
       reads: [key],
@@ -167,11 +185,15 @@ export class JobTurn<T> {
     const { held, record } = hold;
     const { context, runner } = this.#store;
     if (context.draining.aborted || held.signal.aborted) return false;
-    const change = (before: RunRecord): RunRecord =>
-      attemptOf(before, held.token) ? before : withStart(before, held.token, runner, this.#store.now);
+    const change = (before: RunRecord): RunRecord => {
+      // A completion may have been noted during the pause.
+      const isNeeded = before.completedBy === undefined && !attemptOf(before, held.token);
+      return isNeeded ? withStart(before, held.token, runner, this.#store.now) : before;
+    };
     // Unless the task starts, the attempt that this may record is no fault of the task.
     this.unrecorded = { token: held.token, outcome: 'interrupted', endedAt: this.#store.now };
-    const isRecorded = await this.#request(hold, (limits) => record.update(change, limits));
+    await this.#request(hold, (limits) => record.update(change, limits));
+    const isRecorded = openAttemptOf(record.record)?.token === held.token;
     return isRecorded && !hold.contender.isLost;
   }
 

@@ -169,6 +169,15 @@ describe('a task that blocks its process for longer than the TTL', () => {
     expect(await blockWith(() => {})).toEqual({ starts: 1, outcomes: ['done'] });
   });
 
+  test('starts only twice, however many callers wait, and can be run again by deleting its record', async () => {
+    const { store, observer, blockingWorkers } = await startWorkers();
+    const { started, count } = blockingWorkers((kv, task) => runOnce(kv, 'job', task, { ttl: 2 }));
+    const results = await store.advanceUntil(Promise.all(started));
+    expect([count.starts, results.map(({ ran }) => ran)]).toEqual([2, [true, false, false, false]]);
+    await observer.delete('run-once/done/job');
+    expect(await store.advanceUntil(runOnce(observer, 'job', () => 1))).toEqual({ ran: true, value: 1 });
+  });
+
   test.each(['signal', 'guard', 'token'] as const)('is repeated if it has read %s', async (name) => {
     expect(await blockWith((held) => held[name])).toEqual({ starts: 2, outcomes: ['lost', 'done'] });
   });

@@ -3,7 +3,7 @@
 import { SynodError } from '@synod/kernel';
 import { restate, withoutNothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
-import type { Holding, RunOnceOptions, RunOnceResult } from '../api.js';
+import type { Condition, Holding, RunOnceOptions, RunOnceResult } from '../api.js';
 import type { Contender, Task } from '../client/contender.js';
 import { defaultTtl } from '../client/lease.js';
 import { acquire, checkWait } from '../client/lock.js';
@@ -26,10 +26,9 @@ const failureMs = 2_000;
 const longestRenewalMs = 3_600_000;
 const checkNames = optionCheck('runOnce', 'ttl', 'keep', 'attempts', 'signal', 'timeoutMs');
 
-/** A run of the task that has done all its work. The token in `record` tells it from every other run. */
+/** A run of the task that has done all its work. The token in `ending` tells it from every other run. */
 interface Completion<T> {
   readonly value: T;
-  readonly record: string;
   readonly ending: Ending;
 }
 
@@ -81,9 +80,8 @@ export class OnceCall<T> {
       unfollow();
     }
     const completion = this.#completion;
-    return completion?.record === this.#record.value.toString()
-      ? { ran: true, value: completion.value }
-      : { ran: false };
+    const isOwn = completion !== undefined && recordOf(completion.ending.token) === this.#record.value.toString();
+    return isOwn ? { ran: true, value: completion.value } : { ran: false };
   }
 
   /** Holds the lock once. If there is no record afterwards, the lock was lost. */
@@ -102,26 +100,32 @@ export class OnceCall<T> {
     );
     if (!contender) return;
     const outcome = await contender.run((held) => this.#whileHolding(contender, held));
+    if (this.#record) return;
     // Once the task is complete, the loss of its lock is no failure.
-    if (this.#record || this.#completion) return;
+    if (this.#completion)
+      return this.#attemptsUnder({ key: this.#key, createRevision: 0 }).noteCompletion(this.#completion.ending);
     const mayStartAgain = this.#starts < maxStarts && this.#leftMs > 0;
     if ('lost' in outcome && !mayStartAgain) throw outcome.lost;
   }
 
   async #whileHolding(contender: Contender, held: Holding): Promise<void> {
-    const keepOf = (record: RunRecord): number => (openAttemptOf(record) ? this.#keepWhileOpen : this.#keep);
-    const attempts = new GuardedRecord(this.#store, oncePrefixes.attempts + this.#name, [held.guard], keepOf);
+    const attempts = this.#attemptsUnder(held.guard);
     await Promise.all([this.#readRecord(), this.#beforeTask((limits) => attempts.read(limits))]);
     if (this.#record) return;
     const turn = { contender, held, attempts };
     // A task that was complete under an earlier lock only lacks its record.
-    if (!this.#completion) {
-      const isRecorded = await this.#recordStart(turn);
-      if (!isRecorded) return;
-      this.#completion = await this.#runTask(turn);
-      this.#startTimeLimit();
-    }
-    await this.#writeRecord(turn, this.#completion);
+    const completedBy = this.#completion?.ending.token ?? attempts.record.completedBy;
+    if (completedBy !== undefined) return this.#writeRecord(turn, completedBy);
+    const isRecorded = await this.#recordStart(turn);
+    if (!isRecorded) return;
+    this.#completion = await this.#runTask(turn);
+    this.#startTimeLimit();
+    await this.#writeRecord(turn, held.token);
+  }
+
+  #attemptsUnder(guard: Condition): GuardedRecord {
+    const keepOf = (record: RunRecord): number => (openAttemptOf(record) ? this.#keepWhileOpen : this.#keep);
+    return new GuardedRecord(this.#store, oncePrefixes.attempts + this.#name, [guard], keepOf);
   }
 
   /** Resolves to false if the lock is lost. Rejects if the callers that wait together have used up their attempts. */
@@ -168,10 +172,7 @@ export class OnceCall<T> {
     const mayHaveStoppedEarly = attempt.wasSignalled && !(attempt.isBlind && hasOnlyLostLock);
     const isComplete = result.hasReturned && !mayHaveStoppedEarly;
     attempt.warnOfLoss(isComplete);
-    if (isComplete) {
-      const record = JSON.stringify({ token: held.token });
-      return { value: result.value, record, ending: attempt.ending('done') };
-    }
+    if (isComplete) return { value: result.value, ending: attempt.ending('done') };
     const error = this.#errorOf(result, held);
     // Without the lock it can write nothing, and the next holder records the loss.
     if (!contender.isLost) await this.#recordFailure(attempts, attempt, error);
@@ -215,9 +216,12 @@ export class OnceCall<T> {
   }
 
   /** It goes on after the holder's own deadline, because a store that was down has kept the lock. The guard decides. */
-  async #writeRecord({ held, attempts }: Turn, { record, ending }: Completion<T>): Promise<void> {
+  async #writeRecord({ held, attempts }: Turn, completedBy: number): Promise<void> {
     const key = this.#key;
-    const ended = withoutRunner(withEnding(attempts.record, ending), this.#store.now);
+    const record = recordOf(completedBy);
+    const withOwn = this.#completion ? withEnding(attempts.record, this.#completion.ending) : attempts.record;
+    // Somebody may delete the record, and the task must then run again.
+    const ended = { ...withoutRunner(withOwn, this.#store.now), completedBy: undefined };
     const write = (limits: CallOptions): Promise<(KeyValue | undefined)[]> => {
       // A client that closes does not wait for the store for longer than its lock lasts.
       if (held.signal.aborted) this.#throwIfCancelled();
@@ -293,4 +297,9 @@ export class OnceCall<T> {
     const message = `${this.#subject} has run, but its record is not confirmed, so it may run again: ${reason}`;
     return new SynodError(cause.code, message, { definite: false, cause });
   }
+}
+
+/** The value of the record of completion. Release 0.4.0 writes the same. */
+function recordOf(token: number): string {
+  return JSON.stringify({ token });
 }

@@ -92,7 +92,11 @@ export class JobChecks {
     const before = parseRecord(earlier!.value);
     for (const attempt of before.attempts.filter(({ endedAt }) => endedAt !== undefined)) {
       const { outcome = attempt.outcome } = attemptOf(record, attempt.token) ?? {};
-      invariant(outcome === attempt.outcome, () => `the end of attempt ${attempt.number} of ${id} stays recorded`);
+      const provesDone = outcome === 'done' && this.#starts.get(attempt.token)?.isComplete;
+      invariant(
+        outcome === attempt.outcome || provesDone,
+        () => `the end of attempt ${attempt.number} of ${id} stays recorded`,
+      );
     }
     const last = record.attempts.at(-1)!;
     if (attemptOf(before, last.token)) return;

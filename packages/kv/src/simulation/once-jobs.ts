@@ -45,6 +45,16 @@ export class OnceJobs {
     if (!signal.aborted) this.#completed.set(token, id);
   }
 
+  /** A task that reads nothing of its lock is complete whenever it returns. Returns the token of its attempt. */
+  returnedBlindly(name: string, id: string): number {
+    const attempts = this.#attemptsOf(name).flatMap(({ record }) => record.attempts);
+    const own = attempts.findLast(({ host }) => host === id);
+    invariant(own, () => `an attempt of the job ${name} is recorded before its task starts`);
+    invariant(![...this.#completed.values()].includes(id), () => `a call does not repeat a complete task of ${name}`);
+    this.#completed.set(own.token, id);
+    return own.token;
+  }
+
   resolved(name: string, id: string, result: RunOnceResult<number>): void {
     const record = this.#recordOf(name);
     invariant(record, () => `no call for the job ${name} resolves without a record`);
@@ -63,7 +73,12 @@ export class OnceJobs {
       const queue = this.#truth.keysAt(prefix, change.mod);
       const contenders = queue.filter(({ key, lease }) => key === prefix + lease.toString(16));
       const [holder] = contenders.sort((a, b) => a.create - b.create);
-      invariant(holder?.value === id, () => `the job ${name} is recorded by the holder of its lock`);
+      // Any holder may record a completion that its runner has noted.
+      const isNoted = this.#attemptsOf(name).some(({ record }) => record.completedBy === tokenOf(change));
+      invariant(
+        holder && (holder.value === id || isNoted),
+        () => `the job ${name} is recorded by the holder of its lock`,
+      );
     }
   }
 

@@ -56,11 +56,15 @@ type Action =
       readonly keep: number;
       readonly throws: boolean;
       readonly attempts?: number | undefined;
+      /** Its task reads neither signal, guard nor token. */
+      readonly isBlind?: boolean;
     })
   /** Somebody else writes or deletes a contender's key, or revokes its lease. */
   | { readonly type: (typeof intrusions)[number]; readonly name: string; readonly which: number }
   /** A fault of the client's process or network, which heals after `forMs`. */
   | { readonly type: (typeof troubles)[number]; readonly ms: number; readonly forMs: number };
+
+type JobVariant = Pick<Extract<Action, { type: 'run-once' }>, 'attempts' | 'isBlind'>;
 
 /** What a client does. `client` is the index of a remote one; a fraction selects the embedded client of a running server. */
 export type KvOperation = Action & { readonly client: number };
@@ -143,10 +147,8 @@ export function drawServices(
   const dice = new Dice(random, others.length);
   // The name of each job begins with that of the last.
   const names = Array.from({ length: scaled(4) }, (_, index) => `job${'/1'.repeat(index)}`);
-  const limits = [undefined, 1, undefined, 2];
-  const jobs = names.flatMap((name, index) =>
-    drawJob(dice, name, limits[index % limits.length], dice.momentOf(others)),
-  );
+  const variants: JobVariant[] = [{}, { attempts: 1 }, { isBlind: true }, { attempts: 2 }];
+  const jobs = names.flatMap((name, i) => drawJob(dice, name, variants[i % variants.length]!, dice.momentOf(others)));
   const updates = Array.from({ length: scaled(1) }, () => drawUpdate(dice, dice.momentOf(others)));
   return [...jobs, ...updates];
 }
@@ -226,14 +228,14 @@ function drawTrouble(dice: Dice): KvOperation {
 }
 
 /** Three callers fire at the same time, as a scheduler's do. Sometimes an intruder follows. */
-function drawJob(dice: Dice, name: string, attempts: number | undefined, at: number): Timed<KvOperation>[] {
+function drawJob(dice: Dice, name: string, variant: JobVariant, at: number): Timed<KvOperation>[] {
   const calls = Array.from({ length: 3 }, (): Timed<KvOperation> => {
     const waitMs = dice.oneOf([noLimit, noLimit, noLimit, 0, 3_000]);
     const holdMs = dice.upTo([0, 300, 3_000]);
     const ttl = dice.oneOf(ttls);
     const keep = dice.oneOf([forEver, recordTtl]);
     const throws = dice.random() < 0.2;
-    const options = { waitMs, holdMs, ttl, keep, throws, ...(attempts && { attempts }) };
+    const options = { waitMs, holdMs, ttl, keep, throws, ...variant };
     return { at, type: 'run-once', client: dice.client(), id: dice.nextId(), name, ...options };
   });
   if (dice.random() < 0.6) return calls;

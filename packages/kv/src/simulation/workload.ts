@@ -341,11 +341,18 @@ export class Workload {
       this.jobs.returned(id, held);
       return held.token;
     };
+    const blindTask = async (): Promise<number> => {
+      await sleep(process, operation.holdMs);
+      if (operation.throws) throw plannedFailure;
+      return this.check(() => this.jobs.returnedBlindly(name, id)) ?? 0;
+    };
     const options = { ttl, attempts, keep: keep || Infinity, timeoutMs: waitMs < 0 ? undefined : waitMs };
-    const result = await new ClientJobs(kv, partsOf(kv), id).runOnce(name, task, options).catch((error: unknown) => {
-      invariant(waitMs >= 0 || !isTransient(error), 'a job without a time limit outlasts every outage');
-      throw error;
-    });
+    const result = await new ClientJobs(kv, partsOf(kv), id)
+      .runOnce(name, operation.isBlind ? blindTask : task, options)
+      .catch((error: unknown) => {
+        invariant(waitMs >= 0 || !isTransient(error), 'a job without a time limit outlasts every outage');
+        throw error;
+      });
     this.jobs.resolved(name, id, result);
     this.count(result.ran ? 'ran' : 'skipped');
   }
