@@ -1,12 +1,13 @@
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { BusyLoop } from './busy-loop.js';
+import { realTime } from './real-time.js';
 import { ScriptedNode } from './testing/scripted-node.js';
 
 let now: number;
 beforeEach(() => {
   now = 100_000;
-  jest.spyOn(performance, 'now').mockImplementation(() => now);
+  jest.spyOn(realTime, 'now').mockImplementation(() => now);
 });
 afterEach(() => void jest.restoreAllMocks());
 

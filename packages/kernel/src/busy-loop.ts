@@ -1,4 +1,5 @@
 import type { Time } from './machine.js';
+import { realTime } from './real-time.js';
 
 /** A timer that is later than this shows that something blocks the event loop. */
 const lateMs = 50;
@@ -29,17 +30,17 @@ export class BusyLoop {
 
   /** Returns 0 if the event loop is not busy. */
   turnMs(): number {
-    if (this.#late && performance.now() > this.#late.until) this.#late = undefined;
+    if (this.#late && realTime.now() > this.#late.until) this.#late = undefined;
     return this.#late?.delayMs ?? 0;
   }
 
   /** Runs `task` after the current callback and its microtasks. Returns false instead if the task can or must wait. */
   hurry(task: () => void): boolean {
     if (this.turnMs() === 0 || this.#tasksInTurn >= tasksPerTurn) return false;
-    if (this.#tasksInTurn === 0) setImmediate(this.#endTurn);
+    if (this.#tasksInTurn === 0) realTime.setImmediate(this.#endTurn);
     this.#tasksInTurn++;
     // A tick that a microtask asks for follows all other microtasks, so their calls still share a batch.
-    queueMicrotask(() => process.nextTick(task));
+    realTime.queueMicrotask(() => realTime.nextTick(task));
     return true;
   }
 

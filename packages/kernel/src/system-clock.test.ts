@@ -1,4 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
+import { realTime } from './real-time.js';
 import { systemClock, cachedNow } from './system-clock.js';
 
 const at = (time: number): Promise<number> =>
@@ -24,7 +25,7 @@ test('rings at once, but in a later turn, for a time that is past', async () => 
 
 test('a cancelled alarm, and one beyond the range of setTimeout, do not ring', async () => {
   const rung: string[] = [];
-  const timers = jest.spyOn(globalThis, 'setTimeout');
+  const timers = jest.spyOn(realTime, 'setTimeout');
   const cancel = systemClock.at(systemClock.now() + 1, () => rung.push('cancelled'));
   const cancels = [2 ** 40, Infinity].map((ms) => systemClock.at(systemClock.now() + ms, () => rung.push(`${ms}`)));
   cancel();

@@ -1,5 +1,6 @@
 // The store and its client take all their time and timers from one clock, so that a test or a simulator can control them.
 import { systemClock, type Clock, type Time } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 
 /** The kernel's clock, with two optional methods that matter only in a real process. */
 export interface KvClock extends Clock {
@@ -11,10 +12,10 @@ export interface KvClock extends Clock {
 
 export const realClock: KvClock = {
   ...systemClock,
-  wall: () => Date.now(),
+  wall: realTime.wall,
   atInBackground(time, task) {
-    const timer = setTimeout(task, Math.max(1, Math.ceil(time - systemClock.now()))).unref();
-    return () => clearTimeout(timer);
+    const timer = realTime.setTimeout(task, Math.max(1, Math.ceil(time - systemClock.now()))).unref();
+    return () => realTime.clearTimeout(timer);
   },
 };
 

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { monitorLoopDelay } from './loop-delay.js';
 
 test('a blocked event loop shows as delay', async () => {
@@ -19,8 +20,10 @@ describe('on a simulated clock', () => {
   let delay: ReturnType<typeof monitorLoopDelay>;
   beforeEach(() => {
     now = 0;
-    jest.useFakeTimers({ doNotFake: ['performance'] });
-    jest.spyOn(performance, 'now').mockImplementation(() => now);
+    jest.useFakeTimers();
+    jest.spyOn(realTime, 'setInterval').mockImplementation(setInterval);
+    jest.spyOn(realTime, 'clearInterval').mockImplementation(clearInterval);
+    jest.spyOn(realTime, 'now').mockImplementation(() => now);
     delay = monitorLoopDelay();
   });
   afterEach(() => {

@@ -1,4 +1,5 @@
 import { createHistogram } from 'node:perf_hooks';
+import { realTime } from '@synod/kernel/internal/real-time';
 
 const RESOLUTION_MS = 10;
 const WINDOW_MS = 15_000;
@@ -21,11 +22,11 @@ export interface DelayGauge {
 export function monitorLoopDelay(): DelayGauge {
   const windows = [0, 1].map(() => createHistogram({ figures: 2 }));
   const stalls = { count: 0, totalMs: 0 };
-  let sampledAt = performance.now();
+  let sampledAt = realTime.now();
   let rotatedAt = sampledAt;
 
   function sample(): void {
-    const now = performance.now();
+    const now = realTime.now();
     const delayMs = Math.max(0, now - sampledAt - RESOLUTION_MS);
     sampledAt = now;
     if (now - rotatedAt >= WINDOW_MS) {
@@ -40,16 +41,16 @@ export function monitorLoopDelay(): DelayGauge {
     stalls.totalMs += delayMs;
   }
 
-  let timer: NodeJS.Timeout | undefined = setInterval(sample, RESOLUTION_MS).unref();
+  let timer: NodeJS.Timeout | undefined = realTime.setInterval(sample, RESOLUTION_MS).unref();
   return {
     get p99Ms() {
       // A request that has waited through a stall may be served before the timer runs.
-      if (timer && performance.now() - sampledAt > 2 * RESOLUTION_MS) sample();
+      if (timer && realTime.now() - sampledAt > 2 * RESOLUTION_MS) sample();
       return windows[0]!.percentile(99) / 1000;
     },
     stalls,
     close() {
-      clearInterval(timer);
+      realTime.clearInterval(timer);
       timer = undefined;
     },
   };

@@ -1,5 +1,6 @@
 import { SynodError, systemClock, type ServerEvent } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
 import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@synod/server/embed';
 import type { Application, Instruments } from '@synod/server/embed';
@@ -193,8 +194,8 @@ class ReplicaGate extends RequestGate<MultiProtocol> {
   override async drained(timeoutMs: number): Promise<void> {
     await Promise.all([super.drained(timeoutMs), new Promise<void>((resolve) => this.#node.resign(resolve))]);
     await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, handOverMs);
-      this.#node.retire(() => resolve(clearTimeout(timer)));
+      const timer = realTime.setTimeout(resolve, handOverMs);
+      this.#node.retire(() => resolve(realTime.clearTimeout(timer)));
     });
   }
 

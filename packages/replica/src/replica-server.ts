@@ -1,5 +1,6 @@
 import { systemClock, type Storage } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import { startServer, type RunningServer, type StoreConfiguration } from '@synod/server/embed';
 import { backupSources } from '@synod/server/internal/backup';
@@ -74,7 +75,7 @@ export class ReplicaServer<Command, Result> implements ReplicaParts<Command, Res
       await server.stop();
       throw failure;
     }
-    setImmediate(() => node.goLive()); // once the caller has the replica
+    realTime.setImmediate(() => node.goLive()); // once the caller has the replica
     void server.ended.then((error) => {
       if (!error || (node.isLeaving && isRemoval(error))) this.#end(undefined);
       else this.#restarted = this.#rejoin(error).catch((failure: Error) => this.#end(failure));

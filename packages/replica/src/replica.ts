@@ -2,6 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { checkServer } from '@synod/cluster/internal/check-server';
 import { SynodError, type EventLevel, type NodeId } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { Change } from '@synod/paxos/multi';
 import type { CallOptions, SubmitOptions } from './options.js';
 import type { ReplicaNode } from './replica-node.js';
@@ -51,7 +52,7 @@ export class Replica<Command, Result> {
     this.#parts = parts;
     // Outside the protocol's turn, so that a listener which throws does not break it.
     node.onChange = (events, status) => {
-      for (const event of events) queueMicrotask(() => this.#events.emit(event, status));
+      for (const event of events) realTime.queueMicrotask(() => this.#events.emit(event, status));
     };
   }
 

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { StateMachine } from './applier.js';
 import type { ReplicaOptions } from './options.js';
 
@@ -13,12 +13,13 @@ export function restoreFrom(restore: ReplicaOptions<never, never>['restore']): S
     async function* data(): AsyncGenerator<Uint8Array> {
       for (const chunk of chunks) {
         isReading = true;
-        await nextTurn();
+        await realTime.endOfTurn();
         isReading = false;
         yield chunk;
       }
     }
-    nextTurn()
+    realTime
+      .endOfTurn()
       .then(async () => {
         await restore(data());
         // Commands would be applied to the old state, and then be overwritten.

@@ -1,4 +1,5 @@
-import { systemClock, cachedNow } from '@synod/kernel';
+import { systemClock } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { Metrics } from '@synod/metrics';
 import {
   Backlog,
@@ -73,7 +74,7 @@ export function assemble<P extends ServedProtocol>(
   opened: Opened,
 ): Assembly<P> {
   const { id: server } = options;
-  const metrics = opened.keep(new Metrics({ server, now: cachedNow, keepRequests }));
+  const metrics = opened.keep(new Metrics({ server, now: realTime.cachedNow, keepRequests }));
   const events = new EventLog(server);
   const silence: Silences = opened.keep(new Silences(systemClock, () => application.door.changes.notify('state')));
   const members = new Members(options, events);

@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterServer } from '@synod/cluster';
 import { historyRecord, NodeLoop, SynodError, systemClock } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { LevelStorage } from '@synod/storage';
 import { mendedIn } from '@synod/storage/internal/mending';
 import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
@@ -104,8 +104,8 @@ async function open<P extends ServedProtocol>(
   events.writeTo(log, options.logger);
   // A peer may know that this disk has lost writes, so every reachable one is contacted before this server votes or
   // serves.
-  await Promise.race([links.tried(), server.ended, sleep(judgedWithinMs, undefined, { ref: false })]);
-  if (wasOutvoted) await Promise.race([server.ended, sleep(outvotedWaitMs, undefined, { ref: false })]);
+  await Promise.race([links.tried(), server.ended, realTime.sleep(judgedWithinMs, { ref: false })]);
+  if (wasOutvoted) await Promise.race([server.ended, realTime.sleep(outvotedWaitMs, { ref: false })]);
   if (server.failed) return server;
   links.hold(false);
   application.door.open(loop);
@@ -191,7 +191,7 @@ async function serveWhenReady<P extends ServedProtocol>(
       links.health.setServing(true);
       return host.setServing(true);
     }
-    await sleep(readyStepMs, undefined, { ref: false });
+    await realTime.sleep(readyStepMs, { ref: false });
   }
 }
 

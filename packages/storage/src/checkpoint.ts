@@ -1,5 +1,5 @@
-import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { ByteReader, ByteWriter } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { Change } from './changes.js';
 import type { JournalPosition } from './journal/entry.js';
 import { CHECKPOINT_KEY, tableKey } from './layout.js';
@@ -41,7 +41,7 @@ export async function prepareCheckpoint(
     if (change === null) batch.del(stored);
     else batch.put(stored, seal(stored, change));
     if (batch.length < turnEnds) continue;
-    await endOfTurn();
+    await realTime.endOfTurn();
     turnEnds = batch.length + perTurn();
   }
   batch.put(CHECKPOINT_KEY, sealCheckpoint(covers));
@@ -65,7 +65,7 @@ export async function writeCheckpoint(
     bytes += change?.length ?? 0;
     if (bytes < BYTES_PER_TURN) continue;
     bytes = 0;
-    await endOfTurn();
+    await realTime.endOfTurn();
   }
   operations.push({ type: 'put', key: CHECKPOINT_KEY, value: sealCheckpoint(covers) });
   await table.write(operations);

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { invariant, SynodError, type KeyRange, type DiskEpoch, type Storage, type StorageWrite } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { apply, changesIn, overlay, type Changes } from './changes.js';
 import { prepareCheckpoint, writeCheckpoint } from './checkpoint.js';
 import { CommitQueue } from './commit-queue.js';
@@ -182,7 +182,7 @@ export class LevelStorage implements Storage {
   }
 
   write(batch: readonly StorageWrite[], done: (error?: Error) => void): void {
-    if (this.#closed) return queueMicrotask(() => done(this.#closedError()));
+    if (this.#closed) return realTime.queueMicrotask(() => done(this.#closedError()));
     apply(this.#changes, batch);
     const bytes = sizeOf(batch);
     if (this.#reclaimer) this.#pace(batch, bytes);
@@ -245,13 +245,15 @@ export class LevelStorage implements Storage {
     this.#changedBytes += bytes;
     if (due >= BEHIND.mostCheckpoints) this.#commits.pause(this.#checkpointing!);
     else if (due >= 1 && bytes >= BEHIND.bytesPerMs) {
-      this.#commits.pause(Promise.race([this.#checkpointing, sleep(bytes / BEHIND.bytesPerMs)]));
+      this.#commits.pause(Promise.race([this.#checkpointing, realTime.sleep(bytes / BEHIND.bytesPerMs)]));
     }
     if (this.#reclaimTimer || batch.every(({ value }) => value !== undefined)) return;
-    this.#reclaimTimer = setTimeout(() => {
-      this.#reclaimTimer = undefined;
-      this.checkpoint().catch(() => {}); // the next write reports it
-    }, RECLAIM_MS).unref();
+    this.#reclaimTimer = realTime
+      .setTimeout(() => {
+        this.#reclaimTimer = undefined;
+        this.checkpoint().catch(() => {}); // the next write reports it
+      }, RECLAIM_MS)
+      .unref();
   }
 
   /** Closes the store if that fails. */
@@ -280,7 +282,7 @@ export class LevelStorage implements Storage {
 
   async #finish(): Promise<void> {
     // A failed store closes too. Its writers have already received the error.
-    clearTimeout(this.#reclaimTimer);
+    realTime.clearTimeout(this.#reclaimTimer);
     await this.#checkpointing?.catch(() => {});
     await this.#reclaimer?.settled();
     await this.#commits.settled();
@@ -302,7 +304,7 @@ export class LevelStorage implements Storage {
     this.#frozen = frozen;
     this.#changes = new Map();
     this.#changedBytes = 0;
-    clearTimeout(this.#reclaimTimer);
+    realTime.clearTimeout(this.#reclaimTimer);
     this.#reclaimTimer = undefined;
     try {
       const covers = await this.#commits.turn();

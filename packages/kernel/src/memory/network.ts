@@ -1,5 +1,6 @@
 import type { NodeId, Outgoing } from '../machine.js';
 import type { Transport, TransportEvents } from '../ports.js';
+import { realTime } from '../real-time.js';
 
 /** Connects nodes that live in one process. Delivers in order, in a later microtask, and loses nothing while linked. */
 export class MemoryNetwork<M> {
@@ -52,7 +53,7 @@ export class MemoryNetwork<M> {
       const reason = this.#nodes.get(node)!.greet(peer, this.#nodes.get(peer)!.standing);
       if (reason === undefined) continue;
       this.#refused.add(pair(node, peer));
-      queueMicrotask(() => this.#nodes.get(peer)?.refused(reason));
+      realTime.queueMicrotask(() => this.#nodes.get(peer)?.refused(reason));
       return;
     }
     this.#nodes.get(a)!.link(b, true);
@@ -60,7 +61,7 @@ export class MemoryNetwork<M> {
   }
 
   #send(from: NodeId, messages: readonly Outgoing<M>[], number: number): void {
-    queueMicrotask(() => {
+    realTime.queueMicrotask(() => {
       for (const { to, message } of messages) {
         if (!this.#linked(from, to)) continue;
         const events = this.#nodes.get(to)!;
@@ -71,7 +72,7 @@ export class MemoryNetwork<M> {
   }
 
   #announce(from: NodeId, number: number): void {
-    queueMicrotask(() => {
+    realTime.queueMicrotask(() => {
       for (const [node, events] of this.#nodes) if (this.#linked(from, node)) events.heard(from, number);
     });
   }

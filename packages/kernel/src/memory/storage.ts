@@ -1,5 +1,6 @@
 import type { KeyRange, Storage, StorageWrite } from '../ports.js';
 import type { DiskEpoch } from '../disk/disk-state.js';
+import { realTime } from '../real-time.js';
 
 /** Storage in memory: for embedding without a disk, and for tests. As durable as the process. */
 export class MemoryStorage implements Storage {
@@ -36,7 +37,7 @@ export class MemoryStorage implements Storage {
     }
     if (batch.length > 0) this.#lastStarted++;
     this.#pending++;
-    queueMicrotask(() => {
+    realTime.queueMicrotask(() => {
       this.#pending--;
       if (batch.length > 0) this.#lastNumber++;
       done();

@@ -1,6 +1,6 @@
-import { setImmediate } from 'node:timers';
 import type { Time } from '../machine.js';
 import type { Clock } from '../ports.js';
+import { realTime } from '../real-time.js';
 
 /**
  * A clock that starts at 0 and moves only when a test says so. Before each move it lets the work in memory finish, so
@@ -24,7 +24,7 @@ export class TestClock implements Clock {
 
   soon(task: () => void): void {
     this.#tasks++;
-    setImmediate(task);
+    realTime.setImmediate(task);
   }
 
   /** Lets `ms` milliseconds pass. Each timer that falls due runs at its own time. */
@@ -53,7 +53,7 @@ export class TestClock implements Clock {
   async #settle(): Promise<void> {
     for (let seen: number | undefined; seen !== this.#tasks;) {
       seen = this.#tasks;
-      await new Promise((resolve) => setImmediate(resolve));
+      await new Promise((resolve) => realTime.setImmediate(resolve));
     }
   }
 

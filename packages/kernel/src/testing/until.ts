@@ -1,5 +1,4 @@
-import { performance } from 'node:perf_hooks';
-import { clearTimeout, setTimeout } from 'node:timers';
+import { realTime } from '../real-time.js';
 
 const longestPauseMs = 50;
 
@@ -20,11 +19,11 @@ export async function until<T>(
 ): Promise<T> {
   // Created before the first await, so that its stack shows the caller.
   const timeout = new Error(`timed out after ${timeoutMs} ms waiting until ${what}`);
-  const start = performance.now();
+  const start = realTime.now();
   let isLate = false;
   let deadline: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    deadline = setTimeout(() => {
+    deadline = realTime.setTimeout(() => {
       isLate = true;
       reject(timeout);
     }, timeoutMs);
@@ -39,14 +38,14 @@ export async function until<T>(
         timeout.cause = error;
       }
       // The pause grows with the wait, so a short wait ends promptly and a long one costs little CPU time.
-      const pauseMs = Math.min(longestPauseMs, (performance.now() - start) / 10);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      const pauseMs = Math.min(longestPauseMs, (realTime.now() - start) / 10);
+      await new Promise((resolve) => realTime.setTimeout(resolve, pauseMs));
     }
     throw timeout;
   };
   try {
     return await Promise.race([poll(), late]);
   } finally {
-    clearTimeout(deadline);
+    realTime.clearTimeout(deadline);
   }
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { SynodError, type Random } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions, FullPosition, Replica } from '@synod/replica';
 import { waitWithin } from '../client/signals.js';
 import { nextTurn, realClock, type KvClock } from '../clock.js';
@@ -77,7 +78,7 @@ export class KvNode implements Omit<Backend, 'close'> {
     if (command.type === 'compact' && typeof result !== 'string') this.index.compacted();
     if (command.type === 'import' && this.index.store !== this.machine.state.store) this.#storeReplaced();
     this.#upkeep.applied(command, position.index);
-    if (position.last) queueMicrotask(this.index.notify);
+    if (position.last) realTime.queueMicrotask(this.index.notify);
     return result;
   };
 

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { Channel } from '../client/channel.js';
 import { KvClient } from '../client/kv-client.js';
@@ -20,6 +21,7 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
   }
   // A process with a wrong option must fail now, and not when it is the last one that could take over.
   const { quorumTimeoutMs } = checkWithoutStart(given);
+  runFakeTicks();
   const directory = await SharedDirectory.open(given.dataDirectory);
   const { dataDirectory } = directory;
   const options = { ...given, dataDirectory };
@@ -56,12 +58,14 @@ class SocketBackend extends RemoteBackend {
 
   /** The owner renews its leases without the socket, which would cost a busy process two more turns of its event loop. */
   override call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
+    runFakeTicks();
     const { node } = this.#ownership;
     if (node && method === 'leaseKeepAlive') return node.call(method, request, options);
     return super.call(method, request, options);
   }
 
   override async close(): Promise<void> {
+    runFakeTicks();
     await super.close();
     await this.#leave();
   }

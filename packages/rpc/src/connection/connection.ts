@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   Client,
   connectivityState,
@@ -12,6 +11,7 @@ import {
 } from '@grpc/grpc-js';
 import { SynodError } from '@synod/kernel';
 import { withFields } from '@synod/kernel/internal/error-fields';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { fromServiceError, senseless } from '../errors/wire-errors.js';
 import { http2StreamOf } from '../stream/layers.js';
 import { holderOf, whyNotServer } from '../tls/certificate.js';
@@ -246,7 +246,7 @@ export class Connection {
       if (state === connectivityState.TRANSIENT_FAILURE) {
         resolveAgain(this.#client);
         this.#unreachable();
-        await nextTurn(); // otherwise a caller that retries in a loop starves the reconnect
+        await realTime.endOfTurn(); // otherwise a caller that retries in a loop starves the reconnect
         throw this.#whyUnreachable();
       }
       await this.#stateChange(state, deadline, giveUp);
@@ -263,14 +263,14 @@ export class Connection {
 
   #stateChange(state: connectivityState, deadline: number, giveUp: GiveUp): Promise<void> {
     return new Promise((resolve, reject) => {
-      const resolving = setInterval(resolveAgain, resolveEveryMs, this.#client).unref();
+      const resolving = realTime.setInterval(resolveAgain, resolveEveryMs, this.#client).unref();
       const forget = giveUp.on(() => {
-        clearInterval(resolving);
+        realTime.clearInterval(resolving);
         resolve();
       });
       this.#client.getChannel().watchConnectivityState(state, deadline, (error) => {
         forget();
-        clearInterval(resolving);
+        realTime.clearInterval(resolving);
         if (!error) return resolve();
         if (!this.#closed.signal.aborted) resolveAgain(this.#client);
         this.#unreachable();

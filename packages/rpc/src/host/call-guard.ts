@@ -2,6 +2,7 @@ import { constants, type Http2Session, type ServerHttp2Stream } from 'node:http2
 import type { Readable } from 'node:stream';
 import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { ChurnMap, SynodError } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { Backlog } from '../session/backlog.js';
 import { http2StreamOf } from '../stream/layers.js';
 import type { CallWatcher } from './call-watch.js';
@@ -51,7 +52,7 @@ export class CallGuard {
     this.#limits = limits;
     this.#backlog = backlog;
     this.#essential = essential.map(({ name }) => `/${name}/`);
-    this.#look = setInterval(() => this.#cutIdle(), lookMs).unref();
+    this.#look = realTime.setInterval(() => this.#cutIdle(), lookMs).unref();
   }
 
   readonly watcher: CallWatcher = ({ path, requestStream }, call) => {
@@ -77,7 +78,7 @@ export class CallGuard {
     if (!guarded) return;
     call.on('pause', () => guarded.setPaused(true));
     // Its queued messages flow after this event, and may pause it again.
-    call.on('resume', () => process.nextTick(() => guarded.setPaused(call.isPaused())));
+    call.on('resume', () => realTime.nextTick(() => guarded.setPaused(call.isPaused())));
     // grpc-js decodes all messages of a piece at once. Cutting older calls for them would not save that work.
     guarded.stream.on('data', () => {
       const { decodedBytes } = guarded;
@@ -102,7 +103,7 @@ export class CallGuard {
   }
 
   close(): void {
-    clearInterval(this.#look);
+    realTime.clearInterval(this.#look);
   }
 
   #arrived(call: GuardedCall, before: number): void {
@@ -130,7 +131,7 @@ export class CallGuard {
     const isPressed =
       this.#backlog !== undefined && (this.#backlog.isUnread || unread >= this.#backlog.limits.unreadBytes);
     const { messageMs, pressedMessageMs } = this.#limits;
-    const now = performance.now();
+    const now = realTime.now();
     for (const call of this.#calls.values()) {
       const pressedMs = pressedMessageMs + Math.floor(call.unread / pressedBytesPerLook) * lookMs;
       const patience = isPressed ? Math.min(pressedMs, Math.max(messageMs, pressedMessageMs)) : messageMs;

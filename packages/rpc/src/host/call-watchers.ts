@@ -1,6 +1,7 @@
 import { status } from '@grpc/grpc-js';
-import { SynodError, cachedNow, type CallObserver, type NodeId } from '@synod/kernel';
+import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
 import { withFields } from '@synod/kernel/internal/error-fields';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { clusterKey, readOther, serverKey } from '../connection/meant.js';
 import { NodeServiceService } from '../gen/synod/node/v1/node_service.js';
 import type { CallWatch, CallWatcher } from './call-watch.js';
@@ -12,13 +13,13 @@ export function countCalls(calls: CallObserver, uncounted: ReadonlySet<string>):
   return ({ path, responseStream }) => {
     const name = path.slice(1);
     if (uncounted.has(name)) return undefined;
-    const start = cachedNow();
+    const start = realTime.cachedNow();
     let open = true;
     return {
       ends(code) {
         // Cancellation is the normal end of an endless response stream.
         const ok = code === undefined ? responseStream : code === status.OK;
-        if (open) calls.called(name, cachedNow() - start, ok);
+        if (open) calls.called(name, realTime.cachedNow() - start, ok);
         open = false;
       },
     };

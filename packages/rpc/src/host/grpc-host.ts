@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { isPromise } from 'node:util/types';
 import { Server, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { Authoriser, type AccessControl } from '../access/authoriser.js';
 import type { Backlog } from '../session/backlog.js';
 import { joinWrites, readFast } from '../stream/fast-path.js';
@@ -185,16 +186,16 @@ export class GrpcHost {
     for (const service of [...this.#services, this.#health.service]) service.close?.();
     await new Promise<void>((resolve) => {
       const timers = [
-        setTimeout(() => this.#guard.disconnect(), graceMs),
-        setTimeout(() => {
+        realTime.setTimeout(() => this.#guard.disconnect(), graceMs),
+        realTime.setTimeout(() => {
           // A client that is frozen or has vanished never acknowledges the close.
           this.#connections?.destroy();
           // grpc-js would wait for ever for a connection that was abandoned earlier but has not closed yet.
-          setImmediate(resolve);
+          realTime.setImmediate(resolve);
         }, graceMs + goodbyeMs),
       ];
       this.#server.tryShutdown(() => {
-        for (const timer of timers) clearTimeout(timer);
+        for (const timer of timers) realTime.clearTimeout(timer);
         resolve();
       });
     });

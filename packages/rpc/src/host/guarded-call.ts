@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { constants, type ServerHttp2Stream } from 'node:http2';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallWatch } from './call-watch.js';
 import { UnfinishedMessage } from '../stream/unfinished-message.js';
 
@@ -25,7 +26,7 @@ export class GuardedCall implements CallWatch {
   isResumable = false;
   #isCut = false;
   #seen = { sent: 0, unread: 0, began: 0 };
-  #since = performance.now();
+  #since = realTime.now();
   /** Roughly counts the messages that have begun, to detect whether the incomplete message is still the same one. */
   #began = 0;
 

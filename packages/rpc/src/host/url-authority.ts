@@ -1,4 +1,5 @@
 import type { Server as Listener, Socket } from 'node:net';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { isHttp1 } from './protocols.js';
 
 /*
@@ -43,10 +44,12 @@ function readOpening(socket: Socket, serve: (opening: Buffer) => void): void {
   let bytes = Buffer.alloc(0);
   let [hasAnswered, answeredPings] = [false, 0];
   const close = (): void => void socket.destroy();
-  const timer = setTimeout(() => {
-    if (hasAnswered) socket.off('readable', read).end(goAway, close);
-    else close();
-  }, limits.openingMs).unref();
+  const timer = realTime
+    .setTimeout(() => {
+      if (hasAnswered) socket.off('readable', read).end(goAway, close);
+      else close();
+    }, limits.openingMs)
+    .unref();
   /** Resolves once all that was sent has been written. */
   let written: Promise<unknown> | undefined;
   const send = (answer: Buffer): void => {
@@ -55,7 +58,7 @@ function readOpening(socket: Socket, serve: (opening: Buffer) => void): void {
   const passOn = (rest: Buffer): void => {
     socket.off('readable', read).off('end', close).unshift(rest);
     const handOver = (): void => {
-      clearTimeout(timer);
+      realTime.clearTimeout(timer);
       if (socket.writable) serve(rest);
       else close();
     };
@@ -89,7 +92,7 @@ function readOpening(socket: Socket, serve: (opening: Buffer) => void): void {
     .on('readable', read)
     .on('end', close)
     .on('error', close)
-    .once('close', () => clearTimeout(timer));
+    .once('close', () => realTime.clearTimeout(timer));
 }
 
 /** The complete frames, as views of the bytes. */

@@ -1,4 +1,5 @@
 import { compareNatural, type NodeId } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { MissingPeer, PeerState } from './link-event.js';
 import type { LinkHistories } from './link-histories.js';
 import type { LinkLog } from './link-log.js';
@@ -65,12 +66,14 @@ export class LinkHealth {
   }
 
   start(heartbeatMs: number): void {
-    this.#timer = setInterval(() => {
-      for (const link of this.#of.links.values()) {
-        link.liveness.tick();
-        this.beat(link);
-      }
-    }, heartbeatMs).unref();
+    this.#timer = realTime
+      .setInterval(() => {
+        for (const link of this.#of.links.values()) {
+          link.liveness.tick();
+          this.beat(link);
+        }
+      }, heartbeatMs)
+      .unref();
   }
 
   beat(link: PeerLink): void {
@@ -78,7 +81,7 @@ export class LinkHealth {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    realTime.clearInterval(this.#timer);
   }
 
   #listed(): PeerLink[] {

@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 
 /**
  * A stream that holds at most this many bytes may exceed the limits, so that small requests are served while large ones
@@ -131,13 +132,13 @@ export class Backlog {
       this.#refused = undefined;
       return;
     }
-    const now = performance.now();
+    const now = realTime.now();
     this.#refused = { since: this.#refused?.since ?? now, last: now };
   }
 
   get #isTurnOfOthers(): boolean {
     if (!this.#refused) return false;
-    const now = performance.now();
+    const now = realTime.now();
     if (now - this.#refused.last > goneMs) this.#refused = undefined;
     return this.#refused !== undefined && now - this.#refused.since > timeoutMs;
   }
@@ -145,7 +146,7 @@ export class Backlog {
   #wakeSoon(): void {
     if (this.#waiting.size === 0 || this.#waking) return;
     this.#waking = true;
-    setImmediate(() => this.#wake());
+    realTime.setImmediate(() => this.#wake());
   }
 
   /** Wakes the waiters in order. One that cannot finish waits again, behind the others. */

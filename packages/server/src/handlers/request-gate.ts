@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { invariant, SynodError, type NodeLoop } from '@synod/kernel';
 import { nothingDone } from '@synod/kernel/internal/error-fields';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { ReportChange } from '@synod/rpc/server';
 import type { Instruments } from '../observation/instruments.js';
 import { Listeners } from '../observation/listeners.js';
@@ -56,8 +56,8 @@ export class RequestGate<P extends ServedProtocol> {
 
   /** Waits until no request is in flight, for at most `timeoutMs`. */
   async drained(timeoutMs: number): Promise<void> {
-    const end = performance.now() + timeoutMs;
-    while (this.underWay > 0 && performance.now() < end) await sleep(drainStepMs);
+    const end = realTime.now() + timeoutMs;
+    while (this.underWay > 0 && realTime.now() < end) await realTime.sleep(drainStepMs);
   }
 
   /** Fails all requests in flight after the loop has ended. Their outcome is unknown. */
@@ -71,7 +71,7 @@ export class RequestGate<P extends ServedProtocol> {
 
   /** Sends a command to the machine. `done` is called once, never synchronously, when the answer is durable. */
   invoke(command: P['command'], done: (result: Answer<P>) => void): void {
-    if (this.#closed) return void setImmediate(done, { type: 'error', error: this.#closed });
+    if (this.#closed) return void realTime.setImmediate(done, { type: 'error', error: this.#closed });
     this.invokeWithin(command, done);
   }
 
@@ -99,9 +99,9 @@ export class RequestGate<P extends ServedProtocol> {
 
   onChange(listener: (change: ReportChange) => void): () => void {
     const remove = this.changes.add(listener);
-    const aging = setInterval(() => listener('figures'), agingMs);
+    const aging = realTime.setInterval(() => listener('figures'), agingMs);
     return () => {
-      clearInterval(aging);
+      realTime.clearInterval(aging);
       remove();
     };
   }

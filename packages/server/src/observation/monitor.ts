@@ -1,5 +1,6 @@
 import { quorumSize, type NodeId } from '@synod/kernel';
 import { withoutNothingDone } from '@synod/kernel/internal/error-fields';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { NodeStatus, PeerLinks } from '@synod/rpc/server';
 import type { Application, Progress } from '../application.js';
 import type { RequestGate } from '../handlers/request-gate.js';
@@ -39,9 +40,9 @@ export class Monitor {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<Progress>((resolve) => {
       const problem = `${this.#self} is stalled: its disk or its event loop did not respond within ${answerMs / 1000} s`;
-      timer = setTimeout(resolve, answerMs, { hasMajority: false, problem });
+      timer = realTime.setTimeout(resolve, answerMs, { hasMajority: false, problem });
     });
-    const progress = await Promise.race([this.#asking, late]).finally(() => clearTimeout(timer));
+    const progress = await Promise.race([this.#asking, late]).finally(() => realTime.clearTimeout(timer));
     const { states: peers, commonVersion, history } = this.#links;
     const responding = 1 + peers.filter(({ problem }) => problem === undefined).length;
     const { hasMajority = responding >= quorumSize(1 + peers.length), height, lag, leader } = progress;

@@ -5,6 +5,7 @@ import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { systemClock } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { SyncedFile } from './synced-file.js';
 
 let directory: string;
@@ -102,7 +103,7 @@ describe('on a disk whose syncs take the given times', () => {
   /** Numbers of the writes that blocked the event loop. Time passes only in a sync, while the loop is blocked or idle. */
   async function blocking(writes: number, msOf: (write: number) => number): Promise<number[]> {
     let [now, ms, readings] = [0, 0, 0];
-    jest.spyOn(performance, 'now').mockImplementation(() => (readings++ === 0 ? now : now + ms));
+    jest.spyOn(realTime, 'now').mockImplementation(() => (readings++ === 0 ? now : now + ms));
     const idle = {
       get idleTime() {
         return readings++ === 1 ? now : now + ms;

@@ -12,9 +12,9 @@ import {
 } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
-import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { systemClock } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 
 /**
  * A disk that takes less than this on average, milliseconds, is waited for at once: to hand its work to another thread and
@@ -106,7 +106,7 @@ export class SyncedFile {
    * another one stands in its place: nobody would find them there.
    */
   async write(bytes: Uint8Array, at: number): Promise<void> {
-    const start = performance.now();
+    const start = realTime.now();
     const looks = start - this.#lookedAt >= lookMs;
     if (looks) this.#lookedAt = start;
     if (this.#quickMs === 0) return this.#writeOffLoop(bytes, at, looks);
@@ -127,10 +127,10 @@ export class SyncedFile {
       return this.#judge(start, performance.nodeTiming.idleTime - idleBefore);
     }
     fdatasyncSync(this.#descriptor);
-    const end = performance.now();
+    const end = realTime.now();
     this.#judge(start, end - start);
     this.#blockedMs += end - start;
-    if (this.#keepsOthersWaiting(end, busyMs)) await endOfTurn();
+    if (this.#keepsOthersWaiting(end, busyMs)) await realTime.endOfTurn();
   }
 
   async #writeOffLoop(bytes: Uint8Array, at: number, looks: boolean): Promise<void> {
@@ -165,7 +165,7 @@ export class SyncedFile {
     this.#watchedAt = now;
     this.#blockedMs = 0;
     this.#turnEnded = false;
-    setImmediate(() => (this.#turnEnded = true));
+    realTime.setImmediate(() => (this.#turnEnded = true));
     return false;
   }
 

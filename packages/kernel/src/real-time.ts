@@ -1,0 +1,118 @@
+// The clocks and timers of the process, as they are without the fake timers of a test runner. A server that waits for a fake
+// timer stops, and stays stopped when the test discards that timer.
+import { performance } from 'node:perf_hooks';
+import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from 'node:timers';
+import { runInNewContext } from 'node:vm';
+
+/** The `clock` property of a fake of @sinonjs/fake-timers, which Jest and Vitest use. It keeps each original as `_name`. */
+interface FakeClock {
+  readonly [original: `_${string}`]: unknown;
+  runMicrotasks?(): void;
+}
+
+function fakeClockOf(candidate: object): FakeClock | undefined {
+  return (candidate as { readonly clock?: FakeClock }).clock;
+}
+
+/** Vitest also replaces the functions of `node:timers`, and may have done so before this module is loaded. */
+function original<F extends object>(name: string, found: F): F {
+  const replaced = fakeClockOf(found)?.[`_${name}`] as F | undefined;
+  return replaced ? original(name, replaced) : found;
+}
+
+/** Fakes replace `now` on the object, and leave the prototype alone. */
+function originalNow(): () => number {
+  const prototype = Object.getPrototypeOf(performance) as Partial<typeof performance>;
+  const holder = prototype.now ? (prototype as typeof performance) : performance;
+  return holder.now.bind(performance);
+}
+
+/** There are many ways to fake `Date`, but none reaches a new context. Making one costs a millisecond. */
+function originalDateNow(): () => number {
+  const isNative = /^function now\(\) \{\s+\[native code\]/.test(String(Date.now));
+  return isNative ? Date.now : (runInNewContext('Date.now') as () => number);
+}
+
+const resolved = Promise.resolve();
+
+/** Returns a function that reads a clock once, and repeats that time until the next microtask. */
+export function cachedClock(read: () => number): () => number {
+  let moment: number | undefined;
+  const pass = (): void => {
+    moment = undefined;
+  };
+  return () => {
+    if (moment === undefined) {
+      moment = read();
+      void resolved.then(pass); // `queueMicrotask` makes an async resource each time
+    }
+    return moment;
+  };
+}
+
+function throwUncaught(error: unknown): void {
+  realTime.nextTick(() => {
+    throw error;
+  });
+}
+
+export const realTime = {
+  /** `performance.now` */
+  now: originalNow(),
+  /** `now`, cached until the next microtask. */
+  cachedNow: cachedClock((): number => realTime.now()),
+  /** `Date.now` */
+  wall: originalDateNow(),
+  setTimeout: original('setTimeout', setTimeout),
+  clearTimeout: original('clearTimeout', clearTimeout),
+  setInterval: original('setInterval', setInterval),
+  clearInterval: original('clearInterval', clearInterval),
+  setImmediate: original('setImmediate', setImmediate),
+  nextTick: original('nextTick', Reflect.get(process, 'nextTick')),
+
+  /** As with the global function, an error of the task is an uncaught exception. */
+  queueMicrotask(this: void, task: () => void): void {
+    void resolved.then(() => {
+      try {
+        task();
+      } catch (error) {
+        throwUncaught(error);
+      }
+    });
+  },
+
+  /** With `ref: false`, the wait does not keep the process alive. */
+  sleep(this: void, ms: number, { ref = true }: { readonly ref?: boolean } = {}): Promise<undefined> {
+    return new Promise((resolve) => {
+      const timer = realTime.setTimeout(resolve, ms, undefined);
+      if (!ref) timer.unref();
+    });
+  },
+
+  /** Resolves after the event loop has polled for IO. */
+  endOfTurn(this: void): Promise<void> {
+    return new Promise((resolve) => realTime.setImmediate(resolve));
+  },
+};
+
+/** How often the ticks that a fake has queued are run. */
+const fakeTicksMs = 1;
+const servedClocks = new WeakSet<FakeClock>();
+
+/**
+ * If `process.nextTick` is faked, as by Jest's default, runs its ticks by real time until the fake is removed. This is for
+ * grpc-js, which passes every message through the global function, and loses its connection's state with a discarded tick.
+ */
+export function runFakeTicks(): void {
+  const currentClock = (): FakeClock | undefined => fakeClockOf(Reflect.get(process, 'nextTick'));
+  const clock = currentClock();
+  if (!clock?.runMicrotasks || servedClocks.has(clock)) return;
+  servedClocks.add(clock);
+  const timer = realTime.setInterval(() => {
+    clock.runMicrotasks!();
+    if (currentClock() === clock) return;
+    realTime.clearInterval(timer);
+    runFakeTicks(); // the next test may have installed a new fake
+  }, fakeTicksMs);
+  timer.unref();
+}
