@@ -1,4 +1,5 @@
 import { SynodError, type Random } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
 import type * as api from '../api.js';
 import { nextTurn, realClock, type KvClock } from '../clock.js';
@@ -268,7 +269,7 @@ export class KvClient implements api.FullKv {
     const revoke = (): void => void lease.revoke().catch(() => {});
     const unfollow = follow({ abort: revoke }, this.#closing.signal);
     // A lease that is given up must not leave its keys behind.
-    lease.signal.addEventListener('abort', () => (unfollow(), queueMicrotask(revoke)));
+    lease.signal.addEventListener('abort', () => (unfollow(), realTime.queueMicrotask(revoke)));
     try {
       await lease.start({ signal: options.signal, timeoutMs: options.timeoutMs });
       return lease;
