@@ -1143,7 +1143,7 @@ export const mutants = [
     name: "a client that releases running tasks' locks when it closes",
     rule: 'a lock is held until its task has ended',
     file: 'src/client/lease.ts',
-    find: "this.lose('is no longer renewed, because the client has closed');",
+    find: 'this.lose(`is no longer renewed, because ${whyStopped(closing)}`);',
     replace: 'void this.revoke();',
     killedBy: lease('closing waits three seconds'),
   },

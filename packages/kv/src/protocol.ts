@@ -47,6 +47,8 @@ export interface Backend {
   endsTtlLeases?(): boolean;
   /** True if the store may be an etcd that leaves the leases out of a range with `keysOnly`. */
   mayOmitLeases?(): boolean;
+  /** Calls `listener` when the store has left its place, so that its leases keep nobody out. Returns what ends that. */
+  onStoreGone?(listener: () => void): () => void;
   close(): Promise<void>;
 }
 

@@ -4,9 +4,10 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import type { LevelStorage } from '@synod/storage';
 import { mendedIn } from '@synod/storage/internal/mending';
 import { adminService, GrpcHost, nodeService } from '@synod/rpc/server';
+import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
 import type { Build } from './application.js';
 import { assemble, type Assembly, type Ends } from './assembly.js';
-import { logIn, openStore, refusedByStore, explainDamage } from './data-directory.js';
+import { DataDirectoryError, explainDamage, logIn, openStore, refusedByStore, storeIn } from './data-directory.js';
 import { Discovery } from './discovery.js';
 import { claimStore, isAlone, withNameAdvice } from './internal/alone.js';
 import { backupSources } from './internal/backup.js';
@@ -102,6 +103,7 @@ async function open<P extends ServedProtocol>(
   backupSources.set(server, assembly.backups);
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
+  if (isAlone(options)) await failWhenDisplaced(server, dataDirectory);
   // A peer may know that this disk has lost writes, so every reachable one is contacted before this server votes or
   // serves.
   await Promise.race([links.tried(), server.ended, realTime.sleep(judgedWithinMs, { ref: false })]);
@@ -113,6 +115,26 @@ async function open<P extends ServedProtocol>(
   void serveWhenReady(host, assembly);
   announce(server.address, assembly);
   return server;
+}
+
+/**
+ * A server that runs alone has no port and no peer to keep a second one from starting on a new store at the same path. So
+ * it must end as soon as its store leaves that path, and not only at its next write.
+ */
+async function failWhenDisplaced(server: RunningServer, dataDirectory: string): Promise<void> {
+  const directory = storeIn(dataDirectory);
+  const fail = (problem: string): void =>
+    server.fail(new DataDirectoryError('storage_failed', `the store in ${directory} ${problem}`));
+  const onChange = (displacement: Displacement | undefined): void => {
+    const advice = 'Keep the data directory outside the folders that a deployment replaces';
+    if (displacement) fail(`was ${displacement} while it was in use. ${advice}`);
+  };
+  try {
+    const watch = await StoreWatch.start({ directory, onChange });
+    server.ended.then(() => watch.close()).catch(() => {});
+  } catch (error) {
+    fail(`cannot be watched: ${(error as Error).message}`);
+  }
 }
 
 /** Warns once, because the server may have acted on the old values before they were mended. */

@@ -2,6 +2,7 @@ import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
 import type { Lease } from '../api.js';
 import { after, type KvClock } from '../clock.js';
+import { hasCode } from '../errors.js';
 import type { BackendOptions } from '../protocol.js';
 import type { ClientContext } from './context.js';
 import { msSince, now, requestGrant, type Grant, type Moment } from './grant.js';
@@ -28,6 +29,11 @@ export function checkTtl(ttl: number): number {
   throw invalid('ttl', 'be a positive number of seconds', ttl);
 }
 
+function whyStopped(closing: AbortSignal): string {
+  const hasServerEnded = hasCode(closing.reason, 'unavailable');
+  return hasServerEnded ? (closing.reason as Error).message : 'the client has closed';
+}
+
 /** A part of the client that has a lease of its own. */
 interface LeaseOwner {
   /** Called when the signal fires, which then need not exist. */
@@ -49,7 +55,7 @@ export class RenewedLease implements Lease {
   readonly #context: ClientContext;
   readonly #clock: KvClock;
   readonly #controller = new LazyController(() => this.#check());
-  readonly #undo: readonly (() => void)[];
+  readonly #undo: (() => void)[];
   #renewedAt: Moment;
   #state: 'starting' | 'active' | 'lost' = 'starting';
   #cancelDeadline = (): void => {};
@@ -59,15 +65,17 @@ export class RenewedLease implements Lease {
 
   /** Closing the client waits until it is revoked. */
   constructor(context: ClientContext, ttl = defaultTtl, owner?: LeaseOwner) {
-    const { clock, cleanups, closing } = context;
+    const { backend, clock, cleanups, closing } = context;
     closing.throwIfAborted();
     this.#context = context;
     this.#owner = owner;
     this.#clock = clock;
     this.#renewedAt = now(clock);
     this.ttl = checkTtl(ttl);
-    const abort = (): void => this.lose('is no longer renewed, because the client has closed');
+    const abort = (): void => this.lose(`is no longer renewed, because ${whyStopped(closing)}`);
     this.#undo = [cleanups.hold(), follow({ abort }, cleanups.stopped)];
+    const unwatch = backend.onStoreGone?.(() => this.lose('has ended, because its store was removed or replaced'));
+    if (unwatch) this.#undo.push(unwatch);
   }
 
   get signal(): AbortSignal {

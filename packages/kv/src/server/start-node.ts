@@ -1,4 +1,3 @@
-import { chmod } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { addressPattern } from '@synod/cluster/vocabulary';
@@ -10,7 +9,7 @@ import { DataDirectoryError } from '@synod/server/embed';
 import { alone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
 import { instanceIdIn } from '@synod/server/internal/instance-store';
-import { isInUse } from '@synod/server/internal/shared-directory';
+import { isInUse, listenOnSocket } from '@synod/server/internal/shared-directory';
 import { KvNode } from '../node/kv-node.js';
 import { clusterOptionNames, defaults, memoryOptionNames } from '../options.js';
 import type { EmbeddedOptions, MemoryOptions } from '../options.js';
@@ -138,7 +137,7 @@ async function serve(node: KvNode, options: NodeOptions, socket: string | undefi
   const { replica } = node;
   const { client, clientCertificate, tls, access } = options;
   const scheme = tls ? 'https' : 'http';
-  const ports: EtcdPort[] = [];
+  const ports: Pick<EtcdPort, 'close'>[] = [];
   const closeAll = async (): Promise<void> => {
     if (ports.length > 0) await Promise.all(ports.map((port) => port.close()));
     await replica.stop();
@@ -159,8 +158,7 @@ async function serve(node: KvNode, options: NodeOptions, socket: string | undefi
     }
     if (socket !== undefined) {
       // Whoever reaches the socket could also open the data directory, so it needs neither TLS nor access rules.
-      ports.push(await openEtcdPort(node, scheme, { address: socket, isSocket: true }));
-      await chmod(socket, 0o600);
+      ports.push(await listenOnSocket(socket, (address) => openEtcdPort(node, scheme, { address, isSocket: true })));
     }
   } catch (error) {
     await stop();

@@ -2,6 +2,7 @@ import { SynodError } from '@synod/kernel';
 import type { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { after, realClock, sleep } from '../clock.js';
 import type { StartedNode } from '../server/start-node.js';
+import type { OwnStore } from './own-store.js';
 
 /** How often a process tries the lock. */
 const pollMs = 50;
@@ -12,8 +13,7 @@ const warnAfterMs = 10_000;
 
 export interface OwnershipOptions {
   readonly directory: SharedDirectory;
-  /** The store runs alone, so no peer could fill an empty one. */
-  readonly isOnlyCopy: boolean;
+  readonly ownStore: OwnStore;
   /** Starts the store, and serves it on the directory's socket. */
   readonly start: () => Promise<StartedNode>;
   readonly warn: (message: string) => void;
@@ -98,13 +98,11 @@ export class Ownership {
   }
 
   async #takeOver(): Promise<void> {
-    const { directory, isOnlyCopy } = this.#options;
+    const { directory, ownStore } = this.#options;
     const { dataDirectory } = directory;
     try {
-      // On a new store, the open clients would repeat finished jobs and give out old tokens again.
-      if (isOnlyCopy && !directory.hasStore) {
-        throw new SynodError('storage_failed', 'it is gone. Put it back, or restart all processes for an empty one');
-      }
+      await ownStore.check();
+      if (ownStore.problem !== undefined) throw new SynodError('storage_failed', ownStore.problem);
       if (!(await this.#tryToOwn())) this.#standBy(pollMs);
     } catch (error) {
       this.#warn(`cannot take over the store in ${dataDirectory}, and keeps trying: ${(error as Error).message}`);

@@ -1,14 +1,18 @@
 // The folder `shared` of a data directory, through which the processes of one user share a server.
+import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { chmod, lstat, mkdir, mkdtemp, open, realpath, rm, symlink } from 'node:fs/promises';
+import { chmod, lstat, mkdir, mkdtemp, open, realpath, rename, rm, symlink } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { SynodError } from '@synod/kernel';
 import { isLocked } from '@synod/storage';
 import { lockDirectory } from '@synod/storage/internal/lock';
+import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
 import { DataDirectoryError, storeIn } from '../data-directory.js';
 import { ensureWritable } from '../writable.js';
+
+export type { Displacement, StoreWatch };
 
 const folderName = 'shared';
 const socketName = 'socket';
@@ -33,8 +37,11 @@ export class SharedDirectory {
   readonly socket: string;
   readonly #folder: string;
   readonly #short: ShortPath;
+  /** The data directory as the program has named it: absolute, but with its links. */
+  readonly #givenPath: string;
 
-  private constructor(dataDirectory: string, short: ShortPath) {
+  private constructor(givenPath: string, dataDirectory: string, short: ShortPath) {
+    this.#givenPath = resolve(givenPath);
     this.dataDirectory = dataDirectory;
     this.#folder = join(dataDirectory, folderName);
     this.#short = short;
@@ -49,7 +56,7 @@ export class SharedDirectory {
       const dataDirectory = await realpath(path);
       const folder = join(dataDirectory, folderName);
       await makePrivate(folder);
-      return new SharedDirectory(dataDirectory, await shortPathTo(folder));
+      return new SharedDirectory(path, dataDirectory, await shortPathTo(folder));
     } catch (error) {
       if (error instanceof SynodError && error.code === 'config') throw error;
       throw new DataDirectoryError('storage_failed', (error as Error).message, { cause: error });
@@ -74,8 +81,17 @@ export class SharedDirectory {
     }
   }
 
-  get hasStore(): boolean {
-    return existsSync(storeIn(this.dataDirectory));
+  /** Watches the store that is in the data directory now. Rejects with `DataDirectoryError`. */
+  async watchStore(onChange: () => void): Promise<StoreWatch> {
+    const directory = storeIn(this.dataDirectory);
+    const hasLinks = this.#givenPath !== this.dataDirectory;
+    const alias = hasLinks ? storeIn(this.#givenPath) : undefined;
+    try {
+      return await StoreWatch.start({ directory, alias, onChange });
+    } catch (cause) {
+      const message = `the store in ${directory} cannot be watched: ${(cause as Error).message}`;
+      throw new DataDirectoryError('storage_failed', message, { cause });
+    }
   }
 
   /** Whether a process listens on the socket. */
@@ -92,6 +108,37 @@ export class SharedDirectory {
 
   close(): Promise<void> {
     return this.#short.close();
+  }
+}
+
+/**
+ * Has `listen` bind a temporary name, and moves that to `socket`. Node removes the name that it has bound when it stops
+ * listening, and if the data directory was replaced, `socket` belongs to another server by then.
+ */
+export async function listenOnSocket<Port extends { close(): Promise<void> }>(
+  socket: string,
+  listen: (path: string) => Promise<Port>,
+): Promise<{ close(): Promise<void> }> {
+  // The name is as long as the final one, which is known to fit.
+  const temporary = join(dirname(socket), randomBytes(socketName.length / 2).toString('hex'));
+  const port = await listen(temporary);
+  try {
+    await chmod(temporary, 0o600);
+    const own = await lstat(temporary, { bigint: true });
+    await rename(temporary, socket);
+    const removeOwn = async (): Promise<void> => {
+      const found = await lstat(socket, { bigint: true });
+      if (found.dev === own.dev && found.ino === own.ino) await rm(socket);
+    };
+    return {
+      async close() {
+        await removeOwn().catch(() => {}); // the next holder of the lock removes what is left
+        await port.close();
+      },
+    };
+  } catch (error) {
+    await port.close();
+    throw error;
   }
 }
 

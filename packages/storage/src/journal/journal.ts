@@ -9,7 +9,7 @@ import { JournalFile } from './journal-file.js';
 import { SyncedFile, type SyncedFileOptions } from './synced-file.js';
 
 /** Beside those of LevelDB, which leaves alone what it does not know. */
-const names = ['journal-1', 'journal-2'] as const;
+export const journalNames = ['journal-1', 'journal-2'] as const;
 
 export type OpenFile = (path: string, options: SyncedFileOptions) => SyncedFile;
 
@@ -32,7 +32,7 @@ export class Journal {
 
   /** A journal with nothing in it. Throws `Damage` if there is one with entries already; else what `node:fs` throws. */
   static async create(directory: string, open = openFile): Promise<Journal> {
-    for (const name of names) {
+    for (const name of journalNames) {
       const path = join(directory, name);
       if (existsSync(path) && holdsEntries(open(path, {})))
         throw new Damage(`LevelDB is empty, but ${name} has entries`);
@@ -45,12 +45,12 @@ export class Journal {
 
   /** Throws `Damage` if a file is missing; what `node:fs` throws. */
   static open(directory: string, open = openFile): Journal {
-    for (const name of names) if (!existsSync(join(directory, name))) throw new Damage(`${name}: is missing`);
+    for (const name of journalNames) if (!existsSync(join(directory, name))) throw new Damage(`${name}: is missing`);
     return Journal.#over(directory, (path) => open(path, {}));
   }
 
   static #over(directory: string, open: (path: string) => SyncedFile): Journal {
-    const [one, two] = names.map((name) => new JournalFile(open(join(directory, name))));
+    const [one, two] = journalNames.map((name) => new JournalFile(open(join(directory, name))));
     return new Journal([one!, two!]);
   }
 
@@ -67,8 +67,8 @@ export class Journal {
   /** What it holds behind a checkpoint, which is where it goes on. Throws `Damage`. */
   read(covered: JournalPosition): Chain {
     const contents = this.#files.map((file, i) => ({
-      name: names[i]!,
-      ...inFile(names[i]!, () => file.read(covered.number)),
+      name: journalNames[i]!,
+      ...inFile(journalNames[i]!, () => file.read(covered.number)),
     }));
     const chain = chainBehind(covered, contents);
     this.#last = chain.last;
