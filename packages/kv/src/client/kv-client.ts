@@ -101,6 +101,7 @@ export class KvClient implements api.FullKv {
       watch: (...given) => backend.watch(...given),
       endsTtlLeases: () => backend.endsTtlLeases?.() === true,
       mayOmitLeases: () => backend.mayOmitLeases?.() === true,
+      onStoreGone: backend.onStoreGone?.bind(backend),
       close: () => backend.close(),
       call: (method, request, options) => {
         if (this.#order.isFree || !changesKeys.includes(method))
