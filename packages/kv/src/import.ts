@@ -7,6 +7,7 @@ import { realClock, sleep } from './clock.js';
 import { EtcdError } from './errors.js';
 import type { RemoteOptions } from './options.js';
 import { newLeaseId, pb, type Backend, type Method, type Request, type Response } from './protocol.js';
+import type { AttachOptions } from './shared/attach.js';
 import { checksumOf, toChange } from './store/import-steps.js';
 import { overheadBytes } from './store/revisions.js';
 
@@ -27,11 +28,15 @@ export interface Imported {
 export type OnProgress = (what: 'leases copied' | 'keys copied' | 'keys verified', done: number, total: number) => void;
 
 /** Rejects with `SynodError`, which is not definite if it is unknown whether the store serves. */
-export async function importStore(from: RemoteOptions, to: RemoteOptions, onProgress: OnProgress): Promise<Imported> {
+export async function importStore(
+  from: RemoteOptions,
+  to: RemoteOptions | AttachOptions,
+  onProgress: OnProgress,
+): Promise<Imported> {
   const source = new RemoteBackend(from);
   let target: Backend | undefined;
   try {
-    target = new RemoteBackend(to);
+    target = await backendOf(to);
     for (let attempt = 1; ; attempt++) {
       try {
         return await new Importer(source, target, onProgress, to.timeoutMs).run();
@@ -44,6 +49,12 @@ export async function importStore(from: RemoteOptions, to: RemoteOptions, onProg
   } finally {
     await Promise.all([source.close(), target?.close()]);
   }
+}
+
+async function backendOf(store: RemoteOptions | AttachOptions): Promise<Backend> {
+  if ('endpoints' in store) return new RemoteBackend(store);
+  const { attachShared } = await import('./shared/attach.js'); // a remote client does not load the server's modules
+  return (await attachShared(store)).backend;
 }
 
 /** One attempt of an import. It only reads the source. */

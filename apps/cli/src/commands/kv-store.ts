@@ -2,16 +2,18 @@
 import { Option, type Command } from 'commander';
 import { parseEndpoint } from '@synod/cluster/internal/endpoint';
 import { SynodError } from '@synod/kernel';
-import { openKv, type Kv, type RemoteOptions } from '@synod/kv';
+import { openKv, type FullKv, type RemoteOptions } from '@synod/kv';
+import type { AttachOptions } from '@synod/kv/internal/attach';
 import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import type { ExitCode } from '../exit-codes.js';
 import { wholeNumberFrom } from './arguments.js';
 import { request } from './request.js';
-import { withRequest, type RequestChoices } from './target-options.js';
+import { dataOption, withRequest, type RequestChoices } from './target-options.js';
 
 /** The flags of every `synod kv` command. */
 export interface StoreChoices extends Pick<RequestChoices, 'timeout' | 'json'> {
   readonly connect: string;
+  readonly data: string | undefined;
 }
 
 /** Parses `--ttl`, within the limits of the servers. */
@@ -20,10 +22,11 @@ export const ttlSeconds: (text: string) => number = wholeNumberFrom(2, 9_000_000
 /** Adds the flags of {@link StoreChoices}. The TLS flags come with `--connect`. */
 export function withStore(command: Command): Command {
   const connect = new Option('--connect <host:port,…>', "client addresses or URLs of the store's servers");
-  return withRequest(command.addOption(connect.default('127.0.0.1:2379')));
+  return withRequest(command.addOption(connect.default('127.0.0.1:2379')).addOption(dataOption()));
 }
 
-export function storeIn({ connect, timeout }: StoreChoices): RemoteOptions {
+export function storeIn({ connect, data, timeout }: StoreChoices): RemoteOptions | AttachOptions {
+  if (data !== undefined) return { dataDirectory: data, timeoutMs: timeout };
   const tls = tlsOptionsOf(remoteTls());
   if (tls === undefined && connect.includes('https://')) throw new SynodError('config', '--connect: TLS needs --ca');
   return { endpoints: endpointsIn('--connect', connect), tls, timeoutMs: timeout };
@@ -37,14 +40,20 @@ export function endpointsIn(flag: string, list: string): string[] {
   throw new SynodError('config', `${flag}: ${JSON.stringify(wrong)} is not host:port, for example 127.0.0.1:2379`);
 }
 
+async function clientOf(store: RemoteOptions | AttachOptions): Promise<FullKv> {
+  if ('endpoints' in store) return openKv(store);
+  const { attachShared } = await import('@synod/kv/internal/attach'); // slow to load
+  return (await attachShared(store)).kv;
+}
+
 /** Runs `use` with a client, and reports a failure as `request` does. */
 export function onStore(
   choices: StoreChoices,
   end: (code: ExitCode) => void,
-  use: (kv: Kv) => Promise<void>,
+  use: (kv: FullKv) => Promise<void>,
 ): Promise<void> {
   const run = async (): Promise<void> => {
-    const kv = await openKv(storeIn(choices));
+    const kv = await clientOf(storeIn(choices));
     await use(kv).finally(() => kv.close());
   };
   return request(run, { json: choices.json, end });

@@ -1,13 +1,14 @@
 import { Option, type Command } from 'commander';
 import { clusterStatus } from '../cluster/cluster-status.js';
 import { exitCodes, type ExitCode } from '../exit-codes.js';
-import { renderStatus } from './answers/status-answer.js';
+import { renderStatus, type ClusterStatus } from './answers/status-answer.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
-import { namedIn, type ClusterChoices } from './target-options.js';
+import { dataOption, namedIn, type ClusterChoices } from './target-options.js';
 import { writeFound } from './write-out.js';
 
 interface StatusChoices extends ClusterChoices {
+  readonly data: string | undefined;
   /** Seconds on the command line, milliseconds here. */
   readonly timeout: number;
   readonly json: boolean;
@@ -30,6 +31,7 @@ export function addStatus(program: Command, end: (code: ExitCode) => void): void
     .description('show the health of a running cluster')
     .option('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered')
     .addOption(new Option('--config <file>', 'cluster.yaml or token scheme').conflicts('connect'))
+    .addOption(dataOption())
     .addOption(
       new Option('--timeout <seconds>', 'how long to wait for a server')
         .argParser(milliseconds({ least: 0.1, most: 3_600 }))
@@ -40,11 +42,17 @@ export function addStatus(program: Command, end: (code: ExitCode) => void): void
     .action((choices: StatusChoices) =>
       request(
         async () => {
-          const status = await clusterStatus(await namedIn(choices, 'status'), choices.timeout);
+          const status = await statusOf(choices);
           await writeFound(status, { json: choices.json, render: renderStatus });
           end(exitCodeOfHealth[status.health]);
         },
         { json: choices.json, end },
       ),
     );
+}
+
+async function statusOf(choices: StatusChoices): Promise<ClusterStatus> {
+  if (choices.data === undefined) return clusterStatus(await namedIn(choices, 'status'), choices.timeout);
+  const { sharedStatus } = await import('../cluster/shared-store.js'); // slow to load
+  return sharedStatus(choices.data, choices.timeout);
 }

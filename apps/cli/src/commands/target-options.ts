@@ -1,4 +1,4 @@
-import { Option, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { addressPattern, quote } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import type { NamedServers } from '../cluster/remote-cluster/find-clusters.js';
@@ -46,6 +46,17 @@ export function withRequest(command: Command): Command {
     )
     .option('--json', 'print the result or the error as one JSON object', false)
     .addHelpText('after', exitCodeHelp);
+}
+
+/** `--data`, which names a shared key-value store in place of `--connect` or `--config`. */
+export function dataOption(): Option {
+  const directory = (text: string): string => {
+    if (text === '') throw new InvalidArgumentError('It must name a directory.');
+    return text;
+  };
+  return new Option('--data <dir>', 'data directory of a key-value store that runs on this host with `shared: true`')
+    .argParser(directory)
+    .conflicts(['connect', 'config']);
 }
 
 /** Adds the flags of a command that can address either one server or a cluster. */

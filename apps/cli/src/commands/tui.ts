@@ -1,3 +1,4 @@
+import { attachShared } from '@synod/kv/internal/attach';
 import { Option, type Command } from 'commander';
 import { escapeControls, escapeLine, SynodError } from '@synod/kernel';
 import { isTerminal } from '@synod/tui';
@@ -12,15 +13,17 @@ import { RemoteKvServers } from '../cluster/remote-cluster/remote-kv-servers.js'
 import { Screen } from '../shell/screen.js';
 import { untilSignal } from '../signals.js';
 import { LocalFeed } from '../shell/terminal/local-feed.js';
-import { attachKv } from '../shell/terminal/show-kv.js';
+import { attachKv, showSharedKv } from '../shell/terminal/show-kv.js';
 import { showReplicas } from '../shell/terminal/show-replicas.js';
 import { showTerminal } from '../shell/terminal/show-terminal.js';
 import { readSets, readText } from './transaction-source.js';
 import type { TransactionFile } from '@synod/ledger/file';
 import { withPolicy, type PolicyChoices } from './play-options.js';
-import { namedIn, type ClusterChoices } from './target-options.js';
+import { dataOption, namedIn, type ClusterChoices } from './target-options.js';
 
-type TuiChoices = ClusterChoices & PolicyChoices;
+type TuiChoices = ClusterChoices & PolicyChoices & { readonly data: string | undefined };
+
+const storeTimeoutMs = 10_000;
 
 /** A transaction file to be played. */
 interface Source {
@@ -40,10 +43,12 @@ export function addTui(program: Command): void {
       ).conflicts('config'),
     )
     .option('--config <file>', 'cluster.yaml or token scheme that lists the servers')
+    .addOption(dataOption())
     .action(tui);
 }
 
 async function tui(path: string | undefined, choices: TuiChoices): Promise<void> {
+  if (choices.data !== undefined) return tuiOfShared(path, choices.data);
   const named = await namedIn(choices, 'tui');
   const hasTerminal = isTerminal(process.stdin, process.stdout);
   const text = path === undefined || !hasTerminal ? undefined : await readText(path);
@@ -83,6 +88,17 @@ async function tui(path: string | undefined, choices: TuiChoices): Promise<void>
     process.stdout.write(escapeControls(`Output: ${screen.path}\n`));
   } finally {
     close(cluster);
+  }
+}
+
+async function tuiOfShared(path: string | undefined, dataDirectory: string): Promise<void> {
+  if (path !== undefined) throw noLedger(path);
+  const store = await attachShared({ dataDirectory, timeoutMs: storeTimeoutMs });
+  try {
+    if (!isTerminal(process.stdin, process.stdout)) throw needsTerminal();
+    await showSharedKv(store, dataDirectory, untilSignal());
+  } finally {
+    await store.kv.close();
   }
 }
 

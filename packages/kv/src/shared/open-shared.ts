@@ -4,11 +4,10 @@ import { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { KvClient } from '../client/kv-client.js';
 import { sharedReporter } from '../client/reporter.js';
 import { realClock } from '../clock.js';
-import type { BackendOptions, Method, Request, Response } from '../protocol.js';
 import { checkWithoutStart, startNode, type NodeOptions, type StartedNode } from '../server/start-node.js';
 import { OwnStore } from './own-store.js';
 import { Ownership } from './ownership.js';
-import { SocketBackend, socketTransport } from './socket-backend.js';
+import { SocketBackend } from './socket-backend.js';
 
 /**
  * Opens a store that the processes of one host share. Each is a remote client of the socket, the owner included, so a
@@ -40,39 +39,6 @@ export async function openShared(given: NodeOptions, timeoutMs: number | undefin
     await leave();
     throw error;
   }
-  const backend = new SharingBackend(directory.socket, ownership, ownStore, leave);
+  const backend = new SocketBackend({ socket: directory.socket, ownStore, ownNode: () => ownership.node, leave });
   return new KvClient(backend, timeoutMs ?? quorumTimeoutMs, realClock, undefined, reporter);
-}
-
-/** The backend of a process that may own the store. */
-class SharingBackend extends SocketBackend {
-  readonly #ownership: Ownership;
-  readonly #ownStore: OwnStore;
-
-  constructor(socket: string, ownership: Ownership, ownStore: OwnStore, leave: () => Promise<void>) {
-    super(() => ownStore.guard(socketTransport(socket)), leave);
-    this.#ownership = ownership;
-    this.#ownStore = ownStore;
-  }
-
-  override call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
-    runFakeTicks();
-    const refusal = this.#ownStore.refusal();
-    if (refusal) return Promise.reject(refusal);
-    // The owner renews its leases without the socket, which would cost a busy process two more turns of its event loop.
-    const { node } = this.#ownership;
-    if (node && method === 'leaseKeepAlive') return node.call(method, request, options);
-    return super.call(method, request, options);
-  }
-
-  onStoreGone(listener: () => void): () => void {
-    const { listeners } = this.#ownStore;
-    listeners.add(listener);
-    return () => void listeners.delete(listener);
-  }
-
-  override close(): Promise<void> {
-    runFakeTicks();
-    return super.close();
-  }
 }

@@ -1,30 +1,59 @@
+import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import { Channel } from '../client/channel.js';
 import { RemoteBackend } from '../client/remote-backend.js';
-import { GrpcTransport, type Transport } from '../client/transport.js';
+import { GrpcTransport } from '../client/transport.js';
 import { realClock } from '../clock.js';
+import type { KvNode } from '../node/kv-node.js';
+import type { BackendOptions, Method, Request, Response } from '../protocol.js';
+import type { OwnStore } from './own-store.js';
 
 /** The address of a local socket, as gRPC takes it. */
 export function addressOfSocket(socket: string): string {
   return `unix:${socket}`;
 }
 
-export function socketTransport(socket: string): Transport {
-  return new GrpcTransport(addressOfSocket(socket), undefined);
+interface SocketBackendOptions {
+  readonly socket: string;
+  readonly ownStore: OwnStore;
+  /** The server, while this process runs it. */
+  readonly ownNode?: () => KvNode | undefined;
+  /** Runs after the client has closed, because the client needs a server to release its locks. */
+  readonly leave: () => Promise<void>;
 }
 
 /** A remote client of a shared store's socket. */
 export class SocketBackend extends RemoteBackend {
-  readonly #leave: () => Promise<void>;
+  readonly #options: SocketBackendOptions;
 
-  /** `leave` runs after the client has closed, because the client needs a server to release its locks. */
-  constructor(connect: () => Transport, leave: () => Promise<void>) {
+  constructor(options: SocketBackendOptions) {
+    const dial = (): Channel => {
+      const transport = new GrpcTransport(addressOfSocket(options.socket), undefined);
+      return new Channel(options.ownStore.guard(transport), realClock);
+    };
     // The endpoint only names the one connection, and is never dialled.
-    super({ endpoints: 'shared.invalid:1' }, realClock, () => new Channel(connect(), realClock));
-    this.#leave = leave;
+    super({ endpoints: 'shared.invalid:1' }, realClock, dial);
+    this.#options = options;
+  }
+
+  override call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
+    runFakeTicks();
+    const refusal = this.#options.ownStore.refusal();
+    if (refusal) return Promise.reject(refusal);
+    // The owner renews its leases without the socket, which would cost a busy process two more turns of its event loop.
+    const node = this.#options.ownNode?.();
+    if (node && method === 'leaseKeepAlive') return node.call(method, request, options);
+    return super.call(method, request, options);
+  }
+
+  onStoreGone(listener: () => void): () => void {
+    const { listeners } = this.#options.ownStore;
+    listeners.add(listener);
+    return () => void listeners.delete(listener);
   }
 
   override async close(): Promise<void> {
+    runFakeTicks();
     await super.close();
-    await this.#leave();
+    await this.#options.leave();
   }
 }

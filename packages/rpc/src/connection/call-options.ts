@@ -44,7 +44,9 @@ export function setDefaultTls(choose: (address: string) => TlsOptions | undefine
 /** The TLS of a connection to this address; undefined for plain text. */
 export function tlsOf({ tls }: ConnectionOptions, address: string): ConnectionOptions['tls'] {
   if ((tls as unknown) === false) return undefined;
-  return tls === undefined ? defaultTls(address) : tls;
+  if (tls !== undefined) return tls;
+  const isLocalSocket = address.startsWith('unix:/'); // guarded by the rights of its folder
+  return isLocalSocket ? undefined : defaultTls(address);
 }
 
 /** Deadline of calls that name none. */

@@ -1,11 +1,12 @@
 // The folder `shared` of a data directory, through which the processes of one user share a server.
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { chmod, lstat, mkdir, mkdtemp, open, realpath, rename, rm, symlink } from 'node:fs/promises';
+import { access, chmod, constants, lstat, mkdir, mkdtemp, open, realpath, rename, rm, symlink } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { SynodError } from '@synod/kernel';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { isLocked } from '@synod/storage';
 import { lockDirectory } from '@synod/storage/internal/lock';
 import { StoreWatch, type Displacement } from '@synod/storage/internal/store-watch';
@@ -19,6 +20,8 @@ const socketName = 'socket';
 /** The longest path of a socket on macOS; Linux allows 107 bytes. Node 20 cuts a longer one without an error. */
 const maxSocketBytes = 103;
 const onlyOwner = 0o700;
+/** Between two owners nobody holds the lock for a moment. So `find` looks this long, at these intervals. */
+const search = { leastMs: 500, everyMs: 50 };
 
 /** A path to a folder that is short enough for a socket in it. It is valid in this process until it is closed. */
 interface ShortPath {
@@ -60,6 +63,40 @@ export class SharedDirectory {
     } catch (error) {
       if (error instanceof SynodError && error.code === 'config') throw error;
       throw new DataDirectoryError('storage_failed', (error as Error).message, { cause: error });
+    }
+  }
+
+  /**
+   * Finds a directory whose socket is served, and changes nothing. It waits up to `timeoutMs` for an owner that is starting.
+   * Rejects with `SynodError` `unavailable` or `permission_denied`.
+   */
+  static async find(path: string, timeoutMs: number): Promise<SharedDirectory> {
+    const directory = await SharedDirectory.#existing(path);
+    const startedAt = realTime.now();
+    while (!(await directory.isServed())) {
+      const waitedMs = realTime.now() - startedAt;
+      const mayHaveOwner = waitedMs < search.leastMs || (await isLocked(directory.#folder));
+      if (!mayHaveOwner || waitedMs >= timeoutMs) {
+        await directory.close();
+        throw await notServed(path);
+      }
+      await realTime.sleep(search.everyMs);
+    }
+    return directory;
+  }
+
+  static async #existing(path: string): Promise<SharedDirectory> {
+    try {
+      const dataDirectory = await realpath(path);
+      const folder = join(dataDirectory, folderName);
+      await access(folder, constants.R_OK | constants.X_OK);
+      return new SharedDirectory(path, dataDirectory, await shortPathTo(folder));
+    } catch (cause) {
+      const { code, message } = cause as NodeJS.ErrnoException;
+      if (code === 'ENOENT' || code === 'ENOTDIR') throw await notServed(path);
+      if (code !== 'EACCES') throw new SynodError('config', `cannot use ${path}: ${message}`, { cause });
+      const problem = `only the user whose processes share the store in ${path} can reach it`;
+      throw new SynodError('permission_denied', `${problem}: run this command as that user`, { cause });
     }
   }
 
@@ -145,6 +182,18 @@ export async function listenOnSocket<Port extends { close(): Promise<void> }>(
 /** Whether a running process has the store of a data directory open. */
 export function isInUse(dataDirectory: string): Promise<boolean> {
   return isLocked(storeIn(dataDirectory));
+}
+
+async function notServed(path: string): Promise<SynodError> {
+  return new SynodError('unavailable', `no shared store is running in ${path}: ${await whyNotServed(path)}`);
+}
+
+async function whyNotServed(path: string): Promise<string> {
+  if (!existsSync(path)) return 'there is no such directory';
+  if (await isLocked(join(path, folderName))) return 'a process has locked it, but does not serve its socket';
+  if (await isInUse(path)) return 'a process has opened the store without `shared: true`';
+  if (!existsSync(storeIn(path))) return 'it is not the `dataDirectory` of a store';
+  return 'start a program that opens it with `shared: true`';
 }
 
 /** The socket checks no rights, so the folder must keep other users away from it. */

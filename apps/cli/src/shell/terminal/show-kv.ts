@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError, type NodeId } from '@synod/kernel';
 import { openKv, type Kv } from '@synod/kv';
+import type { AttachedStore } from '@synod/kv/internal/attach';
 import { runKvTui, type KeyRow, type KvOverview, type ReplicaUpdate } from '@synod/tui';
 import type { LocalKv } from '@synod/lab/internal/cluster';
 import { remoteTls, tlsOptionsOf } from '@synod/transport/internal/client-tls';
 import { KeyMirror, wholeValue } from '../../cluster/key-mirror.js';
 import type { RemoteKvServers, ServersOverview } from '../../cluster/remote-cluster/remote-kv-servers.js';
 import { RemoteReplicas } from '../../cluster/remote-cluster/remote-replicas.js';
+import { serversOf, type Servers } from '../../cluster/shared-store.js';
 import { renderChanges } from '../../commands/answers/member-answers.js';
 import { notifyLauncher } from '../launch/launched.js';
 import type { Screen } from '../screen.js';
@@ -17,7 +19,7 @@ const timeoutMs = 2_000;
 
 interface Store {
   readonly kv: Kv;
-  readonly servers: Pick<RemoteKvServers, 'inspect' | 'close'>;
+  readonly servers: Servers;
   /** Only for servers that were started here. */
   readonly processes?: LocalKv['processes'];
 }
@@ -66,6 +68,21 @@ export async function attachKv(servers: RemoteKvServers, interrupted: Promise<ne
     await Promise.race([interrupted, show({ kv, servers }, { notes, hasTerminal: true, interrupted })]);
   } finally {
     await kv.close();
+    process.stdin.destroy();
+  }
+}
+
+/** Shows a shared store on the terminal until the user quits. */
+export async function showSharedKv(
+  store: AttachedStore,
+  dataDirectory: string,
+  interrupted: Promise<never>,
+): Promise<void> {
+  const notes = ['To connect:', `synod kv list --data ${dataDirectory}`];
+  try {
+    const servers = await Promise.race([interrupted, serversOf(store, dataDirectory)]);
+    await Promise.race([interrupted, show({ kv: store.kv, servers }, { notes, hasTerminal: true, interrupted })]);
+  } finally {
     process.stdin.destroy();
   }
 }

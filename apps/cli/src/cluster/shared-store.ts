@@ -1,0 +1,69 @@
+// What `synod status` and `synod tui` show of the servers of a shared store.
+import { join } from 'node:path';
+import { SynodError } from '@synod/kernel';
+import { attachShared, type AttachedStore } from '@synod/kv/internal/attach';
+import { alone } from '@synod/server/internal/alone';
+import type { ClusterStatus } from '../commands/answers/status-answer.js';
+import { clusterStatus } from './cluster-status.js';
+import { findClusters, onlyCluster } from './remote-cluster/find-clusters.js';
+import { RemoteKvServers, type ServersOverview } from './remote-cluster/remote-kv-servers.js';
+import { RemoteReplicas } from './remote-cluster/remote-replicas.js';
+
+export type Servers = Pick<RemoteKvServers, 'inspect' | 'close'>;
+
+/** In a cluster the socket only names the members, which are then asked at their peer addresses. */
+export async function sharedStatus(dataDirectory: string, timeoutMs: number): Promise<ClusterStatus> {
+  const store = await attachShared({ dataDirectory, timeoutMs });
+  try {
+    if (store.peers.length > 0) return await clusterStatus({ addresses: store.peers }, timeoutMs);
+    const servers = await serversOf(store, dataDirectory);
+    const overview = await servers.inspect(timeoutMs).finally(() => servers.close());
+    const { cluster, leader, hasMajority, members } = overview;
+    return {
+      cluster,
+      health: hasMajority ? 'healthy' : 'no-majority',
+      leader,
+      servers: members.map(({ id, address, state }) => {
+        if (state !== 'up') return { id, address, state: 'down' };
+        if (!hasMajority) return { id, address, role: 'voter', state: 'not-ready', hasMajority };
+        return { id, address, role: 'leader', state: 'ready', hasMajority };
+      }),
+    };
+  } finally {
+    await store.kv.close();
+  }
+}
+
+/** Rejects with `SynodError` `unavailable` if the store has stopped. */
+export async function serversOf(store: AttachedStore, dataDirectory: string): Promise<Servers> {
+  const atSocket = await RemoteKvServers.find([store.address]);
+  if (!atSocket) throw new SynodError('unavailable', `the shared store in ${dataDirectory} does not respond`);
+  const socket = join(dataDirectory, 'shared', 'socket');
+  const replicas = await replicasAt(store.peers);
+  const inspect = async (timeoutMs: number): Promise<ServersOverview> => {
+    const [own, ofPeers] = await Promise.all([atSocket.inspect(timeoutMs), replicas?.inspect(timeoutMs)]);
+    const clientPorts = new Map(own.clientPorts);
+    for (const [id, port] of clientPorts) {
+      if (port.address === store.address) clientPorts.set(id, { ...port, address: socket });
+    }
+    if (store.peers.length > 0) return { ...own, ...ofPeers?.overview, clientPorts };
+    const members = own.members.map((member) => ({ ...member, address: socket }));
+    return { ...own, cluster: alone.cluster, members, clientPorts };
+  };
+  const close = (): void => {
+    atSocket.close();
+    replicas?.close();
+  };
+  return { inspect, close };
+}
+
+/** The other members may have no client port. Undefined if no peer port responds either, as without certificates. */
+async function replicasAt(addresses: readonly string[]): Promise<RemoteReplicas | undefined> {
+  if (addresses.length === 0) return undefined;
+  try {
+    return new RemoteReplicas(onlyCluster(await findClusters({ addresses })));
+  } catch (error) {
+    if (error instanceof SynodError) return undefined;
+    throw error;
+  }
+}

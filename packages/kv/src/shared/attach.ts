@@ -1,0 +1,58 @@
+// Reaches a shared store that other processes run, for the command `synod`. It creates no file, and never takes over.
+import { Connection } from '@synod/rpc/client';
+import { alone } from '@synod/server/internal/alone';
+import { SharedDirectory } from '@synod/server/internal/shared-directory';
+import type { FullKv } from '../api.js';
+import { KvClient } from '../client/kv-client.js';
+import { sharedReporter } from '../client/reporter.js';
+import { realClock } from '../clock.js';
+import { pb, type Backend } from '../protocol.js';
+import { OwnStore } from './own-store.js';
+import { addressOfSocket, SocketBackend } from './socket-backend.js';
+
+export interface AttachOptions {
+  readonly dataDirectory: string;
+  /** How long the first contact and each request may take, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+export interface AttachedStore {
+  readonly kv: FullKv;
+  /** The backend of `kv`. */
+  readonly backend: Backend;
+  /** The socket as an address for gRPC. It is valid until `kv` is closed. */
+  readonly address: string;
+  /** The addresses at which the members of its cluster reach each other. A store that runs alone has none. */
+  readonly peers: readonly string[];
+}
+
+/** Rejects with `SynodError`: `unavailable` if no shared store runs there, `permission_denied` if it is another user's. */
+export async function attachShared({ dataDirectory, timeoutMs }: AttachOptions): Promise<AttachedStore> {
+  const directory = await SharedDirectory.find(dataDirectory, timeoutMs);
+  const reporter = sharedReporter(directory.dataDirectory, () => undefined);
+  const ownStore = new OwnStore(directory, (message) => reporter.warn(message));
+  const leave = (): Promise<void> => ownStore.close().finally(() => directory.close());
+  try {
+    const address = addressOfSocket(directory.socket);
+    const peers = await peersAt(address, timeoutMs);
+    if (peers.length === 0) await ownStore.bind();
+    const backend = new SocketBackend({ socket: directory.socket, ownStore, leave });
+    const kv = new KvClient(backend, timeoutMs, realClock, undefined, reporter);
+    return { kv, backend, address, peers };
+  } catch (error) {
+    await leave();
+    throw error;
+  }
+}
+
+async function peersAt(address: string, timeoutMs: number): Promise<string[]> {
+  const connection = new Connection(address);
+  try {
+    const request = { linearizable: false };
+    const { members } = await connection.unary(pb.ClusterService.memberList, request, { readOnly: true, timeoutMs });
+    const urls = members.flatMap(({ peerURLs }) => peerURLs);
+    return urls.map((url) => url.replace(/^https?:\/\//, '')).filter((peer) => peer !== alone.address);
+  } finally {
+    connection.close();
+  }
+}
