@@ -1,5 +1,6 @@
 // Facts about an error that Synod's own code acts on, so that a message can be reworded without changing behaviour.
 // They lie beside the error and not on it: programs print, compare and serialise errors, and are promised none of this.
+import { weakMapOfAllCopies } from './copies.js';
 import { SynodError, type ErrorCode, type SynodErrorOptions } from './errors.js';
 import type { NodeId } from './machine.js';
 
@@ -35,7 +36,7 @@ export interface ErrorFields {
   readonly lostLayout?: number;
 }
 
-const fieldsByError = new WeakMap<Error, ErrorFields>();
+const fieldsByError = weakMapOfAllCopies<Error, ErrorFields>('errorFields');
 
 /** Adds fields to an error, and returns it. */
 export function withFields<E extends Error>(error: E, fields: ErrorFields): E {

@@ -1,3 +1,5 @@
+import { recognizeAcrossCopies } from './copies.js';
+
 /**
  * The code of a {@link SynodError}. Branch on the code; the message is for people and may change. The code and
  * `definite` reach a remote caller unchanged.
@@ -81,6 +83,10 @@ export interface SynodErrorOptions extends ErrorOptions {
  * ```
  */
 export class SynodError extends Error {
+  static {
+    recognizeAcrossCopies(this, 'SynodError');
+  }
+
   override readonly name = 'SynodError';
   /** The kind of failure. */
   readonly code: ErrorCode;

@@ -1,5 +1,11 @@
+import { recognizeAcrossCopies } from './copies.js';
+
 /** A broken invariant: the program is wrong, not its input. The process that sees one stops. */
 export class InvariantError extends Error {
+  static {
+    recognizeAcrossCopies(this, 'InvariantError');
+  }
+
   override readonly name = 'InvariantError';
 }
 

@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { InvariantError, SynodError, type ErrorCode } from '@synod/kernel';
+import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
 import { outcomes, withFields, type Outcome } from '@synod/kernel/internal/error-fields';
 import { errorNames, rowOf, type ErrorName, type ErrorRow, type Origin, type Refusal } from './error-table.js';
 
@@ -10,6 +11,10 @@ const namesByText = new Map(errorNames.map((name) => [prefix + rowOf(name, 'unkn
 
 /** An error that etcd's protocol has a text for. */
 export class EtcdError extends SynodError {
+  static {
+    recognizeAcrossCopies(this, 'EtcdError');
+  }
+
   readonly refusal: ErrorName;
   readonly #row: ErrorRow;
   readonly #origin: Origin;
@@ -57,6 +62,10 @@ export const stopped: StatusError = new StatusError(status.UNAVAILABLE, 'etcdser
 
 /** The store no longer has what a watch has seen. */
 export class WentBack extends SynodError {
+  static {
+    recognizeAcrossCopies(this, 'WentBack');
+  }
+
   constructor(seen: bigint) {
     super(
       'refused',

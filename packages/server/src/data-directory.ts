@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { historyRecord, RollbackDetector, rollbackDetectorKey, SynodError, type Storage } from '@synod/kernel';
+import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
 import { fieldsOf, withFields } from '@synod/kernel/internal/error-fields';
 import { LevelStorage, type DiskIo, type StoreIdentity } from '@synod/storage';
 import { ensureWritable } from './writable.js';
@@ -51,7 +52,11 @@ export interface StoreUpgrade {
 }
 
 /** This server cannot use the data directory. The code is `config`, `corrupt` or `storage_failed`. */
-export class DataDirectoryError extends SynodError {}
+export class DataDirectoryError extends SynodError {
+  static {
+    recognizeAcrossCopies(this, 'DataDirectoryError');
+  }
+}
 
 /**
  * Opens or creates the store of a server. Rejects with `DataDirectoryError` if it is locked by another process, belongs

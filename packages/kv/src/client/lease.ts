@@ -1,4 +1,5 @@
 import { SynodError } from '@synod/kernel';
+import { recognizeAcrossCopies } from '@synod/kernel/internal/copies';
 import type { CallOptions } from '@synod/replica';
 import type { Lease } from '../api.js';
 import { after, type KvClock } from '../clock.js';
@@ -47,6 +48,10 @@ interface LeaseOwner {
  * is before any server began to count.
  */
 export class RenewedLease implements Lease {
+  static {
+    recognizeAcrossCopies(this, 'RenewedLease');
+  }
+
   /** 0 until it is granted. */
   id = 0n;
   ttl: number;

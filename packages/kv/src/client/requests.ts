@@ -2,6 +2,7 @@
 import { inspect } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 import { readOptions, isText, SynodError, unknownOptionCheck } from '@synod/kernel';
+import { recognizeAcrossCopies, weakMapOfAllCopies } from '@synod/kernel/internal/copies';
 import type { Condition, Entry, Key, Lease, Operation, Transaction, Value } from '../api.js';
 import { noBytes, pb, type KeyValue } from '../protocol.js';
 import { maxOperations } from '../store/validate.js';
@@ -22,6 +23,10 @@ const warnOfUnknownOptions = unknownOptionCheck(process);
 export type Keys = Pick<pb.RangeRequest, 'key' | 'rangeEnd'>;
 
 export class StoredEntry implements Entry {
+  static {
+    recognizeAcrossCopies(this, 'StoredEntry');
+  }
+
   readonly key: string;
   readonly value: string;
   readonly version: number;
@@ -121,7 +126,7 @@ export function putOf(key: Key, value: Value, lease: Lease | bigint | undefined,
 }
 
 /** For each guard, that its key still has its lease. A guard keeps the plain form that other programs can take. */
-const leaseConditions = new WeakMap<Condition, Condition>();
+const leaseConditions = weakMapOfAllCopies<Condition, Condition>('leaseConditions');
 
 export function guardOf(key: string, createRevision: number, lease: bigint): Condition {
   const guard = { key, createRevision };
