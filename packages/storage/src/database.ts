@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { SynodError } from '@synod/kernel';
-import { ClassicLevel } from 'classic-level';
+import { loadLevel } from './addons.js';
 import { locked, openError } from './errors.js';
 import { checkFiles, removeUnfinished } from './files/check-files.js';
 import { Damage, damagedStore } from './files/damage.js';
@@ -19,12 +19,13 @@ const FEW_OPEN_FILES = 74;
  * Opens the LevelDB database of a directory; makes both if they are absent and `create` says so. It mends what
  * an earlier release has left in it (mending.ts).
  *
- * Throws `SynodError`: `config` if it is absent, locked by a running process or no directory, `corrupt` if LevelDB
+ * Throws `SynodError`: `config` if it is absent, locked by a running process or no directory, or LevelDB is missing, `corrupt` if LevelDB
  * finds it damaged, `storage_failed` otherwise.
  */
 export async function openDatabase(directory: string, create: boolean, sequential = false): Promise<Database> {
   const exists = await checkFiles(directory);
   if (!exists && !create) throw absent(directory);
+  const ClassicLevel = await loadLevel();
   const unlock = await lock(directory);
   try {
     // Another process may have made the store before this one got the lock.

@@ -1,7 +1,6 @@
-// oxlint-disable-next-line typescript/triple-slash-reference -- other packages compile this file from source
-/// <reference path="./fs-native-extensions.d.ts" />
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
+import { loadFileLocks, MissingAddon } from './addons.js';
 
 /** An empty file beside LevelDB's `LOCK`. It stays when the lock is released. */
 export const LOCK_FILE = 'LOCK.synod';
@@ -18,7 +17,8 @@ const held = new Set<string | undefined>(['EBUSY', 'EACCES']);
  * Windows). The system releases it when the process dies, and child processes do not inherit it.
  *
  * Where the addon or the file system has no such lock, it warns and leaves the store to LevelDB's. A caller that
- * cannot accept that passes `refuse`, which gets the reason and throws.
+ * cannot accept that passes `refuse`, which gets the reason and throws. For such a caller, a missing addon is a
+ * `SynodError` `config`.
  */
 export async function lockDirectory(
   directory: string,
@@ -28,8 +28,7 @@ export async function lockDirectory(
   try {
     // Deno lacks functions of libuv that the addon calls, and such a call ends the process.
     if (process.versions.deno) throw new Error('Deno cannot run fs-native-extensions');
-    // Loaded here, because LevelDB has binaries for platforms that this addon lacks. Its 1.6.0 crashes Node 20.
-    const { default: locks } = await import('fs-native-extensions');
+    const locks = await loadFileLocks();
     if (locks.tryLock(descriptor)) {
       return () => {
         try {
@@ -44,6 +43,7 @@ export async function lockDirectory(
     if (!held.has(code)) {
       if (refuse) {
         closeSync(descriptor);
+        if (error instanceof MissingAddon) throw error;
         refuse(message.split('\n')[0]!);
       }
       const risk = 'do not copy its files or open it twice in this process';
