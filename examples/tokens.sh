@@ -1,12 +1,13 @@
 #!/bin/sh
 # Tokens, step by step: starts the three servers of a replication scheme, writes a token and reads it, silences one server,
-# writes and reads again. Run it from anywhere, after `npm start` or `npm run build`; it leaves nothing behind.
+# writes and reads again. It leaves nothing behind. Run it from anywhere: in a clone after `npm start` or `npm run build`, or
+# from a copy of this folder in a project that has installed `synod`.
 #
 #   examples/tokens.sh [SCHEME]      SCHEME: a scheme of token 101 like examples/tokens.yaml, on 127.… addresses
 set -eu
 
-root=$(cd "$(dirname "$0")/.." && pwd)
-scheme=${1:-$root/examples/tokens.yaml}
+examples=$(cd "$(dirname "$0")" && pwd)
+scheme=${1:-$examples/tokens.yaml}
 
 fail() {
   echo "tokens.sh: $1" >&2
@@ -14,7 +15,10 @@ fail() {
 }
 
 [ -f "$scheme" ] || fail "there is no file $scheme"
-[ -d "$root/apps/cli/dist" ] && [ -d "$root/apps/register-server/dist" ] || fail "build first: npm run build"
+# The folder of the package `synod`, as a program beside this script would find it.
+find_synod='path.dirname(require("node:module").createRequire(process.argv[1]).resolve("synod/package.json"))'
+root=$(node -p "$find_synod" "$examples/" 2>/dev/null) || fail "install synod first"
+[ -d "$root/dist" ] || fail "build first: npm run build"
 addresses=$(grep -oE '127(\.[0-9]+){3}:[0-9]+' "$scheme" | awk '!seen[$0]++')
 # shellcheck disable=SC2086 # one word for each address
 set -- $addresses
@@ -40,14 +44,14 @@ say() {
 # Shows a command, runs it, and goes on if it fails: a server that is silent is no mistake here.
 synod() {
   echo "\$ npx synod $*"
-  node "$root/apps/cli/bin/synod.js" "$@" 2>&1 || echo "(exit code $?)"
+  node "$root/bin/synod.js" "$@" 2>&1 || echo "(exit code $?)"
 }
 
 say "Three servers, each with the scheme, its own address and a folder for its data."
 for address in "$@"; do
   echo "\$ npx synod-register-server --listen $address --config $(basename "$scheme") --data data/$address --allow-faults &"
   mkdir "$data/$address"
-  node "$root/apps/register-server/bin/synod-register-server.js" --listen "$address" --config "$scheme" \
+  node "$root/bin/synod-register-server.js" --listen "$address" --config "$scheme" \
     --data "$data/$address" --allow-faults --quiet 2>"$data/$address/stderr" &
   servers="$servers $!"
 done

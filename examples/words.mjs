@@ -1,4 +1,4 @@
-import { startReplica } from '@synod/replica';
+import { startReplica } from 'synod/replica';
 
 // Synod handles no signal. Listen before it starts, and with `on`, so that a second signal does not end the process.
 const stopRequested = new Promise((resolve) => {

@@ -1,6 +1,6 @@
 // A job that runs on one instance only. Start several: when the leader dies, the next one takes over.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openKv } from '@synod/kv';
+import { openKv } from 'synod/kv';
 
 // Synod handles no signal. Listen before it starts, and with `on`, so that a second signal does not end the process.
 const stopRequested = new Promise((resolve) => {

@@ -1,5 +1,5 @@
 // A write that takes effect only while the lock is held, however long this process is paused on the way.
-import { openKv } from '@synod/kv';
+import { openKv } from 'synod/kv';
 
 const kv = await openKv(JSON.parse(process.env.KV)); // the one line that says where the store is
 

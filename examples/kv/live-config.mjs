@@ -1,5 +1,5 @@
 // Configuration that follows the store. Change it with: etcdctl put config/greeting hi
-import { openKv } from '@synod/kv';
+import { openKv } from 'synod/kv';
 
 // Synod handles no signal. Listen before it starts, and with `on`, so that a second signal does not end the process.
 const stopRequested = new Promise((resolve) => {

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openKv } from '@synod/kv';
+import { openKv } from 'synod/kv';
 
 const {
   ADDRESS, // the host:port at which the other instances reach this one

@@ -2,7 +2,7 @@
 // Plain Node without dependencies: it runs before there are any. `bootstrap.mjs install` leaves out the build.
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, lstatSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, lstatSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -48,6 +48,8 @@ function workspaceStamp() {
   for (const folder of ['packages', 'apps', 'proto', 'tools']) {
     for (const path of readdirSync(join(root, folder), { recursive: true }).sort()) addFile(hash, join(folder, path));
   }
+  // A build writes the first, and removes the second.
+  for (const path of ['dist', 'dist/node_modules']) hash.update(`${path} ${existsSync(join(root, path))}\n`);
   return hash.digest('hex');
 }
 

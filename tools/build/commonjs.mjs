@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { build } from 'esbuild';
+import { pathToAddonFiles, usesStorage } from './entry-files.mjs';
 import { repository, shippedWorkspaces } from './shipped.mjs';
 
 /** The workspaces that also load where `require` cannot load an ES module, as in Jest. */
@@ -20,7 +21,9 @@ export async function addCommonJs(dist) {
     const isBundled = bundledWorkspaces.includes(manifest.name);
     if (isBundled) bundled.push(...entryPoints);
     for (const entryPoint of entryPoints) {
-      writeFileSync(join(dist, `${entryPoint}.cjs`), isBundled ? fromBundle(entryPoint) : fromEsModule(entryPoint));
+      const required = usesStorage(manifest.name) ? `require('${pathToAddonFiles(entryPoint)}');\n` : '';
+      const exported = isBundled ? fromBundle(entryPoint) : fromEsModule(entryPoint);
+      writeFileSync(join(dist, `${entryPoint}.cjs`), required + exported);
       writeFileSync(join(dist, `${entryPoint}.d.cts`), declarations(entryPoint));
     }
     const manifestFile = join(dist, 'node_modules', manifest.name, 'package.json');

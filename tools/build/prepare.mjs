@@ -3,12 +3,15 @@
 // by name, and exist once. dist/<name>.js re-exports `@synod/<name>` as `synod/<name>`.
 // SYNOD_SKIP_BUILD=1 packs the build that is there. Plain Node: it may run before there are dependencies.
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, lstatSync, mkdirSync, realpathSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, existsSync, lstatSync, mkdirSync, realpathSync, renameSync, rmSync, unlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { writeEntryFiles } from './entry-files.mjs';
 import { repository, shippedWorkspaces } from './shipped.mjs';
 
 const { env } = process;
 const dist = join(repository, 'dist');
+/** The package is assembled here, because programs in the clone import from `dist` meanwhile. */
+const staged = join(repository, '.nx', 'staged-dist');
 const isWindows = process.platform === 'win32';
 const isOwnProject = realpathSync(env.npm_config_local_prefix ?? repository) === repository;
 const isGlobal = env.npm_config_global === 'true' || env.npm_config_location === 'global';
@@ -16,10 +19,11 @@ const isGlobal = env.npm_config_global === 'true' || env.npm_config_location ===
 if (isOwnProject && isGlobal && env._PACOTE_NO_PREPARE_) removeLinkToClone();
 else if (isNeeded()) {
   if (!env.SYNOD_SKIP_BUILD) build();
-  assemble();
+  assemble(staged);
   // Imported only now, because it needs esbuild, which `build` installs.
   const { addCommonJs } = await import('./commonjs.mjs');
-  await addCommonJs(dist);
+  await addCommonJs(staged);
+  replaceDist();
 }
 
 function isNeeded() {
@@ -50,20 +54,25 @@ function build() {
   run(process.execPath, [tsc, '-b', 'tsconfig.build.json', '--noCheck']);
 }
 
-function assemble() {
-  rmSync(dist, { recursive: true, force: true });
+/** @param {string} target */
+function assemble(target) {
+  rmSync(target, { recursive: true, force: true });
   /** @type {{ name: string, files: { path: string }[] }[]} */
   const packed = Object.values(JSON.parse(run('npm', ['pack', '--workspaces', '--dry-run', '--json'])));
-  for (const { folder, manifest, entryPoints } of shippedWorkspaces()) {
+  for (const { folder, manifest } of shippedWorkspaces()) {
     const report = packed.find(({ name }) => name === manifest.name);
     if (!report) throw new Error(`npm pack did not list ${manifest.name}`);
-    for (const { path } of report.files) cpSync(join(folder, path), join(dist, 'node_modules', manifest.name, path));
-    for (const entryPoint of entryPoints) {
-      const stem = join(dist, entryPoint);
-      mkdirSync(dirname(stem), { recursive: true });
-      for (const suffix of ['.js', '.d.ts']) writeFileSync(stem + suffix, `export * from '@synod/${entryPoint}';\n`);
-    }
+    for (const { path } of report.files) cpSync(join(folder, path), join(target, 'node_modules', manifest.name, path));
   }
+  writeEntryFiles(target);
+}
+
+function replaceDist() {
+  const old = `${staged}-old`;
+  rmSync(old, { recursive: true, force: true });
+  if (existsSync(dist)) renameSync(dist, old);
+  renameSync(staged, dist);
+  rmSync(old, { recursive: true, force: true });
 }
 
 /**

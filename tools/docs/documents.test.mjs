@@ -1,13 +1,14 @@
 // Documents must not lie: links lead somewhere, commands exist, and the example that counts words runs.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
 import { onFreePorts } from './example-on-free-ports.mjs';
+import { linkClone } from './link-clone.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const read = (path) => readFileSync(join(root, path), 'utf8');
@@ -56,13 +57,20 @@ describe('docs/concepts/guarantees.md', () => {
 
 test('three servers of examples/words.mjs count the same word, and exit with 0 on SIGTERM', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-words-'));
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
+  linkClone(folder);
   writeFileSync(join(folder, 'server.mjs'), await onFreePorts(read('examples/words.mjs')));
   try {
     expect((await printed(folder, ['S1', 'S2', 'S3'])).toSorted()).toEqual(['1', '2', '3']);
   } finally {
     rmSync(folder, { recursive: true });
   }
+});
+
+test('the examples and the programs of the manual import `synod/…`, because a project has no `@synod/…`', () => {
+  const examples = readdirSync(join(root, 'examples'), { recursive: true }).filter((path) => path.endsWith('.mjs'));
+  const manual = documents.filter((path) => path === 'README.md' || path.startsWith('docs/'));
+  const files = [...examples.map((path) => join('examples', path)), ...manual];
+  expect(files.filter((path) => /from ['"]@synod\//.test(read(path)))).toEqual([]);
 });
 
 test("the manual's shutdown recipe is the code of the example service", () => {

@@ -136,16 +136,10 @@ function blocks(page, language) {
     .map(([, , code]) => code);
 }
 
-/** Makes `synod/kv` and `synod/replica` resolve to this workspace's build. The `install` suite tests the real installation. */
+/** Installs this clone by a link. The `install` suite tests the real installation. */
 function linkSynod() {
-  const synod = join(folder, 'node_modules/synod');
-  mkdirSync(synod, { recursive: true });
-  symlinkSync(join(root, 'node_modules'), join(synod, 'node_modules'));
-  const exports = { './kv': './kv.mjs', './replica': './replica.mjs', './replica/testing': './testing.mjs' };
-  writeFileSync(join(synod, 'package.json'), JSON.stringify({ exports }));
-  writeFileSync(join(synod, 'testing.mjs'), "export * from '@synod/replica/testing';");
-  writeFileSync(join(synod, 'kv.mjs'), "export * from '@synod/kv';");
-  writeFileSync(join(synod, 'replica.mjs'), "export * from '@synod/replica';");
+  mkdirSync(join(folder, 'node_modules'));
+  symlinkSync(root, join(folder, 'node_modules/synod'));
 }
 
 /** Carries out one command of the session and returns its output. */

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { freePorts } from '@synod/cluster';
 import { Pty } from '@synod/pty';
 import { repository } from '../build/shipped.mjs';
+import { linkClone } from '../docs/link-clone.mjs';
 
 const read = (path) => readFileSync(join(repository, path), 'utf8');
 const readme = read('README.md');
@@ -83,7 +84,8 @@ test(
   'the program that runs a job once prints what the README shows',
   async () => {
     const section = sectionOf('In your program');
-    const [, file] = /Save it in the clone as `(.+?)`/.exec(section);
+    const [, file] = /Save it .*?as `(.+?)`/.exec(section);
+    linkClone(folder);
     writeFileSync(join(folder, file), blocks(section, 'ts')[0]);
     await expectSession(section);
   },
