@@ -1,4 +1,4 @@
-// `node tools/checks/check-types.mjs [folder]`: type-checks the JavaScript in tools/, except tests and the files in untyped.txt.
+// `node tools/checks/check-types.mjs [folder]`: type-checks the JavaScript in tools/, except tests, the users' projects in toolchains/ and the files in untyped.txt.
 // A tsconfig cannot do this, because `checkJs` also reports errors in every file that a checked file imports.
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -19,7 +19,7 @@ const config = {
     typeRoots: [join(root, 'node_modules/@types')],
   },
   include: ['**/*.mjs', '**/*.cjs', '**/*.js'],
-  exclude: ['**/*.test.*', ...untyped],
+  exclude: ['**/*.test.*', 'toolchains', ...untyped],
 };
 const { fileNames, options, errors } = ts.parseJsonConfigFileContent(config, ts.sys, folder);
 const host = ts.createCompilerHost(options);

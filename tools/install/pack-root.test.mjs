@@ -14,6 +14,7 @@ import {
   tryLibraries,
   writeProgram,
 } from './installed-package.mjs';
+import { examplePrograms, tryExample, tryReadmeProgram, tryTokensScript } from './installed-examples.mjs';
 import { repository, shippedWorkspaces } from '../build/shipped.mjs';
 
 const root = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
@@ -35,6 +36,12 @@ describe('installed from the tarball (large)', () => {
     tryLibraries(project));
 
   test('the commands work in the project', () => tryCommands(binOf(project)));
+
+  test.each(examplePrograms)('examples/%s runs in the project', (program) => tryExample(project, program));
+
+  test('examples/tokens.sh runs in the project', () => tryTokensScript(project));
+
+  test("the README's program prints what the README shows", () => tryReadmeProgram(project));
 
   test('a CommonJS bundle starts a replica and submits a command', async () => {
     await writeProgram(project);

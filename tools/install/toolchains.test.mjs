@@ -29,6 +29,7 @@ const manifest = {
     'ts-jest': '29.4.15',
     'ts-loader': '9.5.4',
     typescript: '5.9.3',
+    vitest: '3.2.7',
   },
   allowScripts: { bun: true, deno: true },
   // As `nest new` writes it.
@@ -73,6 +74,11 @@ describe('a NestJS project', () => {
     const options = ['--runInBand', '--json', '--testTimeout=120000', `--cacheDirectory=${join(scratch, 'jest')}`];
     expect(JSON.parse(await tool('jest', ...options))).toMatchObject({ success: true, numPassedTestSuites: 2 });
   });
+});
+
+test('stores work under the fake timers of Vitest', async () => {
+  const report = await tool('vitest', 'run', 'fake-timers.test.mjs', '--reporter=json', '--testTimeout=120000');
+  expect(JSON.parse(report)).toMatchObject({ success: true, numPassedTests: 7 });
 });
 
 test.each([

@@ -9,6 +9,7 @@ const toolSuites = [
   'releases',
   'install',
   'toolchains',
+  'next',
   'newest-node',
   'long-runs',
   'network',

@@ -1,0 +1,1 @@
+export { respondWithJob as GET } from '../../job.js';

@@ -1,0 +1,3 @@
+const config = { output: 'standalone', serverExternalPackages: ['synod'] };
+
+export default config;
