@@ -77,7 +77,7 @@ describe('a NestJS project', () => {
 });
 
 test('stores work under the fake timers of Vitest', async () => {
-  const report = await tool('vitest', 'run', 'fake-timers.test.mjs', '--reporter=json', '--testTimeout=120000');
+  const report = await tool('vitest', 'run', 'fake-timers.spec.mjs', '--reporter=json', '--testTimeout=120000');
   expect(JSON.parse(report)).toMatchObject({ success: true, numPassedTests: 7 });
 });
 
