@@ -40,6 +40,13 @@ describe.each([
     await expectWorking(kv, 'after');
   });
 
+  test('finishes a write that is in flight when the timers are faked', async () => {
+    const kv = await open(options());
+    const write = kv.put('key', 'value');
+    jest.useFakeTimers();
+    expect(await write).toBe(2);
+  });
+
   test('opens and closes under fake timers', async () => {
     jest.useFakeTimers({ now: 0 });
     const kv = await open(options());

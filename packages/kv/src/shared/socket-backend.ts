@@ -2,10 +2,13 @@ import { runFakeTicks } from '@synod/kernel/internal/real-time';
 import { Channel } from '../client/channel.js';
 import { RemoteBackend } from '../client/remote-backend.js';
 import { GrpcTransport } from '../client/transport.js';
-import { realClock } from '../clock.js';
+import { every, realClock } from '../clock.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { BackendOptions, Method, Request, Response } from '../protocol.js';
 import type { OwnStore } from './own-store.js';
+
+/** Besides at each call, it looks this often for fake timers, which a test may turn on while calls are in flight. */
+const fakeTimersCheckMs = 100;
 
 /** The address of a local socket, as gRPC takes it. */
 export function addressOfSocket(socket: string): string {
@@ -24,6 +27,7 @@ interface SocketBackendOptions {
 /** A remote client of a shared store's socket. */
 export class SocketBackend extends RemoteBackend {
   readonly #options: SocketBackendOptions;
+  readonly #stopChecks: () => void;
 
   constructor(options: SocketBackendOptions) {
     const dial = (): Channel => {
@@ -33,6 +37,7 @@ export class SocketBackend extends RemoteBackend {
     // The endpoint only names the one connection, and is never dialled.
     super({ endpoints: 'shared.invalid:1' }, realClock, dial);
     this.#options = options;
+    this.#stopChecks = every(realClock, fakeTimersCheckMs, runFakeTicks, { background: true });
   }
 
   override call<M extends Method>(method: M, request: Request<M>, options: BackendOptions<M>): Promise<Response<M>> {
@@ -53,6 +58,7 @@ export class SocketBackend extends RemoteBackend {
 
   override async close(): Promise<void> {
     runFakeTicks();
+    this.#stopChecks();
     await super.close();
     await this.#options.leave();
   }
