@@ -77,6 +77,12 @@ describe.each([
   });
 });
 
+test('a holder loses its lock when the lock files of its store are removed', async () => {
+  const { ended } = await hold(await open({ shared: false }), 'job');
+  for (const name of ['LOCK', 'LOCK.synod']) rmSync(join(dataDirectory, 'store', name));
+  expect(await ended).toMatchObject({ code: 'lock_lost' });
+});
+
 test('old processes lose their locks and stay off a new store, which goes on when they close (large)', async () => {
   const old = [await open(), await open()];
   const { ended } = await hold(old[1]!, 'job');

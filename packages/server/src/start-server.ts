@@ -130,7 +130,7 @@ async function failWhenDisplaced(server: RunningServer, dataDirectory: string): 
     if (displacement) fail(`was ${displacement} while it was in use. ${advice}`);
   };
   try {
-    const watch = await StoreWatch.start({ directory, onChange });
+    const watch = await StoreWatch.start({ directory, holdsLock: true, onChange });
     server.ended.then(() => watch.close()).catch(() => {});
   } catch (error) {
     fail(`cannot be watched: ${(error as Error).message}`);

@@ -2,6 +2,7 @@ import { open, stat, type FileHandle } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { realTime } from '@synod/kernel/internal/real-time';
 import { journalNames } from './journal/journal.js';
+import { LOCK_FILE } from './lock.js';
 
 /** How often the files are looked for. A new process needs longer than this to open a store. */
 const lookEveryMs = 100;
@@ -13,6 +14,8 @@ export interface StoreWatchOptions {
   readonly directory: string;
   /** Another path to the directory, through a link. It may lead nowhere, but must not lead to another store. */
   readonly alias?: string | undefined;
+  /** The caller holds the store's lock. Without that file, another process could open the same store. */
+  readonly holdsLock?: boolean;
   /** Gets undefined when the store is back in its place. */
   readonly onChange: (displacement: Displacement | undefined) => void;
 }
@@ -50,6 +53,7 @@ export class StoreWatch {
     const watch = new StoreWatch(options);
     try {
       for (const name of journalNames) await watch.#hold(name);
+      if (options.holdsLock) await watch.#hold(LOCK_FILE);
     } catch (error) {
       await watch.close();
       throw error;
