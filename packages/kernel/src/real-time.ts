@@ -14,10 +14,15 @@ function fakeClockOf(candidate: object): FakeClock | undefined {
   return (candidate as { readonly clock?: FakeClock }).clock;
 }
 
-/** Vitest also replaces the functions of `node:timers`, and may have done so before this module is loaded. */
-function original<F extends object>(name: string, found: F): F {
+/**
+ * The original of a function that may have been faked before this module was loaded. Vitest does so in `node:timers` too. A
+ * fake of another kind hides its original, and must not be kept beyond its test, so each call then asks `holder`.
+ */
+function original<F extends (...args: never[]) => unknown>(name: string, found: F, holder: object = globalThis): F {
   const replaced = fakeClockOf(found)?.[`_${name}`] as F | undefined;
-  return replaced ? original(name, replaced) : found;
+  if (replaced) return original(name, replaced, holder);
+  if (found.name === name) return found;
+  return ((...args) => (Reflect.get(holder, name) as F)(...args)) as F;
 }
 
 /** Fakes replace `now` on the object, and leave the prototype alone. */
@@ -32,6 +37,9 @@ function originalDateNow(): () => number {
   const isNative = /^function now\(\) \{\s+\[native code\]/.test(String(Date.now));
   return isNative ? Date.now : (runInNewContext('Date.now') as () => number);
 }
+
+/** Whether the modules of Node that were loaded with Synod may have taken fake timers from `node:timers` for good. */
+export const wasLoadedUnderFakeTimers: boolean = fakeClockOf(setImmediate) !== undefined;
 
 const resolved = Promise.resolve();
 
@@ -68,7 +76,7 @@ export const realTime = {
   setInterval: original('setInterval', setInterval),
   clearInterval: original('clearInterval', clearInterval),
   setImmediate: original('setImmediate', setImmediate),
-  nextTick: original('nextTick', Reflect.get(process, 'nextTick')),
+  nextTick: original('nextTick', Reflect.get(process, 'nextTick'), process),
 
   /** As with the global function, an error of the task is an uncaught exception. */
   queueMicrotask(this: void, task: () => void): void {

@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { addressPattern } from '@synod/cluster/vocabulary';
 import { SynodError } from '@synod/kernel';
 import { fieldsOf } from '@synod/kernel/internal/error-fields';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { NodeConnection } from '@synod/rpc/client';
 import type { NodeDescription, PeerLinks, ServerTls } from '@synod/rpc/server';
 import type { Reply } from './internal/discovery/model.js';
@@ -45,7 +45,7 @@ export class Discovery {
   async #findMissing(): Promise<void> {
     const { cluster, links, members } = this.#options;
     for (let turn = 0; !this.#closed.signal.aborted; turn++) {
-      await sleep(retryMs.longest, undefined, { ref: false });
+      await realTime.sleep(retryMs.longest, { ref: false });
       const { connected, missing } = links;
       const address = links.addressOf(connected[turn % connected.length] ?? '');
       if (address === undefined || missing.length === 0) continue;
@@ -61,7 +61,7 @@ export class Discovery {
     // A member that restarts first gives its links time to come up: its join addresses may be long gone.
     let waitMs = this.#hasJoined ? retryMs.longest : 0;
     for (;;) {
-      if (waitMs > 0) await sleep(waitMs, undefined, { ref: false });
+      if (waitMs > 0) await realTime.sleep(waitMs, { ref: false });
       if (this.#closed.signal.aborted) return;
       waitMs = Math.min(Math.max(2 * waitMs, retryMs.first), retryMs.longest);
       if (!this.#isNeeded) {

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { isPromise } from 'node:util/types';
 import { Server, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
-import { realTime } from '@synod/kernel/internal/real-time';
+import { realTime, wasLoadedUnderFakeTimers } from '@synod/kernel/internal/real-time';
 import { Authoriser, type AccessControl } from '../access/authoriser.js';
 import type { Backlog } from '../session/backlog.js';
 import { joinWrites, readFast } from '../stream/fast-path.js';
@@ -113,7 +113,8 @@ export class GrpcHost {
    * with the certificates fails.
    */
   static async listen(options: GrpcHostOptions): Promise<GrpcHost> {
-    await checkGrpcInternals();
+    // The check's connection in memory would wait for a fake timer.
+    if (!wasLoadedUnderFakeTimers) await checkGrpcInternals();
     await options.tls?.verified;
     const limits = { ...defaultLimits, ...options.limits };
     const { services, etcdVersion } = options;
