@@ -28,6 +28,11 @@ export class Histories {
     this.#parents.set(this.historyOf(disk), this.historyOf(first));
   }
 
+  /** These disks found a cluster together, so they are of one history even if no word ever passes between them. */
+  found([first, ...others]: readonly Disk[]): void {
+    for (const disk of others) this.#parents.set(disk, first!);
+  }
+
   backUp(words: readonly string[]): void {
     for (const word of words) this.#backedUp.add(word);
   }

@@ -98,6 +98,7 @@ class Run<P extends Protocol> implements RunningSystem<LifecycleOperation> {
       const role = founders.includes(node) ? 'founder' : 'joiner';
       this.#start(this.#newDisk(node, new Map(), { role, founders, address: node }));
     }
+    this.#histories.found(founders.map((node) => this.#diskAt(node).image.name));
     simulation.run({ for: 1_000 });
     this.#beganAt = simulation.now;
   }
