@@ -46,6 +46,7 @@ test("copies share one directory, and take each other's clients, entries and lea
 
   expect(await second.runOnce(one, 'job', () => 1)).toEqual({ ran: true, value: 1 });
   expect(await first.runOnce(other, 'job', () => 2)).toEqual({ ran: false });
+  expect(await second.defineJob(one, 'job', () => 3).run('monday')).toEqual({ ran: true, value: 3 });
   await one.put('key', 'old');
   expect(await other.compareAndSet('key', await one.get('key'), 'new')).toBe(true);
   const lease = await one.lease({ ttl: 3_600 });

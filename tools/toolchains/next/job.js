@@ -1,14 +1,15 @@
-import { openKv, runOnce } from 'synod/kv';
+import { defineJob, openKv } from 'synod/kv';
 
-// Each route has its own copy of this module, and `next dev` loads it again after an edit.
-function store() {
-  globalThis.store ??= openKv({ dataDirectory: process.env.DATA, shared: true });
-  return globalThis.store;
+async function defineInvoices() {
+  const kv = await openKv({ dataDirectory: process.env.DATA, shared: true });
+  return defineJob(kv, 'invoices', () => {});
 }
 
 /** Runs the job for the `id` of the request's query, and responds with whether this call has run it. */
 export async function respondWithJob(request) {
-  const id = new URL(request.url).searchParams.get('id');
-  const { ran } = await runOnce(await store(), `invoices-${id}`, () => {});
+  // Each route has its own copy of this module, and `next dev` loads it again after an edit.
+  globalThis.invoices ??= defineInvoices();
+  const invoices = await globalThis.invoices;
+  const { ran } = await invoices.run(new URL(request.url).searchParams.get('id'));
   return Response.json({ ran });
 }

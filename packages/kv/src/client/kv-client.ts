@@ -65,11 +65,8 @@ const check = {
   elect: optionCheck('elect', 'signal', 'ttl', 'value'),
 };
 
-/**
- * A hidden property, which unlike a private field is also found through a proxy, and by another copy of Synod. The number
- * must change in a release that changes `ClientParts`.
- */
-const partsKey = Symbol.for('synod.kv.parts.1');
+/** A hidden property, which unlike a private field is also found through a proxy. */
+const partsKey = Symbol('parts');
 
 /** For tests and the simulation. */
 export function partsOf(kv: api.Kv): ClientParts {
