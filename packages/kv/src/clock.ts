@@ -12,7 +12,7 @@ export interface KvClock extends Clock {
 
 export const realClock: KvClock = {
   ...systemClock,
-  wall: realTime.wall,
+  wall: () => realTime.wall(),
   atInBackground(time, task) {
     const timer = realTime.setTimeout(task, Math.max(1, Math.ceil(time - systemClock.now()))).unref();
     return () => realTime.clearTimeout(timer);

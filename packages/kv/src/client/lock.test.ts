@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { expect, jest, test } from '@jest/globals';
+import { realTime } from '@synod/kernel/internal/real-time';
 import { gate, startCluster } from '../../test/cluster.js';
 import type { Held, Kv } from '../api.js';
 import { KvClient } from './kv-client.js';
@@ -94,14 +95,14 @@ test.each(['a', 'c'] as const)(
 );
 
 test.each([
-  ['the event loop was blocked', performance],
-  ['the machine has slept', Date],
-])('after %s, the signal says so before any timer runs', async (_, clock: { now(): number }) => {
+  ['the event loop was blocked', 'now'],
+  ['the machine has slept', 'wall'],
+] as const)('after %s, the signal says so before any timer runs', async (_, clock) => {
   await using kv = new KvClient((await startCluster()).a.backend, undefined); // on the process's own clocks
   const seen: unknown[] = [];
   const task = ({ signal }: Held) => {
     seen.push(signal.aborted);
-    const now = jest.spyOn(clock, 'now').mockReturnValue(clock.now() + 550_000);
+    const now = jest.spyOn(realTime, clock).mockReturnValue(realTime[clock]() + 550_000);
     try {
       signal.throwIfAborted();
     } finally {
