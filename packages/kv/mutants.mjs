@@ -1393,8 +1393,8 @@ export const mutants = [
     name: 'a job that starts without a look at its record',
     rule: 'no job starts after its record',
     file: 'src/jobs/once-call.ts',
-    find: '    if (this.#record) return;\n    const turn',
-    replace: '    const turn',
+    find: '    if (this.#record) return;\n    const followsAnother',
+    replace: '    const followsAnother',
     killedBy: once('one caller runs the task'),
   },
   {

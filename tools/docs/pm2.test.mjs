@@ -48,7 +48,7 @@ test('four workers record every tick once through a reload and a kill of the own
   expect(new Set([first, killed, owners().at(-1)]).size).toBe(3);
   const ticks = ticksUpToNow(output(), logs('-error'));
   await expectDoneOnce(await share(folder), ticks, output, killed);
-  expect(await shell(check)).toMatch(/invoices +\S+Z +done /);
+  await until(async () => /invoices +\S+Z +done /.test(await shell(check)), 'the backlog of the kill has shrunk');
 
   const workers = JSON.parse(await shell('npx pm2 jlist'));
   expect(workers.map((worker) => worker.pm2_env.restart_time).sort()).toEqual([1, 1, 1, 2]);

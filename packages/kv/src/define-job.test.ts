@@ -295,15 +295,46 @@ describe('a slow attempt', () => {
     expect([count.starts, results.filter(({ ran }) => ran).length]).toEqual([2, 1]);
   });
 
+  test('that blocks is done although another worker has given up its only attempt', async () => {
+    const { store, worker, block } = await startWorkers();
+    const own = worker();
+    const [begun, unblocked] = [gate(), gate()];
+    const options = { ttl: 2, attempts: 1 };
+    const other = defineJob(worker().kv, 'migration', work, options);
+    const call = defineJob(own.kv, 'migration', () => (begun.open(), unblocked), options).run('7');
+    await begun;
+    await block(own, 6_000);
+    await store.advance(100);
+    expect(await summary(other)).toEqual(['7 failed: lost']);
+    unblocked.open();
+    expect(await store.advanceUntil(call)).toMatchObject({ ran: true });
+    expect(await summary(other)).toEqual(['7 done: done']);
+  });
+
+  test('that hangs beyond limitMs uses up its attempt, although its process then stops gracefully', async () => {
+    const { store, worker } = await startWorkers();
+    const { kv, faults } = worker();
+    const options = { limitMs: 500, attempts: 1 };
+    void settled(defineJob(kv, 'invoices', never, options).run('monday'));
+    await store.advance(1_000);
+    await store.advanceUntil(kv.close({ graceMs: 1_000 }));
+    faults.crash();
+    const successor = defineJob(worker().kv, 'invoices', never, options);
+    await store.advance(15_000);
+    expect(await summary(successor)).toEqual(['monday failed: lost']);
+  });
+
   test('gets its signal if somebody deletes the run, and the next run goes on', async () => {
     const { store, observer, worker } = await startWorkers();
     const { task, begun } = slowTask();
-    const job = defineJob(worker().kv, 'invoices', (context) => (context.id === 'a' ? task(context) : 'sent'));
+    const { kv, warnings } = worker();
+    const job = defineJob(kv, 'invoices', (context) => (context.id === 'a' ? task(context) : 'sent'));
     const calls = ['a', 'b'].map((id) => settled(job.run(id)));
     await begun;
     await observer.delete('run-once/open/invoices/a');
     expect(await store.advanceUntil(Promise.all(calls))).toMatchObject([{ code: 'unknown_key' }, { ran: true }]);
     expect(await summary(job)).toEqual(['b done: done']);
+    expect(warnings.filter((warning) => warning.startsWith('job-failed'))).toEqual([]);
   });
 });
 
@@ -404,6 +435,7 @@ test('bad arguments and a closed client are refused', async () => {
     { attempts: 0 },
     { keep: 0 },
     { ttl: NaN },
+    { ttl: 1e12 },
     { limitMs: 0 },
     { pauseMs: -1 },
     { overlap: true },

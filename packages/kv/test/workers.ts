@@ -25,7 +25,7 @@ export async function startWorkers() {
     await store.advance(ms);
     faults.heal();
   }
-  /** Four workers whose task blocks its own process for three seconds. Returns what each has started, and how often the task has. */
+  /** Four workers whose task blocks its own process for five seconds. Returns what each has started, and how often the task has. */
   function blockingWorkers<T>(start: (kv: KvClient, task: () => Promise<void>) => T) {
     const count = { starts: 0 };
     const started = Array.from({ length: 4 }, () => {
@@ -34,7 +34,7 @@ export async function startWorkers() {
       return start(kv, async () => {
         count.starts++;
         faults.stall();
-        await new Promise<void>((resolve) => clock.at(clock.now() + 3_000, resolve));
+        await new Promise<void>((resolve) => clock.at(clock.now() + 5_000, resolve));
         faults.heal();
       });
     });

@@ -73,6 +73,18 @@ test('--max-age goes by the last run that is done, however many were skipped sin
   await slow;
 });
 
+test('a backlog that fills the table is summed up below it', async () => {
+  let finish = () => {};
+  const finished = new Promise<void>((resolve) => (finish = resolve));
+  const job = defineJob(kv, 'invoices', () => finished);
+  const calls = ['a', 'b', 'c', 'd'].map((id) => job.run(id));
+  await until(async () => (await job.runs()).some(({ state }) => state === 'running'), 'the first run has begun');
+  const { stdout } = await jobs('invoices', '--limit', '2');
+  expect(stdout).toContain('3 runs of invoices wait, behind a, which is running');
+  finish();
+  await Promise.all(calls);
+});
+
 test('an unknown name lists nothing, and fails a check', async () => {
   expect(await jobs('typo')).toEqual({ code: exitCodes.done, stdout: 'the store knows no run of typo\n', stderr: '' });
   expect(await jobs('typo', '--check')).toMatchObject({ code: exitCodes.failed });

@@ -55,16 +55,20 @@ async function listRuns(kv: Kv, name: string | undefined, choices: JobsChoices):
   const isCheck = choices.check === true || maxAge !== undefined;
   const runs: (JobRun & Pick<Series, 'job'>)[] = [];
   const problems: string[] = [];
+  const backlogs: string[] = [];
   for (const series of await seriesIn(kv, name)) {
     const newest = await series.read(limit);
     runs.push(...newest.map((run) => ({ job: series.job, ...run })));
+    const mayHideBacklog = newest.length === limit && newest.at(-1)!.state === 'waiting';
+    if (mayHideBacklog && !json) backlogs.push(await backlogOf(series));
     if (isCheck && newest.length > 0) problems.push(...(await problemsOf(series, maxAge)));
   }
   const nothing = name === undefined ? 'the store knows no run' : `the store knows no run of ${shownName(name)}`;
   // A misspelt name, or a job whose last run has expired, must not pass for a healthy one.
   if (runs.length === 0 && isCheck) problems.push(nothing);
   const header = ['job', 'run', 'state', 'queued', 'ended', 'last attempt'];
-  const render = (): string[] => (runs.length > 0 || isCheck ? table(header, runs.map(rowOf)) : [nothing]);
+  const render = (): string[] =>
+    runs.length > 0 || isCheck ? [...table(header, runs.map(rowOf)), ...backlogs] : [nothing];
   await writeFound({ runs, ...(isCheck && { problems }) }, { json, render });
   if (!json) for (const problem of problems) writeErr(`synod: ${problem}\n`);
   return problems.length > 0 ? exitCodes.failed : exitCodes.done;
@@ -89,9 +93,17 @@ async function problemsOf({ job, read }: Series, maxAgeMs: number | undefined): 
   if (last?.state === 'failed') problems.push(`the last run of ${subject}, ${shownName(last.id)}, has failed`);
   if (maxAgeMs === undefined) return problems;
   const doneAt = runs.find(({ state }) => state === 'done')?.endedAt;
-  if (doneAt === undefined) problems.push(`no run of ${subject} is known to be done at any time`);
+  if (doneAt === undefined) problems.push(`no run of ${subject} is done with a known time`);
   else if (Date.now() - doneAt > maxAgeMs) problems.push(`${subject} was last done at ${timeOf(doneAt)}`);
   return problems;
+}
+
+async function backlogOf({ job, read }: Series): Promise<string> {
+  const runs = await backToLastDone(read);
+  const waiting = runs.filter(({ state }) => state === 'waiting');
+  const current = runs.find(({ state }) => state === 'running' || state === 'stuck');
+  const behind = current ? `behind ${shownName(current.id)}, which is ${current.state}` : 'and none is running';
+  return `${waiting.length} runs of ${shownName(job ?? 'runOnce')} wait, ${behind}`;
 }
 
 /** Any number of waiting, skipped or failed runs may be newer than the last one that is done. */

@@ -132,7 +132,8 @@ export class Contender {
   /** `consequence` is a sentence without its full stop. */
   warnOfLoss(subject: string, consequence: string): void {
     const { message } = this.#lease.signal.reason as Error;
-    const advice = 'If the task blocks the event loop, make it asynchronous, or set `ttl` above its longest block';
+    const advice =
+      'Unless the store was out of reach, the task may block the event loop: set `ttl` above its longest block';
     this.#context.warn('task-lost-lock', `${subject} has lost its lock: ${message}. ${consequence}. ${advice}`);
   }
 

@@ -28,6 +28,8 @@ export class Attempt<T> {
   readonly #notes: Promise<unknown>[] = [];
   #isBlind = true;
   #wasSignalled = false;
+  #hasOverrun = false;
+  #isInterrupted = false;
 
   constructor(parts: AttemptParts) {
     this.#parts = parts;
@@ -43,11 +45,16 @@ export class Attempt<T> {
     return this.#wasSignalled;
   }
 
+  /** The client has begun to close while the task was still within its time. */
+  get isInterrupted(): boolean {
+    return this.#isInterrupted;
+  }
+
   async run(task: (held: Holding) => T | PromiseLike<T>): Promise<Result<T>> {
     const { store, contender, held, subject } = this.#parts;
     const { draining } = store.context;
     // The process may be killed before its grace period ends, so the record must know of the stop from its beginning.
-    const unfollow = follow({ abort: () => this.#note({ isStopping: true }) }, draining);
+    const unfollow = follow({ abort: () => this.#interrupt() }, draining);
     try {
       // Either may have happened while the start was being recorded.
       draining.throwIfAborted();
@@ -64,7 +71,13 @@ export class Attempt<T> {
     }
   }
 
+  /** The task has exceeded its time. A restart is the remedy for that, and must not give it a further attempt for free. */
+  overrun(): void {
+    this.#hasOverrun = true;
+  }
+
   noteStuck(): void {
+    this.overrun();
     this.#note({ outcome: 'stuck' });
   }
 
@@ -80,6 +93,12 @@ export class Attempt<T> {
     if (!contender.isLost) return;
     const recorded = 'It has returned without reading its signal, guard or token, so it counts as done';
     contender.warnOfLoss(subject, isComplete ? recorded : 'This attempt does not count as done');
+  }
+
+  #interrupt(): void {
+    if (this.#hasOverrun) return;
+    this.#isInterrupted = true;
+    this.#note({ isStopping: true });
   }
 
   #note(note: Note): void {

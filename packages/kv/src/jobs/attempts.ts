@@ -115,13 +115,8 @@ export function outcomeWithoutRunner({ isStopping }: StoredAttempt): Ending['out
 
 /** The first line of whatever a task has thrown. */
 export function firstLineOf(error: unknown): string {
-  const { message } = (error ?? {}) as { readonly message?: unknown };
-  const hasMessage = typeof message === 'string' && message.trim() !== '';
-  let text: string;
-  if (hasMessage) text = message;
-  else if (typeof error === 'string') text = error;
-  else text = inspect(error, { breakLength: Infinity });
-  const [line = ''] = text.trim().split(/[\r\n]/, 1);
+  const text = textOf(error).trim();
+  const [line = ''] = text.split(/[\r\n]/, 1);
   return line.length > limits.errorLength ? `${line.slice(0, limits.errorLength)}…` : line;
 }
 
@@ -142,4 +137,15 @@ export function describeAttempt({ number, host, pid, outcome, error }: JobAttemp
 function withAttempt(record: RunRecord, changed: StoredAttempt): RunRecord {
   const attempts = record.attempts.map((attempt) => (attempt.token === changed.token ? changed : attempt));
   return { ...record, attempts };
+}
+
+function textOf(error: unknown): string {
+  if (typeof error === 'string') return error;
+  try {
+    const { message } = (error ?? {}) as { readonly message?: unknown };
+    const hasMessage = typeof message === 'string' && message.trim() !== '';
+    return hasMessage ? message : inspect(error, { breakLength: Infinity });
+  } catch {
+    return 'a value that throws when it is read';
+  }
 }

@@ -1,7 +1,7 @@
 import { checkWait } from '../client/lock.js';
 import { invalid, optionCheck } from '../client/requests.js';
 import type { JobContext, JobOptions } from './api.js';
-import { checkIsObject, checkName, checkRunOptions, defaultKeep } from './checks.js';
+import { checkIsObject, checkName, checkRunOptions, defaultKeep, maxKeep } from './checks.js';
 import { keysOfJob, type JobKeys } from './keys.js';
 
 /** A timer of Node that is set for longer runs at once. */
@@ -31,6 +31,8 @@ export function definitionOf<T>(name: string, task: JobTask<T>, options: JobOpti
   checkNames(options);
   checkRunOptions(options);
   const { ttl, keep = defaultKeep, attempts = 3, pauseMs = 1_000, limitMs, overlap = 'wait' } = options;
+  // A worker has no caller to whom the store's refusal could go.
+  if (ttl !== undefined && ttl > maxKeep) throw invalid('ttl', `be at most ${maxKeep} seconds`, ttl);
   if (!isDuration(pauseMs)) throw invalid('pauseMs', `be 0 to ${maxTimerMs} milliseconds`, pauseMs);
   const isLimit = limitMs === undefined || limitMs === Infinity || (isDuration(limitMs) && limitMs > 0);
   if (!isLimit)

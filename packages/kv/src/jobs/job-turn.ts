@@ -1,6 +1,6 @@
 import { SynodError } from '@synod/kernel';
 import type { CallOptions } from '@synod/replica';
-import type { Condition, Holding } from '../api.js';
+import type { Condition, Holding, Operation } from '../api.js';
 import type { Contender } from '../client/contender.js';
 import { acquire } from '../client/lock.js';
 import { sleepUnless } from '../client/signals.js';
@@ -93,7 +93,24 @@ export class JobTurn<T> {
     const contender = await acquire(this.#store.context, keys.lock, task, options);
     // If the lock is lost, the next turn goes on from the record.
     await contender.run((held) => this.#whileHolding(contender, held));
-    if (this.unrecorded?.outcome === 'done') await this.#recordUnder([this.#hasPlace]).noteCompletion(this.unrecorded);
+    if (this.unrecorded?.outcome !== 'done') return;
+    await this.#recordUnder([this.#hasPlace]).noteCompletion(this.unrecorded);
+    await this.#correctFailure(this.unrecorded);
+  }
+
+  /** The others may have given the run up while its last attempt went on without the lock. A retry would repeat its work. */
+  async #correctFailure(ending: Ending): Promise<void> {
+    const store = this.#store;
+    const key = this.#job.keys.ended + this.run.id;
+    await store.throughOutages({ kind: 'the record', key }, async (limits) => {
+      const { kv } = await store.read(key, limits);
+      const failed = kv && parseRecord(kv.value.toString());
+      if (failed?.end?.state !== 'failed' || !attemptOf(failed, ending.token)) return;
+      const value: RunRecord = { ...withEnding(failed, ending), end: { state: 'done', at: store.now } };
+      const conditions = [{ key, modRevision: Number(kv!.modRevision) }];
+      const writes = (): Operation[] => [{ put: key, value, lease: kv!.lease }];
+      await store.commit({ conditions, writes, keep: Infinity, reads: [key] }, limits);
+    });
   }
 
   get #hasPlace(): Condition {
@@ -108,7 +125,11 @@ export class JobTurn<T> {
     const guards = [held.guard, this.#hasPlace];
     const record = this.#recordUnder(guards);
     const hold = { contender, held, guards, record };
-    await this.#request(hold, (limits) => record.read(limits));
+    const read = (): Promise<void> => this.#request(hold, (limits) => record.read(limits));
+    await read();
+    const followsAnother = contender.wasBlocked && !this.unrecorded;
+    const hasPaused = followsAnother && (await record.awaitLateRunner(Infinity, this.#store.context.draining));
+    if (hasPaused) await read();
     if (Number(record.stored?.createRevision) !== this.run.place) {
       this.isRunOver = true;
       return;
@@ -118,6 +139,7 @@ export class JobTurn<T> {
     await this.#pause(hold);
     const isRecorded = await this.#recordStart(hold);
     if (!isRecorded) return;
+    this.unrecorded = undefined;
     this.isAttempting = true;
     const own = await this.#attempt(hold);
     this.unrecorded = own.ending;
@@ -140,7 +162,8 @@ export class JobTurn<T> {
       : await this.#request(hold, (limits) => hold.record.update(change, limits));
     if (!isRecorded) return false;
     this.unrecorded = undefined;
-    const hasFailed = state === 'failed' || (state === undefined && settled.failures > before.failures);
+    const willBeRepeated = state === undefined && !this.isRunOver && settled.failures > before.failures;
+    const hasFailed = state === 'failed' || willBeRepeated;
     if (hasFailed) this.#warnOfFailure(settled, state === 'failed');
     return state === undefined;
   }
@@ -154,7 +177,7 @@ export class JobTurn<T> {
     const isUnchanged = { key: hold.record.key, modRevision: Number(hold.record.stored?.modRevision ?? 0) };
     const commit = {
       conditions: state === 'failed' ? [...hold.guards, isUnchanged] : hold.guards,
-      writes: (lease: bigint | undefined) => [{ delete: hold.record.key }, { put: key, value, lease }],
+      writes: (lease: bigint | undefined): Operation[] => [{ delete: hold.record.key }, { put: key, value, lease }],
       keep: this.#job.keep,
       reads: [key],
     };
@@ -162,9 +185,10 @@ export class JobTurn<T> {
     if (!stored) return false;
     this.isRunOver = true;
     const ended = parseRecord(stored.value.toString());
-    this.#listener.ended(id, ended);
-    // Another worker may have ended it in another way.
-    return ended.end?.state === state;
+    // Another worker may have ended it in another way. Its callers then read the outcome when this turn is over.
+    const isAsMeant = ended.end?.state === state;
+    if (isAsMeant) this.#listener.ended(id, ended);
+    return isAsMeant;
   }
 
   /** The lock is held meanwhile, so that no worker begins sooner. */
@@ -208,17 +232,13 @@ export class JobTurn<T> {
     attempt.warnOfLoss(isComplete);
     if (isComplete) return { ending: attempt.ending('done'), result };
     // A task that obeys its signal throws an error that does not say why, or just returns.
-    const isObedient = result.hasReturned || (result.error as Error | undefined)?.name === 'AbortError';
-    const error: unknown =
-      attempt.wasSignalled && isObedient ? held.signal.reason : (result as { error: unknown }).error;
-    return { ending: attempt.ending(this.#outcomeOf(contender), error), result: { hasReturned: false, error } };
-  }
-
-  /** What an attempt that is not complete counts as. */
-  #outcomeOf(contender: Contender): Ending['outcome'] {
+    const isObedient = attempt.wasSignalled && (result.hasReturned || isAbortError(result.error));
+    const error: unknown = isObedient ? held.signal.reason : (result as { error: unknown }).error;
+    let outcome: Ending['outcome'] = 'failed';
     // A process that stops also closes what the task works with, so no error then is held against the task.
-    if (this.#store.context.draining.aborted) return 'interrupted';
-    return contender.isLost ? 'lost' : 'failed';
+    if (attempt.isInterrupted) outcome = 'interrupted';
+    else if (contender.isLost) outcome = 'lost';
+    return { ending: attempt.ending(outcome, error), result: { hasReturned: false, error } };
   }
 
   /** Returns the function that cancels it. */
@@ -226,8 +246,10 @@ export class JobTurn<T> {
     const { clock, warn } = this.#store.context;
     const { limitMs } = this.#job;
     if (limitMs === Infinity) return () => {};
-    const exceed = (): void =>
+    const exceed = (): void => {
+      attempt.overrun();
       this.#controller.abort(new SynodError('deadline', `the attempt has exceeded its limitMs of ${limitMs}`));
+    };
     if (limitMs !== undefined) return after(clock, limitMs, exceed, { background: true });
     const report = (): void => {
       const advice = `If it hangs, restart the process ${this.#store.runner.pid}. If it may take so long, give the job a \`limitMs\``;
@@ -240,8 +262,9 @@ export class JobTurn<T> {
   #warnOfFailure({ attempts }: RunRecord, isFinal: boolean): void {
     const { name } = this.#job;
     const last = attempts.at(-1);
+    const caution = last?.outcome === 'lost' ? 'Unless that process is still at work, ' : '';
     const next = isFinal
-      ? `It has no attempt left; \`synod kv jobs retry ${name} ${this.run.id}\` queues it again`
+      ? `It has no attempt left. ${caution}\`synod kv jobs retry ${name} ${this.run.id}\` queues it again`
       : 'It will be tried again';
     this.#store.context.warn('job-failed', `${this.#subject}: ${last ? describeAttempt(last) : 'failed'}. ${next}`);
   }
@@ -255,4 +278,8 @@ export class JobTurn<T> {
       return request(limits);
     });
   }
+}
+
+function isAbortError(error: unknown): boolean {
+  return (error as Partial<Error> | undefined)?.name === 'AbortError';
 }

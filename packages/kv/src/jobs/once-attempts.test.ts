@@ -56,6 +56,11 @@ describe('the record of attempts', () => {
   test.each([
     ['a long message', new Error('x'.repeat(100_000)), `${'x'.repeat(300)}…`],
     ['text', 'plain\nmore', 'plain'],
+    [
+      'a value with a getter that throws',
+      Object.defineProperty({}, 'message', { get: () => BigInt('x') }),
+      'a value that throws when it is read',
+    ],
     ['nothing', undefined, 'undefined'],
     ['an object without a prototype', Object.create(null), '[Object: null prototype] {}'],
   ])('keeps ten attempts, and one short line for a task that throws %s', async (_, thrown, error) => {
@@ -193,6 +198,25 @@ describe('a task that blocks its process for longer than the TTL', () => {
     expect(await store.advanceUntil(call)).toMatchObject({ code: 'lock_lost' });
     expect(own.warnings).toEqual([expect.stringMatching(/^task-lost-lock: the task of the lock report .*`ttl`/)]);
   });
+});
+
+test('a complete task is not repeated if its record arrives just after its lock has gone to the next caller', async () => {
+  const { store, observer, worker } = await startWorkers();
+  const { kv, faults } = worker();
+  const [begun, done] = [gate(), gate()];
+  const first = runOnce(kv, 'job', ({ token }) => (begun.open(), done.then(() => token)), { ttl: 2 });
+  await begun;
+  const task = jest.fn();
+  const second = runOnce(worker().kv, 'job', task);
+  await store.advance(0);
+  faults.cut();
+  done.open();
+  const lock = await observer.holder('run-once/lock/job');
+  while ((await observer.holder('run-once/lock/job'))?.key === lock!.key) await store.advance(100);
+  await store.advance(100);
+  faults.heal();
+  expect(await store.advanceUntil(Promise.all([first, second]))).toMatchObject([{ ran: true }, { ran: false }]);
+  expect(task).not.toHaveBeenCalled();
 });
 
 describe('a task that goes on after its signal', () => {

@@ -110,8 +110,13 @@ export class OnceCall<T> {
 
   async #whileHolding(contender: Contender, held: Holding): Promise<void> {
     const attempts = this.#attemptsUnder(held.guard);
-    await Promise.all([this.#readRecord(), this.#beforeTask((limits) => attempts.read(limits))]);
+    const readAttempts = (): Promise<void> => this.#beforeTask((limits) => attempts.read(limits));
+    await Promise.all([this.#readRecord(), readAttempts()]);
     if (this.#record) return;
+    const followsAnother = contender.wasBlocked && !this.#completion;
+    // Half of the time that is left remains for the start.
+    const hasPaused = followsAnother && (await attempts.awaitLateRunner(this.#leftMs / 2, this.#cancelled.signal));
+    if (hasPaused) await readAttempts();
     const turn = { contender, held, attempts };
     // A task that was complete under an earlier lock only lacks its record.
     const completedBy = this.#completion?.ending.token ?? attempts.record.completedBy;
@@ -264,9 +269,9 @@ export class OnceCall<T> {
     return this.#options.keep ?? defaultKeep;
   }
 
-  /** The record of an attempt must outlast the lock of a runner that dies, or the next holder could not count it. */
+  /** The record of an attempt must outlast the lock of a runner that dies, and the next holder's pause, to be counted. */
   get #keepWhileOpen(): number {
-    const twoTtls = Math.min(2 * Math.max(this.#options.ttl ?? defaultTtl, 2), maxKeep);
+    const twoTtls = Math.min(2 * Math.max(this.#options.ttl ?? defaultTtl, 3), maxKeep);
     return Math.max(this.#keep, twoTtls);
   }
 

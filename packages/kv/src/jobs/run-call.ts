@@ -1,7 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import { withoutNothingDone } from '@synod/kernel/internal/error-fields';
 import type { CallOptions } from '@synod/replica';
-import type { Condition, RunOnceResult } from '../api.js';
+import type { Condition, Operation, RunOnceResult } from '../api.js';
 import { checkWait } from '../client/lock.js';
 import { optionCheck } from '../client/requests.js';
 import { follow } from '../client/signals.js';
@@ -32,6 +32,8 @@ export class RunCall<T> {
   #ended: RunRecord | undefined;
   /** The run may have ended since it was last read. */
   #isOutdated = false;
+  /** The run has failed, but an attempt of this process may yet prove that it is done. */
+  #isFailureInDoubt = false;
   #wake = (): void => {};
 
   constructor(
@@ -74,6 +76,7 @@ export class RunCall<T> {
 
   /** This process is no longer attempting the run. */
   wake(): void {
+    if (this.#isFailureInDoubt) this.#isOutdated = true;
     this.#wake();
   }
 
@@ -108,7 +111,7 @@ export class RunCall<T> {
     if (found.some((kv) => kv !== undefined)) return found;
     // Only an earlier run can have kept it out.
     const value: RunRecord = { ...record, end: { state: 'skipped', at: record.queuedAt } };
-    const writes = (lease: bigint | undefined) => [{ put: ended, value, lease }];
+    const writes = (lease: bigint | undefined): Operation[] => [{ put: ended, value, lease }];
     return this.#store.commit({ conditions: isUnknown, writes, keep, reads }, limits);
   }
 
@@ -154,8 +157,10 @@ export class RunCall<T> {
   }
 
   #take([open, ended]: Found): void {
-    if (ended) this.#ended ??= parseRecord(ended.value.toString());
-    if (open || this.#ended) return;
+    const record = ended && parseRecord(ended.value.toString());
+    this.#isFailureInDoubt = record?.end?.state === 'failed' && this.#isAttemptedHere();
+    if (!this.#isFailureInDoubt) this.#ended ??= record;
+    if (open || ended || this.#ended) return;
     const message = `${this.#subject} is gone from the store: it was deleted, or has ended more than \`keep\` ago`;
     throw new SynodError('unknown_key', message, { definite: false });
   }
@@ -163,7 +168,7 @@ export class RunCall<T> {
   #throwIfOver(): void {
     const { draining, cleanups } = this.#store.context;
     const { signal, timeoutMs } = this.#options;
-    const stays = `the run stays queued, and a process that defines the job will finish it`;
+    const stays = 'the run stays queued for the processes that define the job';
     const over = (code: SynodError['code'], why: string, cause?: unknown): SynodError =>
       new SynodError(code, `the wait for ${this.#subject} ${why}; ${stays}`, { definite: false, cause });
     // An attempt of this process may still finish within the grace period.

@@ -107,7 +107,9 @@ export class JobChecks {
   #checkEnd(job: JobName, change: Change, mayFail: (worker: string, token: number) => boolean): void {
     const id = change.key.slice(keysOfJob(job).ended.length);
     const { end, attempts, failures } = parseRecord(change.value);
-    invariant(change.version === 1, () => `the run ${id} ends once`);
+    const [earlier] = this.#truth.keysAt(change.key, change.mod - 1);
+    const isCorrection = earlier && parseRecord(earlier.value).end!.state === 'failed' && end!.state === 'done';
+    invariant(!earlier || isCorrection, () => `the run ${id} ends once, unless a failed one proves to be done`);
     const isComplete = attempts.some(({ token, outcome }) => outcome === 'done' && this.#starts.get(token)?.isComplete);
     if (end!.state === 'done') invariant(isComplete, () => `the run ${id} is done only if an attempt was complete`);
     if (end!.state === 'failed')
