@@ -277,7 +277,8 @@ describe('a slow attempt', () => {
   test('that blocks its process beyond the TTL is recorded without a second start', async () => {
     const { store, worker, block } = await startWorkers();
     const own = worker();
-    const [begun, unblocked] = [gate(), gate()];
+    const begun = gate();
+    const unblocked = gate();
     const task = jest.fn(({ id }: JobContext) => (begun.open(), unblocked.then(() => id)));
     const call = defineJob(own.kv, 'migration', task, { ttl: 2, attempts: 1 }).run('7');
     await begun;
@@ -298,7 +299,8 @@ describe('a slow attempt', () => {
   test('that blocks is done although another worker has given up its only attempt', async () => {
     const { store, worker, block } = await startWorkers();
     const own = worker();
-    const [begun, unblocked] = [gate(), gate()];
+    const begun = gate();
+    const unblocked = gate();
     const options = { ttl: 2, attempts: 1 };
     const other = defineJob(worker().kv, 'migration', work, options);
     const call = defineJob(own.kv, 'migration', () => (begun.open(), unblocked), options).run('7');

@@ -62,6 +62,11 @@ test('(large) a watch that is compacted on one of two streams yields nothing mor
   expect(violation?.message).toBeUndefined();
 }, 60_000);
 
+test('(large) a caller starts no task whose completion is noted while it records its own start', async () => {
+  const { violation } = await Tape.of(kvSystem, kvSystem.plan(1_035_381_033));
+  expect(violation?.message).toBeUndefined();
+}, 60_000);
+
 // It does not shrink a schedule that fails, so it notices a mutant within seconds.
 test('(large) no call of a random run fails, and no watch ends, without an injected fault', async () => {
   for (let seed = 151; seed <= 160; seed++) {

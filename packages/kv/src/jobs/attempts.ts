@@ -103,7 +103,7 @@ export function withCompletion(record: RunRecord, ending: Ending): RunRecord {
   return isNews ? { ...withEnding(record, ending), completedBy: ending.token } : record;
 }
 
-/** Ends the open attempt, if there is one. Whoever calls this knows that its runner no longer holds the lock. */
+/** Ends the open attempt, if there is one. Only the next holder of the lock may do that. */
 export function withoutRunner(record: RunRecord, now: number): RunRecord {
   const open = openAttemptOf(record);
   return open ? withEnding(record, { token: open.token, outcome: outcomeWithoutRunner(open), endedAt: now }) : record;

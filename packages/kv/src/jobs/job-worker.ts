@@ -17,7 +17,7 @@ const timing = {
   warnEveryMs: 60_000,
 };
 
-/** One process's part in a job. Until the client closes, it takes turns for the oldest open run, whoever has queued that. */
+/** One process's part in a job. Until the client closes, it takes turns for the oldest open run of any process. */
 export class JobWorker<T> {
   readonly #store: RecordStore;
   readonly #job: Definition<T>;

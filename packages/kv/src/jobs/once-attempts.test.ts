@@ -125,7 +125,8 @@ describe('attempts', () => {
 
   test('counts the earlier starts for a caller that arrives during the last one', async () => {
     const { store, worker } = await startWorkers();
-    const [begun, done] = [gate(), gate()];
+    const begun = gate();
+    const done = gate();
     const call = (task: () => unknown) => settled(runOnce(worker().kv, 'job', task, { attempts: 2 }));
     const early = [call(fail), call(() => (begun.open(), done.then(fail)))];
     await store.advanceUntil(begun);
@@ -159,7 +160,8 @@ describe('a task that blocks its process for longer than the TTL', () => {
   async function blockWith(read: (held: Holding) => unknown) {
     const { store, observer, worker, block } = await startWorkers();
     const own = worker();
-    const [begun, unblocked] = [gate(), gate()];
+    const begun = gate();
+    const unblocked = gate();
     const task = jest.fn((held: Holding) => (read(held), begun.open(), unblocked.then(() => 'migrated')));
     const call = runOnce(own.kv, 'job', task, { ttl: 2 });
     await begun;
@@ -190,7 +192,8 @@ describe('a task that blocks its process for longer than the TTL', () => {
   test('under a plain lock causes a warning that names ttl', async () => {
     const { store, worker, block } = await startWorkers();
     const own = worker();
-    const [begun, unblocked] = [gate(), gate()];
+    const begun = gate();
+    const unblocked = gate();
     const call = settled(own.kv.lock('report', () => (begun.open(), unblocked), { ttl: 2 }));
     await begun;
     await block(own, 3_000);
@@ -203,7 +206,8 @@ describe('a task that blocks its process for longer than the TTL', () => {
 test('a complete task is not repeated if its record arrives just after its lock has gone to the next caller', async () => {
   const { store, observer, worker } = await startWorkers();
   const { kv, faults } = worker();
-  const [begun, done] = [gate(), gate()];
+  const begun = gate();
+  const done = gate();
   const first = runOnce(kv, 'job', ({ token }) => (begun.open(), done.then(() => token)), { ttl: 2 });
   await begun;
   const task = jest.fn();
@@ -223,7 +227,8 @@ describe('a task that goes on after its signal', () => {
   test.each(['runOnce', 'lock', 'elect'] as const)('of %s causes one warning, and keeps its lock', async (method) => {
     const { store, observer, worker } = await startWorkers();
     const { kv, warnings } = worker();
-    const [begun, stop] = [gate(), new AbortController()];
+    const begun = gate();
+    const stop = new AbortController();
     const args = ['job', () => (begun.open(), never()), { signal: stop.signal }] as const;
     void (method === 'runOnce' ? runOnce(kv, ...args) : kv[method](...args));
     await begun;

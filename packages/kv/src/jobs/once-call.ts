@@ -118,11 +118,12 @@ export class OnceCall<T> {
     const hasPaused = followsAnother && (await attempts.awaitLateRunner(this.#leftMs / 2, this.#cancelled.signal));
     if (hasPaused) await readAttempts();
     const turn = { contender, held, attempts };
-    // A task that was complete under an earlier lock only lacks its record.
+    const isComplete = this.#completion !== undefined || attempts.record.completedBy !== undefined;
+    const mayStart = !isComplete && (await this.#recordStart(turn));
+    // A task that was complete under an earlier lock only lacks its record. That may have been noted just now.
     const completedBy = this.#completion?.ending.token ?? attempts.record.completedBy;
     if (completedBy !== undefined) return this.#writeRecord(turn, completedBy);
-    const isRecorded = await this.#recordStart(turn);
-    if (!isRecorded) return;
+    if (!mayStart) return;
     this.#completion = await this.#runTask(turn);
     this.#startTimeLimit();
     await this.#writeRecord(turn, held.token);
@@ -133,7 +134,7 @@ export class OnceCall<T> {
     return new GuardedRecord(this.#store, oncePrefixes.attempts + this.#name, [guard], keepOf);
   }
 
-  /** Resolves to false if the lock is lost. Rejects if the callers that wait together have used up their attempts. */
+  /** Resolves to whether the task may start. Rejects if the callers that wait together have used up their attempts. */
   async #recordStart(turn: Turn): Promise<boolean> {
     const { held, attempts } = turn;
     const { runner } = this.#store;
@@ -142,7 +143,7 @@ export class OnceCall<T> {
     const round = this.#startsOfRound(turn);
     const isExhausted = round >= (this.#options.attempts ?? Infinity);
     const change = (record: RunRecord): RunRecord => {
-      if (attemptOf(record, held.token)) return record;
+      if (attemptOf(record, held.token) || record.completedBy !== undefined) return record;
       const settled = withoutRunner(record, this.#store.now);
       if (!isExhausted) return withStart({ ...settled, round: round + 1 }, held.token, runner, this.#store.now);
       return settled === record ? record : { ...settled, round };
@@ -151,6 +152,7 @@ export class OnceCall<T> {
       // Whatever has become of the write, the task has not started.
       throw error instanceof SynodError ? restate(error, error.code, { definite: true, cause: error }) : error;
     });
+    if (attempts.record.completedBy !== undefined) return false;
     if (isRecorded && isExhausted) throw this.#exhausted(round, attempts.record);
     return isRecorded;
   }

@@ -25,7 +25,7 @@ export class OnceJobs {
     const versions = this.#attemptsOf(name);
     const own = versions.findIndex(({ record }) => attemptOf(record, token));
     invariant(own >= 0, () => `an attempt of the job ${name} is recorded before its task starts`);
-    // It has waited since its key was made, together with whoever has started since.
+    // It has waited since its key was made, together with every caller that has started since.
     const tokens = versions
       .slice(0, own)
       .flatMap(({ mod, record }) => (mod > token ? record.attempts.at(-1)!.token : []));
