@@ -807,6 +807,14 @@ const directed = [
     killedBy: { file: diskPaths, test: 'helps no two replacements' },
   },
   {
+    name: 'a founder that follows another disk of a peer',
+    rule: 'a founder takes a history only from a disk that has recorded it',
+    file: 'src/membership/standing.ts',
+    find: 'return isFounder && (isOtherDisk || ',
+    replace: 'return isFounder && (',
+    killedBy: { file: scenarios, test: '27-confirmed-by-the-recorded-disk' },
+  },
+  {
     name: 'a copying disk that confirms empty founders',
     rule: 'a disk that has yet to copy lets no disk into its history',
     file: 'src/membership/standing.ts',

@@ -83,12 +83,12 @@ class RegisterMachine implements Machine<RegisterProtocol> {
     const limits = { ...defaultLimits, ...options.limits };
     this.#incarnation = newIncarnation(random);
     this.#onConfirmed = onConfirmed;
-    const node = recordOfNode(records);
+    const identity = recordOfNode(records)?.identity ?? this.#incarnation;
     this.#questions = new Questions(self, this.#incarnation, limits);
     const nextNumber = (): number => ++this.#requests;
     const shared = {
       registers,
-      configuration: new Configuration(),
+      configuration: new Configuration(identity),
       vote: new Vote(),
       nextRequest: (): RequestId => ({ incarnation: this.#incarnation, number: nextNumber() }),
     };
@@ -96,7 +96,7 @@ class RegisterMachine implements Machine<RegisterProtocol> {
       ...options,
       ...shared,
       incarnation: this.#incarnation,
-      identity: node?.identity ?? this.#incarnation,
+      identity,
       standing: stateAtStart(records, registers.size > 0, options.replacement || layouts?.isNewNode),
       limits,
       timing: this.#timing,

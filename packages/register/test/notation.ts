@@ -79,7 +79,11 @@ export function parseMessage(line: string): RegisterMessage {
       };
     }
     case 'configuration':
-      return { type, replacements: words.replacements() };
+      return {
+        type,
+        sender: words.has('from') ? words.incarnationOf() : undefined,
+        replacements: words.replacements(),
+      };
   }
 }
 

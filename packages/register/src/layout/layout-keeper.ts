@@ -83,11 +83,11 @@ export class LayoutKeeper {
   }
 
   /** Handles a peer's layout. Returns whether this node's has changed. */
-  heard(from: NodeId, { layout }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
+  heard(from: NodeId, { layout, sender }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
     const { configuration, membership, layouts } = this.#parts;
     const [own, theirs] = [stageOf(configuration.layout), stageOf(layout)];
     if (theirs < own && configuration.isInHistory) effects.to(from, configuration.message);
-    if (!layout || !layouts || (own === 0 && membership.standing.isStranger(from))) return false;
+    if (!layout || !layouts || (own === 0 && membership.standing.isStranger(from, sender))) return false;
     if (theirs <= own && configuration.isInHistory) return false;
     this.#take(theirs > own ? layout : configuration.layout!, true, effects);
     return true;

@@ -27,6 +27,8 @@ export interface ConfigurationMessage {
   readonly replacements: readonly Replacement[];
   /** Absent before the first change of layout, and while the sender's disk has no history. */
   readonly layout?: Layout | undefined;
+  /** The identity of the sender's disk. Releases up to 0.4.0 leave it out. */
+  readonly sender?: Incarnation | undefined;
 }
 
 /** What a node stores about layouts. */
@@ -66,6 +68,12 @@ export class Configuration {
   isInHistory = false;
   /** See `StoredLayouts.copiedLayout`. */
   copiedLayout = 0;
+  readonly #sender: Incarnation | undefined;
+
+  /** @param sender - The disk that sends this configuration to its peers, if any does. */
+  constructor(sender?: Incarnation) {
+    this.#sender = sender;
+  }
 
   setLayout(layout: Layout, isInHistory: boolean): void {
     invariant(stageOf(layout) >= stageOf(this.layout), 'a node never returns to an earlier layout');
@@ -85,7 +93,7 @@ export class Configuration {
 
   get message(): ConfigurationMessage {
     const { replacements, layout, isInHistory } = this;
-    return { type: 'configuration', replacements, ...(isInHistory && { layout }) };
+    return { type: 'configuration', replacements, sender: this.#sender, ...(isInHistory && { layout }) };
   }
 
   get mark(): ConfigId {

@@ -185,9 +185,13 @@ export class Membership {
   }
 
   /** Returns whether quorums are of other disks now. */
-  configured(from: NodeId, { replacements }: ConfigurationMessage, effects: Effects<RegisterProtocol>): boolean {
+  configured(
+    from: NodeId,
+    { replacements, sender }: ConfigurationMessage,
+    effects: Effects<RegisterProtocol>,
+  ): boolean {
     const concernsThisNode = replacements.some(({ node }) => node === this.#self);
-    if (this.standing.isStranger(from) && !concernsThisNode) return false;
+    if (this.standing.isStranger(from, sender) && !concernsThisNode) return false;
     const isNews = this.#take(replacements, effects);
     if (this.#configuration.exceeds(replacements)) this.#replacements.sendTo(from, effects);
     return isNews;

@@ -187,10 +187,14 @@ export class Standing {
     return { role: this.#role, members, voters: members, vacant, admittedBy: this.#registration.knownTo };
   }
 
-  /** A founder follows only peers that have recorded it, so that an old disk cannot draw it into another history. */
-  isStranger(peer: NodeId): boolean {
+  /**
+   * A founder follows only disks that have recorded it, so that an old disk cannot draw it into another history. A peer of
+   * release 0.4.0 or earlier does not name its disk, and is believed.
+   */
+  isStranger(peer: NodeId, disk: Incarnation | undefined): boolean {
     const isFounder = this.state === 'member' && !this.hasHistory && !this.#configuration.layout;
-    return isFounder && !this.#registration.isKnownTo([peer]);
+    const isOtherDisk = disk !== undefined && disk !== this.diskOf(peer);
+    return isFounder && (isOtherDisk || !this.#registration.isKnownTo([peer]));
   }
 
   /** Whether the disk of a peer must be refused for good. `knownAs` is the disk by which it knows this node. */

@@ -67,6 +67,7 @@ const messages: Record<RegisterMessage['type'], fc.Arbitrary<RegisterMessage>> =
   }),
   configuration: fc.record({
     type: fc.constant('configuration'),
+    sender: fc.option(incarnation, { nil: undefined }),
     replacements: fc.array(
       fc.record({
         node: name,

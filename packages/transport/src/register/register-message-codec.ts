@@ -75,11 +75,11 @@ function toContent(message: Exclude<RegisterMessage, PackedMessage>): Content {
         },
       };
     }
-    case 'configuration':
-      return {
-        $case: type,
-        value: { replacements: message.replacements.map(writeReplacement), layout: writeNumbered(message.layout) },
-      };
+    case 'configuration': {
+      const replacements = message.replacements.map(writeReplacement);
+      const sender = message.sender === undefined ? undefined : writeIncarnation(message.sender);
+      return { $case: type, value: { replacements, layout: writeNumbered(message.layout), sender } };
+    }
   }
 }
 
@@ -128,6 +128,7 @@ function fromContent({ $case: type, value }: Content): RegisterMessage {
         type,
         replacements: value.replacements.map(readReplacement),
         ...(value.layout && { layout: readNumbered(value.layout) }),
+        ...(value.sender !== undefined && { sender: readIncarnation(value.sender) }),
       };
   }
 }
