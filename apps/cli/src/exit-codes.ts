@@ -53,6 +53,7 @@ export function exitCodeOfRequest(error: SynodError): ExitCode {
     case 'compacted':
     case 'refused':
     case 'resource_exhausted':
+    case 'diverged':
       return exitCodes.refused;
     case 'config':
     case 'invalid_argument':

@@ -33,4 +33,5 @@ export const memberOptionNames = {
   snapshotEvery: true,
   replacement: true,
   quorumTimeoutMs: true,
+  onDivergence: true,
 } as const;

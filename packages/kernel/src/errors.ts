@@ -22,6 +22,7 @@ import { recognizeAcrossCopies } from './copies.js';
  * - `disk_cut`: the disk holds less than peers remember.
  * - `replaced`: another disk or address has permanently replaced this server.
  * - `removed`: this server was removed from its cluster.
+ * - `diverged`: a majority of the voters contradicts this server's state; use another server.
  * - `corrupt`: stored data fails its checksums.
  * - `storage_failed`: a write failed, and no later write is trusted.
  * - `config`: the configuration is invalid; the message names the field.
@@ -54,6 +55,7 @@ export type ErrorCode =
   | 'disk_cut'
   | 'replaced'
   | 'removed'
+  | 'diverged'
   | 'corrupt'
   | 'storage_failed'
   | 'config'

@@ -37,6 +37,7 @@ export interface EmbeddedOptions extends Omit<
   | 'earlierVersions'
   | 'after'
   | 'acceptChangedOutcomes'
+  | 'digest'
   | 'patienceMs'
 > {
   /** `host:port` at which this server also speaks etcd's protocol to other programs. */

@@ -2,24 +2,28 @@ import { invariant, SynodError } from '@synod/kernel';
 import type { Batch, Block, Head, Manifest } from '@synod/paxos/multi';
 import type { Call } from './calls.js';
 import { unpackBatch, type Decoded } from './commands.js';
+import type { HaltError } from './halt-error.js';
+import { LibraryState, type LibraryOwner } from './library-state.js';
+import type { FullPosition } from './options.js';
 import type { Ports } from './ports.js';
-import { Provenance, tagOf, type Reader, type StateMachine } from './provenance.js';
+import { Provenance, type Reader, type StateMachine } from './provenance.js';
 import { ReplayCheck } from './replay-check.js';
 import { applyCommand, Results, type Outcome } from './results.js';
-import { SnapshotWriter } from './snapshot-writer.js';
+import { SnapshotTaker } from './snapshot-taker.js';
+import type { Divergence } from './status.js';
+import { StoreNote } from './store-note.js';
 import type { Progress, Submission } from './submissions.js';
 import { messageOf } from './thrown.js';
+import type { Versions } from './versions.js';
 
 /** The bytes that are counted for a block in addition to its commands. */
 const blockOverhead = 128;
 /** After so many bytes of blocks, the event loop gets a turn. */
 const sliceBytes = 256 << 10;
-/** Without `snapshotEvery`, the log grows by at least this much between snapshots. */
-const leastLogBytes = 4 << 20;
 
 export type { StateMachine };
 
-export interface ApplierEvents {
+export interface ApplierEvents extends Omit<LibraryOwner, 'isAtHead'> {
   /** The calls that wait for a batch, if this process sent it. */
   submissionsOf(batch: Batch, height: number): readonly Submission[] | undefined;
   settle(call: Call, outcome: Outcome): void;
@@ -41,6 +45,9 @@ export class Applier<Command> implements Progress {
   readonly #results = new Results();
   readonly #check: ReplayCheck;
   readonly #provenance: Provenance<Command>;
+  readonly #note: StoreNote;
+  readonly #library: LibraryState;
+  readonly #snapshots: SnapshotTaker;
   /** The blocks up to this height were on disk at the start. */
   readonly #stored: number;
   /** This start founds the cluster, so no peer has other blocks. Not so with four founders or more: they can begin without one. */
@@ -55,10 +62,6 @@ export class Applier<Command> implements Progress {
   #waiting: { readonly height: number; readonly done: () => void }[] = [];
   /** Answers that wait, block by block, until a throw among them or before them is on record. */
   readonly #held: { readonly height: number; readonly answers: [Call, Outcome][]; isDurable: boolean }[] = [];
-  #writer: SnapshotWriter | undefined;
-  /** The index at the last snapshot, and how many bytes of blocks have followed. */
-  #snapshotIndex = 0;
-  #logBytes = 0;
 
   constructor(ports: Ports, machine: StateMachine<Command>, events: ApplierEvents) {
     const { log } = ports.context;
@@ -66,8 +69,17 @@ export class Applier<Command> implements Progress {
     this.#machine = machine;
     this.#events = events;
     this.#after = machine.after ?? 0;
-    this.#provenance = new Provenance(ports, machine);
-    this.#check = new ReplayCheck(ports, machine.acceptChangedOutcomes ?? false, this.#provenance.skipped);
+    this.#note = new StoreNote(ports);
+    this.#provenance = new Provenance(ports, machine, this.#note);
+    const isAtHead = (): boolean => this.#isAtHead && !this.#isRestoring;
+    this.#library = new LibraryState(ports, machine, this.#note, { ...events, isAtHead });
+    const onAccepted = (height: number): void => this.#library.acceptChange(height);
+    this.#check = new ReplayCheck(ports, machine.acceptChangedOutcomes ?? false, this.#provenance.skipped, onAccepted);
+    this.#snapshots = new SnapshotTaker(ports, machine, this.#library.versions, {
+      prelude: (version) => this.#results.save(version, this.#library.saved),
+      onRead: () => ports.clock.soon(this.#resume),
+      onEnd: () => this.#run(),
+    });
     this.#head = log.head;
     this.#stored = log.head.height;
     this.#isFounding = ports.context.identity.isNew && log.head.config.members.length < 4;
@@ -85,7 +97,26 @@ export class Applier<Command> implements Progress {
 
   /** See `MultiOptions.storeNote`. */
   get storeNote(): string {
-    return this.#provenance.note;
+    return this.#note.text;
+  }
+
+  get versions(): Versions {
+    return this.#library.versions;
+  }
+
+  get version(): string | number | undefined {
+    return this.#library.versions.shown;
+  }
+
+  get divergence(): Divergence | undefined {
+    return this.#library.comparer.finding;
+  }
+
+  /** Why the state must not be served or copied. */
+  get whyDiverged(): string | undefined {
+    const { divergence } = this;
+    const isRefusing = divergence?.verdict === 'diverged' && this.#machine.onDivergence !== 'warn';
+    return isRefusing ? divergence.message : undefined;
   }
 
   /** Restores the snapshot and applies the blocks that were on disk. */
@@ -99,6 +130,7 @@ export class Applier<Command> implements Progress {
   /** Applies new blocks from now on. A first outcome must not depend on what the program sets up after the start. */
   goLive(): void {
     if (this.#phase === 'replaying') this.#phase = 'live';
+    if (this.#phase === 'live') this.#library.goLive();
     if (this.#isFounding) this.checkHeight(this.#stored);
     else if (this.#after > this.#stored) {
       // Asks at once, because a foreign log can be recognised only while it is shorter than the state.
@@ -116,7 +148,8 @@ export class Applier<Command> implements Progress {
 
   end(): void {
     this.#phase = 'ended';
-    this.#writer?.cancel();
+    this.#snapshots.cancel();
+    this.#library.end();
   }
 
   when(height: number, done: () => void): void {
@@ -129,9 +162,19 @@ export class Applier<Command> implements Progress {
   }
 
   checkHeight(height: number): void {
-    if (!this.#provenance.refutes(height)) return;
+    if (!this.#provenance.refutes(height)) return this.#library.learnHeight(height);
     this.end();
     this.#events.refuse(this.mismatch!);
+  }
+
+  takeSnapshot(done: (outcome: Outcome) => void): void {
+    this.#snapshots.request(this.included ?? this.#head.height, done);
+    // The call may come from within `apply`.
+    this.#ports.clock.soon(() => this.#run());
+  }
+
+  get #isAtHead(): boolean {
+    return this.#phase === 'live' && this.height === this.#head.height && this.height >= this.#after;
   }
 
   /** The last block whose calls have all been answered. */
@@ -148,7 +191,7 @@ export class Applier<Command> implements Progress {
       const due = this.#waiting.filter(({ height }) => height <= this.#answered);
       if (due.length > 0) this.#waiting = this.#waiting.filter(({ height }) => height > this.#answered);
       for (const { done } of due) done();
-      if (!this.#isPaused && this.#isSnapshotDue()) this.#snapshot();
+      if (!this.#isPaused) this.#snapshotIfDue();
     } catch (error) {
       this.end();
       this.#events.fail(error as Error);
@@ -169,13 +212,15 @@ export class Applier<Command> implements Progress {
         this.#isPaused = true;
         return this.#ports.clock.soon(this.#resume);
       }
-      // Blocks that the state includes are read only for their ids.
-      const height = Math.max(this.height + 1, this.#head.hasIds ? 0 : Math.min(this.#after, last));
-      const block = log.block(height);
+      const next = this.height + 1;
+      const lastIncluded = Math.min(this.#after, this.#library.height, last);
+      // The state includes the blocks up to `after`. Skip them, unless their ids or the library's state need them.
+      const maySkip = !this.#head.hasIds && lastIncluded > next;
+      const block = log.block(maySkip ? lastIncluded : next);
       this.#applyBlock(block);
       const size = block.batches.reduce((sum, { data }) => sum + data.length, blockOverhead);
       bytes += size;
-      this.#logBytes += size;
+      this.#snapshots.addBytes(size);
     }
   }
 
@@ -184,6 +229,7 @@ export class Applier<Command> implements Progress {
     const [results, isIncluded] = [this.#results, height <= this.#after];
     const batches = block.batches.map((batch) => ({ batch, ...unpackBatch<Command>(batch) }));
     const readers = isIncluded ? [] : batches.map((batch) => this.#readerOf(batch, height));
+    this.#library.beforeBlock(block);
     const repeats = new Set<number>();
     let count = 0;
     for (const { batch, ids } of batches) {
@@ -200,7 +246,7 @@ export class Applier<Command> implements Progress {
       if (hasRejection || this.#held.length > 0) answers.push([call, outcome]);
       else this.#events.settle(call, outcome);
     };
-    this.#check.begin(height, height <= this.#stored && !isIncluded);
+    if (!isIncluded) this.#check.begin(height, height <= this.#stored);
     let place = 0;
     for (const [i, reader] of readers.entries()) {
       const { batch, ids, command } = batches[i]!;
@@ -212,7 +258,7 @@ export class Applier<Command> implements Progress {
           continue;
         }
         const position = { height, last: place === last, index: block.index + place + 1, origin: batch.origin, time };
-        const outcome = applyCommand(reader, command, at, position);
+        const outcome = this.#apply(reader!, command, at, position);
         this.#check.check(place, outcome);
         if (id !== undefined) results.set(id, outcome);
         if (call && outcome.threw) hasRejection = true;
@@ -224,6 +270,19 @@ export class Applier<Command> implements Progress {
     this.height = height;
     this.index = block.index + count;
     if (answers.length > 0) this.#hold(height, answers, hasRejection);
+    if (height > this.#library.height) this.#library.afterBlock(block, batches, this.#check.firstThrows(height));
+  }
+
+  #apply(reader: Reader<Command>, command: Decoded<Command>['command'], at: number, position: FullPosition): Outcome {
+    try {
+      return applyCommand(reader, command, at, position);
+    } catch (error) {
+      const { height, index } = position;
+      const message = `apply halted this server at command ${index} in block ${height}: ${(error as HaltError).message}`;
+      const fields = { height: String(height), index: String(index) };
+      this.#ports.report('error', 'apply-halted', `${message}. Remove the cause, and start it again`, fields);
+      throw error;
+    }
   }
 
   /** A throw is on record before its caller hears of it. Later answers wait too, so that calls settle in log order. */
@@ -240,36 +299,19 @@ export class Applier<Command> implements Progress {
     });
   }
 
-  #readerOf({ version, needsCodec }: Decoded<Command>, height: number): Reader<Command> {
+  /** Undefined for a notice that any version can take. A switch ends a server that lacks its version. */
+  #readerOf({ version, notice, needsCodec }: Decoded<Command>, height: number): Reader<Command> | undefined {
+    const isAnyVersion = notice !== undefined && (notice.type !== 'switch' || height <= this.#library.height);
+    if (isAnyVersion) return undefined;
     const reader = this.#provenance.reader(version, () => `block ${height}`);
     if (reader.codec || !needsCodec) return reader;
     throw new SynodError('config', 'codec: is missing, but the log holds commands that a codec has encoded');
   }
 
-  #isSnapshotDue(): boolean {
-    const { snapshot, snapshotEvery } = this.#machine;
-    const isAtHead = this.#phase === 'live' && this.height === this.#head.height && this.height >= this.#after;
-    if (!snapshot || this.#writer || !isAtHead) return false;
-    if (snapshotEvery !== undefined) return this.index - this.#snapshotIndex >= snapshotEvery;
-    return this.#logBytes >= Math.max(leastLogBytes, this.#ports.context.snapshots.current?.bytes ?? 0);
-  }
-
-  #snapshot(): void {
-    this.#snapshotIndex = this.index;
-    this.#logBytes = 0;
+  #snapshotIfDue(): void {
+    if (!this.#isAtHead || this.whyDiverged !== undefined || !this.#snapshots.isDue(this.#head)) return;
     this.#isPaused = true;
-    this.#writer = new SnapshotWriter(this.#ports, {
-      snapshot: this.#machine.snapshot!,
-      head: this.#head,
-      prelude: this.#results.save(tagOf(this.#machine.version)),
-      chunkBytes: this.#machine.chunkBytes ?? 512 << 10,
-      onRead: () => this.#ports.clock.soon(this.#resume),
-      onEnd: () => {
-        this.#writer = undefined;
-        this.#run();
-      },
-    });
-    this.#writer.start();
+    this.#snapshots.take(this.#head);
   }
 
   #restore({ id, head, chunks, reserved }: Manifest): void {
@@ -282,8 +324,8 @@ export class Applier<Command> implements Progress {
         yield chunk;
       }
     }
-    this.#writer?.cancel();
-    const version = this.#results.load(Buffer.concat([...read(0, reserved)]));
+    this.#snapshots.cancel();
+    const { version, library } = this.#results.load(Buffer.concat([...read(0, reserved)]));
     const { restore } = isIncluded
       ? {}
       : this.#provenance.reader(version, () => `the snapshot of block ${head.height}`);
@@ -304,9 +346,10 @@ export class Applier<Command> implements Progress {
       }
       this.#ports.invoke({ type: 'pin', snapshot: undefined });
       this.height = head.height;
-      this.#snapshotIndex = this.index = head.index;
-      this.#logBytes = 0;
+      this.index = head.index;
+      this.#snapshots.restored(head);
       this.#isRestoring = false;
+      this.#library.skipTo(head.height, this.#provenance.versionOf(version), library, !isIncluded);
       const fields = { height: String(head.height) };
       if (!isIncluded)
         this.#ports.report('info', 'snapshot-restored', `restored the snapshot of block ${head.height}`, fields);

@@ -1,7 +1,7 @@
 import { Alarm, invariant, SynodError, type Clock, type Time } from '@synod/kernel';
 import { nothingDone, outcomeError, outcomes } from '@synod/kernel/internal/error-fields';
 import type { Change } from '@synod/paxos/multi';
-import type { Encoded } from './commands.js';
+import type { Encoded, VersionTag } from './commands.js';
 import type { CallOptions } from './options.js';
 import type { Settle } from './ports.js';
 import type { Outcome } from './results.js';
@@ -11,11 +11,12 @@ const sweepMs = 10;
 
 /** What a call asks for. */
 export type CallRequest =
-  | ({ readonly type: 'submit' } & Encoded)
+  | ({ readonly type: 'submit'; readonly sufficientVersion?: VersionTag | undefined } & Encoded)
   | { readonly type: 'sync' }
+  | { readonly type: 'snapshot' }
   | { readonly type: 'change'; readonly change: Change };
 
-/** A `submit`, `sync` or change of membership that has not ended. */
+/** A `submit`, `sync`, `snapshot` or change of membership that has not ended. */
 export interface Call {
   readonly request: CallRequest;
   readonly settle: Settle<never>;
@@ -39,7 +40,7 @@ export class Calls {
   readonly #open = new Set<Call>();
   readonly #clock: Clock;
   readonly #quorumTimeoutMs: number;
-  readonly #whyNotReady: () => string | undefined;
+  readonly #whyNotReady: (call: Call) => string | undefined;
   readonly #onSubmitted: CallListener | undefined;
   readonly #alarm: Alarm;
   #alarmAt: Time = Infinity;
@@ -49,7 +50,7 @@ export class Calls {
   constructor(
     clock: Clock,
     quorumTimeoutMs: number,
-    whyNotReady: () => string | undefined,
+    whyNotReady: (call: Call) => string | undefined,
     onSubmitted?: CallListener,
   ) {
     this.#clock = clock;
@@ -136,6 +137,11 @@ export class Calls {
     }
   }
 
+  /** Ends all open calls, and takes new ones. */
+  failAll(code: SynodError['code'], reason: string): void {
+    for (const call of this.#open) this.#giveUp(call, code, reason);
+  }
+
   /** Ends all open calls. */
   end(reason: string, cause: Error | undefined): void {
     for (const call of this.#open) this.#giveUp(call, 'unavailable', reason, cause);
@@ -172,7 +178,7 @@ export class Calls {
   }
 
   #expire(call: Call): void {
-    const why = this.#whyNotReady();
+    const why = this.#whyNotReady(call);
     if (call.timeoutMs !== undefined) {
       const cause = why === undefined ? '' : ` (${why})`;
       return this.#giveUp(call, 'deadline', `no answer within ${call.timeoutMs} ms${cause}`);

@@ -29,6 +29,7 @@ const knownOptions: OptionNames<Options & RunOptions> = {
   earlierVersions: true,
   after: true,
   acceptChangedOutcomes: true,
+  digest: true,
   patienceMs: true,
 };
 
@@ -60,6 +61,8 @@ const laterOptions = {
     (list) => Array.isArray(list) && list.every((item: Partial<Options> | null) => isFunction(item?.apply)),
   ),
   acceptChangedOutcomes: aBoolean,
+  digest: aFunction,
+  onDivergence: must('be refuse or warn', (value) => value === 'refuse' || value === 'warn'),
   quorumTimeoutMs: aTimeout,
   // Without `servers`, these two are certainly meant for the replica, and `joiner` checks them.
   join: (value, { servers }) => (servers && !isAddressList(value) ? notAddressList(value) : undefined),
@@ -86,10 +89,16 @@ export function usableOptions<Command, Result>(
   given: GivenReplicaOptions<Command, Result>,
 ): ExactOptions<Command, Result> & OfInstance {
   warnOfUnknownOptions('startReplica', given, knownOptions);
-  const options = readOptions(given, knownOptions, 'apply', 'snapshot', 'restore', 'tls', 'discover') as Record<
-    string,
-    unknown
-  >;
+  const options = readOptions(
+    given,
+    knownOptions,
+    'apply',
+    'snapshot',
+    'restore',
+    'digest',
+    'tls',
+    'discover',
+  ) as Record<string, unknown>;
   for (const [name, rule] of Object.entries<Rule>(laterOptions)) {
     const problem = options[name] === undefined ? undefined : rule(options[name], options);
     if (problem === undefined) continue;

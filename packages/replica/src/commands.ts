@@ -2,6 +2,7 @@ import { isUint8Array } from 'node:util/types';
 import { deserialize, serialize } from 'node:v8';
 import { ByteReader, ByteWriter, SynodError } from '@synod/kernel';
 import type { Batch } from '@synod/paxos/multi';
+import type { Notice } from './notices.js';
 import type { Codec } from './options.js';
 import { messageOf } from './thrown.js';
 
@@ -36,6 +37,8 @@ export interface Encoded {
 export interface Decoded<Command> {
   /** The version that submitted them. Undefined if an earlier release did. */
   readonly version: VersionTag | undefined;
+  /** Only a batch without commands has one. */
+  readonly notice: Notice | undefined;
   /** The ids, by the place of their command. */
   readonly ids: readonly (string | undefined)[];
   /** Whether a codec has encoded them. JSON is read whatever the codec is, so an existing log can get one. */
@@ -95,14 +98,28 @@ export function packBatch(
   return { count: commands.length, hasIds: ids > 0, data: writer.finish() };
 }
 
+/** Packs a batch without commands, and appends the notice as JSON. */
+export function packNotice(notice: Notice, version: VersionTag): Pick<Batch, 'count' | 'hasIds' | 'data'> {
+  const writer = new ByteWriter().number(0).boolean(true).text('[]');
+  writer.boolean(version !== null).text(version ?? '');
+  return { count: 0, hasIds: false, data: writer.text(JSON.stringify(notice)).finish() };
+}
+
 export function unpackBatch<Command>({ count, data }: Batch): Decoded<Command> {
   const reader = new ByteReader(data);
   const ids: (string | undefined)[] = [];
   for (let left = reader.number(); left > 0; left--) ids[reader.number()] = reader.text();
   const commands = reader.boolean() ? (JSON.parse(reader.text()) as Command[]) : undefined;
   const encoded = Array.from({ length: commands ? 0 : count }, () => reader.bytes());
-  const version = !reader.hasMore ? undefined : reader.boolean() ? reader.text() : null;
+  const version = reader.hasMore ? readVersion(reader) : undefined;
+  const notice = count === 0 && reader.hasMore ? (JSON.parse(reader.text()) as Notice) : undefined;
   const command: Decoded<Command>['command'] = (place, codec) =>
     commands ? commands[place]! : codec!.decode(encoded[place]!);
-  return { ids, version, needsCodec: !commands, command };
+  return { ids, version, notice, needsCodec: !commands, command };
+}
+
+function readVersion(reader: ByteReader): VersionTag {
+  const hasVersion = reader.boolean();
+  const text = reader.text();
+  return hasVersion ? text : null;
 }

@@ -10,6 +10,7 @@ export type { AccessConfig, ClientAccess } from '@synod/cluster';
 export { SynodError, type ErrorCode } from '@synod/kernel';
 export { DataDirectoryError, type Logger, type ServerCertificates, type ServerTlsOptions } from '@synod/server/embed';
 export { structuredCodec } from './commands.js';
+export { HaltError } from './halt-error.js';
 export type {
   CallOptions,
   InstanceOptions,
@@ -20,5 +21,5 @@ export type {
   SubmitOptions,
 } from './options.js';
 export type { NewServer, Replica } from './replica.js';
-export type { MemberStatus, ReplicaEvents, ReplicaStatus } from './status.js';
+export type { Divergence, MemberStatus, ReplicaEventName, ReplicaEvents, ReplicaStatus } from './status.js';
 export { startReplica } from './start-replica.js';

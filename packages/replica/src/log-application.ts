@@ -6,11 +6,13 @@ import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@
 import type { Application, Instruments } from '@synod/server/embed';
 import { gaugeSources } from '@synod/server/internal/gauges';
 import type { CheckedOptions } from './check-options.js';
+import type { VersionTag } from './commands.js';
 import { addressesOf, hostOf } from './discover.js';
 import { format } from './format.js';
 import { fromReplica1 } from './migration.js';
 import type { ExactOptions } from './options.js';
 import { progressOf } from './progress.js';
+import { tagOf } from './provenance.js';
 import { ReplicaNode } from './replica-node.js';
 import type { Replica } from './replica.js';
 import { restoreFrom } from './restore-from.js';
@@ -54,6 +56,7 @@ export function logApplication<Command, Result>(
         codec: earlier.codec,
         apply: earlier.apply.bind(earlier),
         restore: restoreFrom(earlier.restore?.bind(earlier)),
+        snapshot: typeof earlier.snapshot === 'function' ? earlier.snapshot.bind(earlier) : undefined,
       })),
     },
     quorumTimeoutMs,
@@ -67,6 +70,8 @@ export function logApplication<Command, Result>(
       link(config, members, instance !== undefined);
     },
     onSubmitted: (threw, ms) => metrics.decided('', threw ? 'failed' : 'applied', ms),
+    peerVersions: (peer, tag) => members.fingerprintsOf(peer).includes(fingerprintOf(tag)),
+    onVersions: ([running, ...others]) => members.setFingerprint(fingerprintOf(running!), others.map(fingerprintOf)),
     refusals: () => refusalsIn(events.last(refusalsAmong)),
   });
   const door: ReplicaGate = new ReplicaGate(instruments, node);
@@ -75,9 +80,9 @@ export function logApplication<Command, Result>(
     if (!replica) throw nothingDone('not_ready', `${self} is starting`);
     return replica;
   };
-  const ownVersion = version === undefined ? 'none' : JSON.stringify(String(version));
+  const ownVersion = showVersion(tagOf(version));
   const application: Application<MultiProtocol> = {
-    fingerprint: `${format}, version ${ownVersion}`,
+    fingerprint: fingerprintOf(tagOf(version)),
     explainFingerprint(theirs, peer) {
       const theirVersion = /^replica-2, version (.*)$/s.exec(theirs)?.[1];
       return theirVersion === undefined
@@ -157,6 +162,14 @@ export function logApplication<Command, Result>(
     },
   };
   return { application, node };
+}
+
+function fingerprintOf(version: VersionTag): string {
+  return `${format}, version ${showVersion(version)}`;
+}
+
+function showVersion(version: VersionTag): string {
+  return version === null ? 'none' : JSON.stringify(version);
 }
 
 type GatedNode = Pick<ReplicaNode<never, never>, 'inFlight' | 'close' | 'resign' | 'retire' | 'end'>;

@@ -49,6 +49,11 @@ export interface SubmitOptions extends CallOptions {
    * result, on any server. The cluster remembers the last 100,000 ids. At most 256 characters.
    */
   readonly id?: string | undefined;
+  /**
+   * The oldest of `earlierVersions` that applies this command rightly, or null for the one without a version. During a
+   * rolling deploy the command is then sent at once, ahead of those that wait until this server's `version` is in force.
+   */
+  readonly sufficientVersion?: string | number | null | undefined;
 }
 
 /**
@@ -117,7 +122,7 @@ export interface ReplicaOptions<Command, Result>
    *
    * It must be deterministic and synchronous: no clock but `position.time`, no random numbers, no promise. On the server where the command
    * was submitted, `submit` resolves to its return value or rejects with what it throws. After a throw, the next
-   * command is applied as usual.
+   * command is applied as usual. For a failure of this server alone, throw a `HaltError`.
    *
    * If a command that first returned throws on replay, the start fails (see `acceptChangedOutcomes`). The reverse is
    * only logged, because `apply` may skip commands that a durable state already includes.
@@ -143,17 +148,31 @@ export interface ReplicaOptions<Command, Result>
   /** Encodes commands. Default: JSON. `structuredCodec` keeps bytes, BigInt, Date, Map and Set. */
   readonly codec?: Codec<Command>;
   /**
-   * The version of `apply` and of the snapshot format. Every command and snapshot records it. Servers with different
-   * versions refuse each other, and a server ends if it would have to read data of a version that it lacks.
+   * The version of `apply` and of the snapshot format. Every command and snapshot records it. Servers that have no
+   * version in common refuse each other, and a server ends if it would have to read data of a version that it lacks.
    */
   readonly version?: string | number;
   /**
    * The functions of the versions whose commands or snapshots may still be stored, oldest first. They work on the
    * current state. `restore` and `codec` default to the current ones.
+   *
+   * While one of them is in force, this server runs beside servers of that version. It then takes snapshots only with
+   * that version's `snapshot`, which must write what the older servers can restore.
    */
   readonly earlierVersions?: readonly (Pick<ReplicaOptions<Command, unknown>, 'apply' | 'restore' | 'codec'> & {
     readonly version: string | number | undefined;
+    readonly snapshot?: ReplicaOptions<Command, unknown>['snapshot'];
   })[];
+  /**
+   * Sums up the state, so that servers can compare it. Equal states must give equal values, also after a `restore`. It
+   * is called between blocks, about once a second while commands arrive. Without it, servers compare only which commands threw.
+   */
+  readonly digest?: () => string | number | bigint | Uint8Array;
+  /**
+   * What a server does when a majority of the voters contradicts its state. `refuse`: calls, snapshots and backups fail
+   * with `diverged`. `warn`: it reports that, and goes on serving. Default `refuse`.
+   */
+  readonly onDivergence?: 'refuse' | 'warn';
   /**
    * The height that your saved state already includes. Blocks up to it are not applied again. If the cluster's log is
    * found to be shorter, the start or every call fails with `config`. Default 0.
@@ -228,4 +247,6 @@ export type GivenReplicaOptions<Command, Result> = GivenRunOptions<
   | 'earlierVersions'
   | 'acceptChangedOutcomes'
   | 'quorumTimeoutMs'
+  | 'digest'
+  | 'onDivergence'
 >;

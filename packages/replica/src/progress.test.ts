@@ -6,7 +6,10 @@ const log = { height: 5, index: 9, lag: 0, firstHeight: 1, snapshot: undefined }
 const follower: ReplicaStatus = { id: 'S2', leader: 'S1', hasMajority: true, members: [], ...log };
 const counts = { rounds: 0, leaderChanges: 0, snapshots: 0 };
 const progress = (status: Partial<ReplicaStatus>, responds = true) =>
-  progressOf({ status: () => ({ ...follower, ...status }), counts, mismatch: undefined }, () => responds);
+  progressOf(
+    { status: () => ({ ...follower, ...status }), counts, mismatch: undefined, whyDiverged: undefined },
+    () => responds,
+  );
 
 test('a replica that is far behind is not ready', () => {
   expect(progress({ lag: 100 }).problem).toBeUndefined();

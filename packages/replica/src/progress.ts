@@ -7,10 +7,10 @@ const maxReadyLag = 100;
 
 /** What a replica reports to its server's probes and metrics. */
 export function progressOf(
-  node: Pick<ReplicaNode<never, never>, 'status' | 'counts' | 'mismatch'>,
+  node: Pick<ReplicaNode<never, never>, 'status' | 'counts' | 'mismatch' | 'whyDiverged'>,
   responds: (member: NodeId) => boolean,
 ): Progress {
-  const { id, leader, hasMajority, members, height, lag, snapshot, problem } = node.status();
+  const { id, leader, hasMajority, members, height, lag, snapshot, problem, divergence } = node.status();
   const { rounds, leaderChanges, snapshots } = node.counts;
   const roles = { voter: 0, joining: 0, learner: 0 };
   for (const { role } of members) roles[role]++;
@@ -19,8 +19,11 @@ export function progressOf(
     hasMajority: hasMajority && (leader === undefined || responds(leader)),
     problem:
       node.mismatch?.message ??
+      node.whyDiverged ??
       problem ??
       (lag > maxReadyLag ? `${id} is catching up: it is ${lag} blocks behind` : undefined),
+    warning: node.whyDiverged === undefined ? divergence?.message : undefined,
+    divergence: divergence?.verdict ?? 'none',
     height,
     lag,
     rounds,

@@ -2,13 +2,24 @@ import { SynodError } from '@synod/kernel';
 import type { VersionTag } from './commands.js';
 import type { ExactOptions } from './options.js';
 import type { Ports } from './ports.js';
+import type { StoreNote } from './store-note.js';
 
 /** The application's state machine, as the applier drives it. */
 export interface StateMachine<Command> extends Pick<
   ExactOptions<Command, unknown>,
-  'apply' | 'snapshot' | 'snapshotEvery' | 'codec' | 'version' | 'after' | 'acceptChangedOutcomes'
+  | 'apply'
+  | 'snapshot'
+  | 'snapshotEvery'
+  | 'codec'
+  | 'version'
+  | 'after'
+  | 'acceptChangedOutcomes'
+  | 'digest'
+  | 'onDivergence'
 > {
-  readonly earlierVersions?: readonly (Reader<Command> & Pick<StateMachine<Command>, 'version'>)[] | undefined;
+  readonly earlierVersions?:
+    | readonly (Reader<Command> & Pick<StateMachine<Command>, 'version' | 'snapshot'>)[]
+    | undefined;
   /** Replaces the state. `done` gets a failure, if there is one. */
   readonly restore?: ((chunks: Iterable<Uint8Array>, done: (failure?: { error: unknown }) => void) => void) | undefined;
   /** The size of a snapshot's chunks. Default 512 KiB. */
@@ -17,16 +28,6 @@ export interface StateMachine<Command> extends Pick<
 
 /** The functions that read the commands and snapshots of one version. */
 export type Reader<Command> = Pick<StateMachine<Command>, 'apply' | 'restore' | 'codec'>;
-
-/** What a store notes about itself, as the note of block 0. */
-interface Note {
-  /** The version of the commands and snapshots that name none, because an earlier release wrote them. */
-  readonly unnamed: VersionTag;
-  /** The `after` of the store's first start. */
-  readonly skipped?: number | undefined;
-  /** A value of `after` that was found not to belong to this log. */
-  readonly foreignAfter?: number | undefined;
-}
 
 /** The form in which a `version` option is stored and compared. */
 export function tagOf(version: string | number | undefined): VersionTag {
@@ -44,9 +45,9 @@ export class Provenance<Command> {
   readonly #after: number;
   readonly #readers: ReadonlyMap<VersionTag, Reader<Command>>;
   readonly #oldest: VersionTag;
-  #note: Note;
+  readonly #note: StoreNote;
 
-  constructor(ports: Ports, machine: StateMachine<Command>) {
+  constructor(ports: Ports, machine: StateMachine<Command>, note: StoreNote) {
     const { after = 0 } = machine;
     const { log, identity } = ports.context;
     this.#ports = ports;
@@ -54,36 +55,36 @@ export class Provenance<Command> {
     this.#readers = readersOf(machine);
     const oldest = machine.earlierVersions?.[0] ?? machine;
     this.#oldest = tagOf(oldest.version);
-    const stored = log.note(0);
-    this.#note = stored === undefined ? this.#firstNote() : (JSON.parse(stored) as Note);
+    this.#note = note;
+    if (note.isNew)
+      note.prepare({ unnamed: this.#oldest, skipped: log.applied === 0 && after > 0 ? after : undefined });
     const { height } = log.head;
     if (identity.isNew && height > 0 && after > height) {
       // A restored founder that is not admitted yet holds the whole log.
       this.mismatch = this.#beyond(height);
-    } else if (after === this.#note.foreignAfter) {
+    } else if (after === note.fields.foreignAfter) {
       // An earlier start has refused this state. The log may have grown past it since, which does not make it fit.
       this.mismatch = this.#beyond(undefined);
     } else {
-      this.#note = { ...this.#note, foreignAfter: undefined };
+      note.prepare({ foreignAfter: undefined });
     }
   }
 
   /** The blocks up to this height were first applied before this store existed. */
   get skipped(): number {
-    return this.#note.skipped ?? 0;
+    return this.#note.fields.skipped ?? 0;
   }
 
-  /** See `MultiOptions.storeNote`. */
-  get note(): string {
-    return JSON.stringify(this.#note);
+  /** The version of a command or a snapshot, which names none if an earlier release wrote it. */
+  versionOf(named: VersionTag | undefined): VersionTag {
+    return named === undefined ? (this.#note.fields.unnamed ?? null) : named;
   }
 
   /** Whether this height of the whole cluster's log is the first proof that the state is foreign. Later starts know it. */
   refutes(height: number): boolean {
     if (this.mismatch || height >= this.#after) return false;
     this.mismatch = this.#beyond(height);
-    this.#note = { ...this.#note, foreignAfter: this.#after };
-    this.#ports.invoke({ type: 'note', height: 0, text: this.note });
+    this.#note.write({ foreignAfter: this.#after });
     this.#ports.invoke({ type: 'flush' });
     this.#ports.report('error', 'state-refused', this.mismatch.message);
     return true;
@@ -91,7 +92,7 @@ export class Provenance<Command> {
 
   /** Throws `SynodError` `config` if the options lack the functions of this version. `what` names the data. */
   reader(named: VersionTag | undefined, what: () => string): Reader<Command> {
-    const tag = named === undefined ? this.#note.unnamed : named;
+    const tag = this.versionOf(named);
     const reader = this.#readers.get(tag);
     // A server that joins takes unnamed data for that of the first version in its options.
     if (reader && (named !== undefined || tag === this.#oldest)) return reader;
@@ -102,12 +103,6 @@ export class Provenance<Command> {
       `version: ${what()} was written ${origin}, and must be read by the same code on every server. Start with that ` +
         `version again, or pass \`earlierVersions: [{ version: ${version}, apply, restore }]\` with its functions, oldest first`,
     );
-  }
-
-  #firstNote(): Note {
-    const hasSkipped = this.#ports.context.log.applied === 0 && this.#after > 0;
-    if (hasSkipped) return { unnamed: this.#oldest, skipped: this.#after };
-    return { unnamed: this.#oldest };
   }
 
   #beyond(height: number | undefined): SynodError {

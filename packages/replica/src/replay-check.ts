@@ -17,15 +17,21 @@ export class ReplayCheck {
   readonly #ports: Ports;
   readonly #thrown: Thrown;
   readonly #acceptsChanges: boolean;
+  readonly #onAccepted: (height: number) => void;
   readonly #skipped: number;
   #height = 0;
   #note: string | undefined;
   /** The first outcomes of the current block: `first` if it is no replay, `unknown` if none are on record. */
   #recorded: Map<number, string | null> | 'first' | 'unknown' = 'first';
   #throws: Throws = [];
+  #hasAccepted = false;
 
-  /** `skipped`: no outcomes are on record up to this height. */
-  constructor(ports: Ports, acceptsChanges: boolean, skipped: number) {
+  /**
+   * @param skipped - No outcomes are on record up to this height.
+   * @param onAccepted - Called before a new outcome of a block replaces the recorded one.
+   */
+  constructor(ports: Ports, acceptsChanges: boolean, skipped: number, onAccepted: (height: number) => void) {
+    this.#onAccepted = onAccepted;
     this.#skipped = skipped;
     this.#ports = ports;
     this.#thrown = new Thrown(ports);
@@ -36,6 +42,7 @@ export class ReplayCheck {
     const { log } = this.#ports.context;
     this.#height = height;
     this.#throws = [];
+    this.#hasAccepted = false;
     this.#note = isReplay ? log.note(height) : undefined;
     if (!isReplay) this.#recorded = 'first';
     else if (this.#note === undefined && (height > log.applied || height <= this.#skipped)) this.#recorded = 'unknown';
@@ -54,7 +61,8 @@ export class ReplayCheck {
       if (threw && !this.#acceptsChanges) throw error;
       this.#thrown.changed(height, error, this.#acceptsChanges);
       // `apply` may have skipped a command that a durable state includes. A later replay in full throws again.
-      if (!this.#acceptsChanges) this.#throws.push([place, first!]);
+      if (this.#acceptsChanges) this.#hasAccepted = true;
+      else this.#throws.push([place, first!]);
     }
     if (threw) this.#throws.push([place, first === undefined ? messageOf(value).slice(0, storedMessageLength) : first]);
   }
@@ -62,9 +70,17 @@ export class ReplayCheck {
   /** Ends the block. Its record is stored with the next write, the note no later than the height that vouches for it. */
   end(): void {
     const height = this.#height;
+    if (this.#hasAccepted) this.#onAccepted(height);
     const text = this.#throws.length > 0 ? JSON.stringify(this.#throws) : undefined;
     if (text !== this.#note) this.#ports.invoke({ type: 'note', height, text });
     if (height > this.#ports.context.log.applied) this.#ports.invoke({ type: 'applied', height });
+  }
+
+  /** The places of the commands that are known to have thrown when a block was first applied. */
+  firstThrows(height: number): readonly number[] {
+    const isCurrent = height === this.#height;
+    const throws = isCurrent ? this.#throws : (JSON.parse(this.#ports.context.log.note(height) ?? '[]') as Throws);
+    return throws.filter(([, message]) => message !== null).map(([place]) => place);
   }
 }
 

@@ -4,8 +4,9 @@ import { multiPaxos } from '@synod/paxos/multi';
 import type { Change, MultiOptions, MultiOutput, MultiPaxos, MultiProtocol } from '@synod/paxos/multi';
 import type { Findings, LogState } from '@synod/server/internal/discovery/model';
 import { Applier, type StateMachine } from './applier.js';
-import { Calls, type CallListener } from './calls.js';
-import { encodeCommand } from './commands.js';
+import { Calls, type Call, type CallListener, type CallRequest } from './calls.js';
+import { encodeCommand, type VersionTag } from './commands.js';
+import { HeldCommands } from './held-commands.js';
 import type { CallOptions, SubmitOptions } from './options.js';
 import type { Ports, Settle } from './ports.js';
 import { overridden } from './overridden.js';
@@ -15,6 +16,7 @@ import { isRemoval } from './rejoin.js';
 import { StatusTracker, type StatusOwner } from './status-tracker.js';
 import type { ReplicaStatus } from './status.js';
 import { Submissions, type Sender } from './submissions.js';
+import type { PeerVersions } from './versions.js';
 
 const maxIdLength = 256;
 /** How long an instance tries to hand over its vote. */
@@ -36,6 +38,10 @@ export interface ReplicaNodeOptions<Command> extends Pick<StatusOwner, 'clock' |
   readonly startError?: (error: SynodError) => Error;
   /** Called when a `submit` ends. */
   readonly onSubmitted?: CallListener;
+  /** Default: every peer has every version. */
+  readonly peerVersions?: PeerVersions;
+  /** Receives {@link ReplicaNode.runnableVersions} at the recovery, and whenever they may have changed. */
+  readonly onVersions?: (versions: readonly VersionTag[]) => void;
 }
 
 /**
@@ -54,6 +60,7 @@ export class ReplicaNode<Command, Result> {
   #ports!: Ports;
   #applier!: Applier<Command>;
   #submissions!: Submissions;
+  #held!: HeldCommands<Command>;
   #tracker!: StatusTracker;
   #isStopping = false;
   #hasEnded = false;
@@ -65,12 +72,19 @@ export class ReplicaNode<Command, Result> {
 
   constructor(options: ReplicaNodeOptions<Command>) {
     this.#options = options;
-    this.#calls = new Calls(options.clock, options.quorumTimeoutMs, () => this.#whyNotReady(), options.onSubmitted);
+    this.#calls = new Calls(
+      options.clock,
+      options.quorumTimeoutMs,
+      (call) => this.#whyWaiting(call),
+      options.onSubmitted,
+    );
     const applied = (): number => (this.mismatch ? 0 : this.#applier.height);
     const storeNote = (): string => this.#applier.storeNote;
     this.#mayServe = options.log.instance === undefined;
     const mayServe = (): boolean => this.#mayServe;
-    this.definition = multiPaxos({ ...options.log, applied, storeNote, mayServe }, (log) => this.#recovered(log));
+    const hasDiverged = (): boolean => this.whyDiverged !== undefined;
+    const logOptions = { ...options.log, applied, storeNote, mayServe, hasDiverged };
+    this.definition = multiPaxos(logOptions, (log) => this.#recovered(log));
   }
 
   /** Whether the cluster has admitted this disk. */
@@ -99,7 +113,17 @@ export class ReplicaNode<Command, Result> {
 
   /** Whether another server can go on from the application's state. */
   get isStateWhole(): boolean {
-    return this.included !== undefined && !this.mismatch;
+    return this.included !== undefined && !this.mismatch && this.#applier.divergence?.verdict !== 'diverged';
+  }
+
+  /** Why it refuses calls, snapshots and backups, if a majority has contradicted its state. */
+  get whyDiverged(): string | undefined {
+    return this.#applier.whyDiverged;
+  }
+
+  /** The versions with whose servers this one may link. The first is the one that it runs now. */
+  get runnableVersions(): readonly VersionTag[] {
+    return this.#applier.versions.runnable;
   }
 
   /** False until an instance has caught up and taken any vacant vote. Calls wait for that. */
@@ -163,17 +187,22 @@ export class ReplicaNode<Command, Result> {
     if (id !== undefined && !(typeof id === 'string' && id !== '' && id.length <= maxIdLength && isText(id))) {
       throw new SynodError('invalid_argument', `id: must be a string of 1 to ${maxIdLength} characters`);
     }
+    const sufficientVersion = this.#checkSufficient(options.sufficientVersion);
     const data = encodeCommand(command, this.#options.machine.codec);
-    this.#submissions.add(this.#calls.open({ type: 'submit', data, id }, settle, options));
+    this.#call({ type: 'submit', data, id, sufficientVersion }, settle, options);
   }
 
   sync(options: CallOptions, settle: Settle<void>): void {
-    this.#submissions.add(this.#calls.open({ type: 'sync' }, settle, options));
+    this.#call({ type: 'sync' }, settle, options);
+  }
+
+  takeSnapshot({ signal, timeoutMs = Infinity }: CallOptions, settle: Settle<void>): void {
+    this.#call({ type: 'snapshot' }, settle, { signal, timeoutMs });
   }
 
   /** Resolves to the height at which the server concerned was admitted. */
   change(change: Change, options: CallOptions, settle: Settle<number>): void {
-    this.#submissions.add(this.#calls.open({ type: 'change', change }, settle, options));
+    this.#call({ type: 'change', change }, settle, options);
   }
 
   status(): ReplicaStatus {
@@ -273,12 +302,37 @@ export class ReplicaNode<Command, Result> {
   takeOver(previous: ReplicaNode<Command, Result>): void {
     // This server may have failed while it started.
     if (this.#isStopping) return previous.cancelRejoin(this.#cause);
-    for (const call of this.#calls.takeOver(previous.#calls)) this.#submissions.add(call);
+    for (const call of this.#calls.takeOver(previous.#calls)) this.#held.add(call);
   }
 
   /** Fails the calls that it has kept, if any, because no server follows. `cause`: why not, unless it was stopped. */
   cancelRejoin(cause?: Error): void {
     if (this.isRejoining) this.#endCalls(cause);
+  }
+
+  #call<T>(request: CallRequest, settle: Settle<T>, options: CallOptions): void {
+    const { whyDiverged } = this;
+    if (whyDiverged !== undefined && !this.#isStopping) throw nothingDone('diverged', whyDiverged);
+    this.#held.add(this.#calls.open(request, settle, options));
+  }
+
+  #checkSufficient(version: SubmitOptions['sufficientVersion']): VersionTag | undefined {
+    if (version === undefined) return undefined;
+    const isVersion = version === null || ['string', 'number'].includes(typeof version);
+    if (!isVersion) throw new SynodError('invalid_argument', 'sufficientVersion: must be a string, a number or null');
+    return tagOf(version ?? undefined);
+  }
+
+  /** The version in force or a finding of the comparison has changed. */
+  #libraryChanged(): void {
+    const { whyDiverged } = this;
+    if (whyDiverged !== undefined) this.#calls.failAll('diverged', whyDiverged);
+    this.#held.release();
+    this.#options.onVersions?.(this.runnableVersions);
+    // The applier is in the middle of a block.
+    this.clock.soon(() => {
+      if (!this.#hasEnded) this.#tracker.announceStatus();
+    });
   }
 
   #warnOfWait(): void {
@@ -309,12 +363,16 @@ export class ReplicaNode<Command, Result> {
     const { clock, report, machine, onFatal } = this.#options;
     const { context } = log;
     this.#log = log;
-    this.#ports = { clock, context, report, invoke: (command, done) => this.#invoke(command, done) };
+    const isLeader = (): boolean => log.route?.ballot.server === context.self;
+    this.#ports = { clock, context, report, isLeader, invoke: (command, done) => this.#invoke(command, done) };
     this.#applier = new Applier(this.#ports, machine, {
       submissionsOf: (batch, height) => this.#submissions.take(batch, height),
       settle: (call, outcome) => this.#calls.settle(call, outcome),
       fail: onFatal,
       refuse: (error) => this.#calls.refuse(error),
+      announce: (notice, version, done) => this.#submissions.announce(notice, version, done),
+      peerVersions: this.#options.peerVersions,
+      onChange: () => this.#libraryChanged(),
     });
     if (this.mismatch) throw this.#options.startError?.(this.mismatch) ?? this.mismatch;
     const sender: Sender = {
@@ -323,6 +381,8 @@ export class ReplicaNode<Command, Result> {
       rejoinsAfter: (error) => this.#rejoinsAfter(error),
     };
     this.#submissions = new Submissions(this.#ports, this.#calls, this.#applier, sender, tagOf(machine.version));
+    this.#held = new HeldCommands(machine, this.#applier.versions, this.#calls, this.#submissions);
+    this.#options.onVersions?.(this.runnableVersions);
     for (const message of overridden(context)) report('warn', 'option-overridden', message);
     this.#tracker = new StatusTracker(log, this.#applier, {
       clock,
@@ -344,6 +404,13 @@ export class ReplicaNode<Command, Result> {
       // The loop has stopped, and `end` follows.
       if (!(error instanceof SynodError && error.code === 'unavailable')) throw error;
     }
+  }
+
+  /** Why a call has not ended in time, unless that is for want of a majority. */
+  #whyWaiting(call: Call): string | undefined {
+    if (call.request.type === 'snapshot') return 'the snapshot is not stored yet';
+    const isHeld = this.#held.has(call) && this.#log.route !== undefined;
+    return this.#whyNotReady() ?? (isHeld ? this.#applier.versions.problem : undefined);
   }
 
   #whyNotReady(): string | undefined {

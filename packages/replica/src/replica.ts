@@ -7,7 +7,7 @@ import type { Change } from '@synod/paxos/multi';
 import type { CallOptions, SubmitOptions } from './options.js';
 import type { ReplicaNode } from './replica-node.js';
 import { sleep } from './sleep.js';
-import type { ReplicaEvents, ReplicaStatus } from './status.js';
+import { eventNames, type ReplicaEventName, type ReplicaStatus } from './status.js';
 
 /** `addServer` looks this often whether the server has its vote, and takes one without a link for `absentMs` as not started. */
 const joining = { pollMs: 20, absentMs: 1_500 };
@@ -109,6 +109,17 @@ export class Replica<Command, Result> {
   }
 
   /**
+   * Takes a snapshot of this server's state, and resolves when it is stored. It needs no majority, and has no time limit
+   * unless you give one. The log before it is then deleted, as after any snapshot.
+   *
+   * @throws {@link SynodError} `config` without the option `snapshot` for the version in force.
+   * @throws Whatever `snapshot` threw.
+   */
+  takeSnapshot(options?: CallOptions): Promise<void> {
+    return new Promise((resolve, reject) => this.#node.takeSnapshot(optionsOf(options), { resolve, reject }));
+  }
+
+  /**
    * Adds a server, which starts with `join`. It catches up without a vote and then gets one. If it is running, this
    * waits for that, for as long as `timeoutMs` or `quorumTimeoutMs` allows; otherwise it resolves once the server is a
    * member. A repeat changes nothing, and concurrent changes take effect one after another.
@@ -182,25 +193,27 @@ export class Replica<Command, Result> {
   }
 
   /** Calls `listener` with the new status whenever that part of it changes. */
-  on(event: keyof ReplicaEvents, listener: (status: ReplicaStatus) => void): this {
+  on(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
+    warnIfUnknown(event);
     this.#events.on(event, listener);
     return this;
   }
 
   /** Like `on`, for the next change only. */
-  once(event: keyof ReplicaEvents, listener: (status: ReplicaStatus) => void): this {
+  once(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
+    warnIfUnknown(event);
     this.#events.once(event, listener);
     return this;
   }
 
   /** Removes a listener. */
-  off(event: keyof ReplicaEvents, listener: (status: ReplicaStatus) => void): this {
+  off(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
     this.#events.off(event, listener);
     return this;
   }
 
   /** The same as `off`. With it, `once` of `node:events` works on a replica. */
-  removeListener(event: keyof ReplicaEvents, listener: (status: ReplicaStatus) => void): this {
+  removeListener(event: ReplicaEventName, listener: (status: ReplicaStatus) => void): this {
     return this.off(event, listener);
   }
 
@@ -222,6 +235,13 @@ export class Replica<Command, Result> {
   #change(change: Change, options: CallOptions | undefined): Promise<number> {
     return new Promise((resolve, reject) => this.#node.change(change, optionsOf(options), { resolve, reject }));
   }
+}
+
+/** `once` and `on` of `node:events` also listen for `error`. */
+function warnIfUnknown(event: string): void {
+  if (event === 'error' || (eventNames as readonly string[]).includes(event)) return;
+  const message = `a replica has no event '${String(event)}'. Its events are ${eventNames.join(', ')}`;
+  process.emitWarning(message, { code: 'SYNOD_UNKNOWN_EVENT' });
 }
 
 const noOptions = {};

@@ -3,6 +3,8 @@ import { DefaultDeserializer, DefaultSerializer, deserialize, serialize } from '
 import { Fifo, SynodError } from '@synod/kernel';
 import { withFields } from '@synod/kernel/internal/error-fields';
 import type { Decoded, VersionTag } from './commands.js';
+import { HaltError } from './halt-error.js';
+import type { SavedLibraryState } from './library-state.js';
 import type { ExactOptions, FullPosition } from './options.js';
 import { isPromise } from './snapshot-writer.js';
 
@@ -15,7 +17,7 @@ export interface Outcome {
   readonly value: unknown;
 }
 
-/** Decodes and applies one command of a batch. */
+/** Decodes and applies one command of a batch. Only a `HaltError` passes, because it is no outcome. */
 export function applyCommand<Command>(
   { apply, codec }: Pick<ExactOptions<Command, unknown>, 'apply' | 'codec'>,
   command: Decoded<Command>['command'],
@@ -29,6 +31,7 @@ export function applyCommand<Command>(
     const message = '`apply` returned a promise: it must be done when it returns';
     throw new SynodError('invalid_argument', message, { definite: false });
   } catch (error) {
+    if (error instanceof HaltError) throw error;
     return { threw: true, value: error };
   }
 }
@@ -76,26 +79,32 @@ export class Results {
     while (this.#ids.length > window) this.#stored.delete(this.#ids.shift()!);
   }
 
-  /** The library's part of a snapshot. The application's version comes last, where earlier releases ignore it. */
-  save(version: VersionTag = null): Uint8Array {
+  /** The library's part of a snapshot. The version and the library's state come last, where earlier releases ignore them. */
+  save(version: VersionTag = null, library?: SavedLibraryState): Uint8Array {
     const serializer = new DefaultSerializer();
     serializer.writeHeader();
-    for (const value of [this.#stored, version]) serializer.writeValue(value);
+    for (const value of [this.#stored, version, JSON.stringify(library)]) serializer.writeValue(value);
     return serializer.releaseBuffer();
   }
 
-  /** Returns the version of the snapshot, or undefined if an earlier release took it. */
-  load(saved: Uint8Array): VersionTag | undefined {
+  /** Returns what follows the results. The snapshot of an earlier release lacks one or both. */
+  load(saved: Uint8Array): { version: VersionTag | undefined; library: SavedLibraryState | undefined } {
     const deserializer = new DefaultDeserializer(saved);
     deserializer.readHeader();
     this.#stored = deserializer.readValue() as Map<string, Stored>;
     this.#ids = new Fifo();
     for (const id of this.#stored.keys()) this.#ids.push(id);
-    try {
-      return deserializer.readValue() as VersionTag;
-    } catch {
-      return undefined; // nothing follows
-    }
+    const version = nextValue(deserializer) as VersionTag | undefined;
+    const library = nextValue(deserializer) as string | undefined;
+    return { version, library: library === undefined ? undefined : (JSON.parse(library) as SavedLibraryState) };
+  }
+}
+
+function nextValue(deserializer: DefaultDeserializer): unknown {
+  try {
+    return deserializer.readValue();
+  } catch {
+    return undefined; // nothing follows
   }
 }
 

@@ -17,6 +17,7 @@ function start(snapshot: SnapshotFunction) {
       queueMicrotask(() => done?.({ type: 'done', height: 0 }));
     },
     report() {},
+    isLeader: () => false,
   };
   const job = { snapshot, head, prelude: new Uint8Array(), chunkBytes: 1, onRead() {}, onEnd() {} };
   const writer = new SnapshotWriter(ports, job);

@@ -15,8 +15,8 @@ interface Job {
   readonly chunkBytes: number;
   /** Called once, when the state may change again. Possibly before the constructor returns. */
   readonly onRead: () => void;
-  /** Called once, when the snapshot is stored or has failed. */
-  readonly onEnd: () => void;
+  /** Called once, when the snapshot is stored or discarded. `failure`: what the application threw. */
+  readonly onEnd: (failure: { readonly error: unknown } | undefined) => void;
 }
 
 /** Takes one snapshot: reads the application's bytes and stores them in chunks, one write at a time. */
@@ -31,6 +31,7 @@ export class SnapshotWriter {
   #filled = 0;
   #isRead = false;
   #hasEnded = false;
+  #failure: { readonly error: unknown } | undefined;
 
   constructor(ports: Ports, job: Job) {
     this.#ports = ports;
@@ -116,7 +117,7 @@ export class SnapshotWriter {
 
   #seal(head: Head | undefined): void {
     this.#hasEnded = true;
-    this.#ports.invoke({ type: 'seal', head, reserved: this.#reserved }, this.#job.onEnd);
+    this.#ports.invoke({ type: 'seal', head, reserved: this.#reserved }, () => this.#job.onEnd(this.#failure));
     this.#read();
   }
 
@@ -138,6 +139,7 @@ export class SnapshotWriter {
   #fail(error: unknown): void {
     if (this.#hasEnded) return;
     this.#ports.report('error', 'snapshot-failed', `snapshot failed, so the log is kept: ${messageOf(error)}`);
+    this.#failure = { error };
     this.cancel();
   }
 }

@@ -2,13 +2,13 @@ import type { Input, Time } from '@synod/kernel';
 import { isMajority, type Config, type Head, type MultiPaxos, type MultiProtocol } from '@synod/paxos/multi';
 import type { Ports } from './ports.js';
 import { soleVoterWarning, whyNoMajority, whyNotReady } from './problems.js';
-import type { ReplicaEvents, ReplicaStatus } from './status.js';
+import type { ReplicaEventName, ReplicaStatus } from './status.js';
 
 /** An instance's problem is logged when it has lasted this long. */
 const problemMs = 3_000;
 
-/** The last block and the last command that the application's state includes. */
-type Applied = Pick<ReplicaStatus, 'height' | 'index'>;
+/** The last block and the last command that the application's state includes, and what follows from the log up to there. */
+type Applied = Pick<ReplicaStatus, 'height' | 'index' | 'version' | 'divergence'>;
 
 export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
   readonly isStopping: () => boolean;
@@ -16,7 +16,7 @@ export interface StatusOwner extends Pick<Ports, 'clock' | 'report'> {
   /** Called when the leader or the way to it changes. */
   readonly onRoute: () => void;
   /** Receives the events of each change of status. */
-  readonly onChange: (events: readonly (keyof ReplicaEvents)[], status: ReplicaStatus) => void;
+  readonly onChange: (events: readonly ReplicaEventName[], status: ReplicaStatus) => void;
   /** Called at recovery, and when the membership changes or this disk is admitted. */
   readonly onMembership?: (
     config: Config,
@@ -82,6 +82,7 @@ export class StatusTracker {
     const isLossRecent = isLossUnannounced || this.#owner.clock.now() - this.#leaderLostAt < tuning.electionMs;
     const isElecting = !this.#owner.hasEnded() && isLossRecent;
     const { current } = snapshots;
+    const { version, divergence } = this.#applier;
     const hasMajority = leader !== undefined || (isElecting && isMajority(this.#config.members, isConnected));
     const ready = hasMajority && this.#log.isReady;
     return {
@@ -98,6 +99,8 @@ export class StatusTracker {
       lag: Math.max(height, ...[...peers.values()].map((peer) => peer.height)) - this.#applier.height,
       firstHeight: snapshots.first,
       snapshot: current && { height: current.head.height, index: current.head.index, bytes: current.bytes },
+      ...(version !== undefined && { version }),
+      ...(divergence && { divergence }),
     };
   }
 
@@ -117,7 +120,7 @@ export class StatusTracker {
     this.#seen = { ...this.#seen, status };
     const [members, height] = [describeMembers(status), String(status.height)];
     const { report } = this.#owner;
-    const events: (keyof ReplicaEvents)[] = [];
+    const events: ReplicaEventName[] = [];
     if (status.leader !== before.leader) {
       events.push('leader');
       if (status.leader && this.#lastLeader && status.leader !== this.#lastLeader) this.counts.leaderChanges++;
@@ -134,6 +137,8 @@ export class StatusTracker {
         report('warn', 'majority-lost', whyNoMajority(this.#log.context));
     }
     if (status.lag !== before.lag) events.push('lag');
+    if (status.version !== before.version) events.push('version');
+    if (status.divergence !== before.divergence) events.push('divergence');
     if (status.snapshot && status.snapshot.height !== before.snapshot?.height) {
       events.push('snapshot');
       this.counts.snapshots++;

@@ -12,6 +12,20 @@ export interface MemberStatus {
   readonly lag: number | undefined;
 }
 
+/** A difference between the states of servers. */
+export interface Divergence {
+  /**
+   * `diverged`: a majority of the voters contradicts this server. `disputed`: servers differ, and no majority says which
+   * one is right.
+   */
+  readonly verdict: 'diverged' | 'disputed';
+  /** The states parted in these blocks. */
+  readonly firstHeight: number;
+  readonly lastHeight: number;
+  /** What was found, and the remedy. */
+  readonly message: string;
+}
+
 /** What a replica knows without asking its peers. */
 export interface ReplicaStatus {
   readonly id: NodeId;
@@ -34,6 +48,10 @@ export interface ReplicaStatus {
   readonly firstHeight: number;
   /** The last snapshot. */
   readonly snapshot: { readonly height: number; readonly index: number; readonly bytes: number } | undefined;
+  /** The `version` that is in force in the cluster, as far as this replica has applied the log. */
+  readonly version?: string | number | undefined;
+  /** What the comparison of states has found, if anything. */
+  readonly divergence?: Divergence | undefined;
 }
 
 /** The events of a replica. Each carries the new status; `status` follows every other one. */
@@ -45,3 +63,17 @@ export interface ReplicaEvents {
   snapshot: [status: ReplicaStatus];
   status: [status: ReplicaStatus];
 }
+
+/** The name of any event of a replica. */
+export type ReplicaEventName = keyof ReplicaEvents | 'version' | 'divergence';
+
+export const eventNames: readonly ReplicaEventName[] = [
+  'leader',
+  'members',
+  'majority',
+  'lag',
+  'snapshot',
+  'version',
+  'divergence',
+  'status',
+];

@@ -1,6 +1,7 @@
 import type { Batch, Change } from '@synod/paxos/multi';
 import type { Call, Calls } from './calls.js';
-import { packBatch, type Encoded, type VersionTag } from './commands.js';
+import { packBatch, packNotice, type Encoded, type VersionTag } from './commands.js';
+import type { Notice, NoticePort } from './notices.js';
 import type { Ports } from './ports.js';
 import type { Outcome } from './results.js';
 
@@ -10,6 +11,8 @@ const limits = { batchBytes: 512 << 10, commandOverhead: 16, window: 4 << 20 };
 /** A submitted command. */
 export interface Submission extends Encoded {
   readonly call: Call;
+  /** The version that is to apply it. */
+  readonly version: VersionTag;
 }
 
 /** What the submissions need to know about the applier. */
@@ -20,6 +23,8 @@ export interface Progress {
   skipped(id: string | undefined): Outcome;
   /** The whole log had this height. If the state claims to hold more, all calls fail. */
   checkHeight(height: number): void;
+  /** Calls `done` once a snapshot of the present state is stored, or has failed. */
+  takeSnapshot(done: (outcome: Outcome) => void): void;
 }
 
 /** What the submissions need to know about their server. */
@@ -35,7 +40,7 @@ export interface Sender {
  * Passes calls to the machine, those of one turn together. They wait here while there is no leader, so that a call
  * which ends meanwhile has certainly had no effect.
  */
-export class Submissions {
+export class Submissions implements NoticePort {
   readonly #ports: Ports;
   readonly #calls: Calls;
   readonly #progress: Progress;
@@ -69,15 +74,27 @@ export class Submissions {
     const { request } = call;
     switch (request.type) {
       case 'submit':
-        return this.#submit({ data: request.data, id: request.id, call });
+        return this.submit({ data: request.data, id: request.id, version: this.#version, call });
       case 'sync':
         return this.#sync(call, () => this.#calls.settle(call, { threw: false, value: undefined }));
+      case 'snapshot':
+        return this.#progress.takeSnapshot((outcome) => this.#calls.settle(call, outcome));
       case 'change':
         return this.#change(call, request.change);
     }
   }
 
-  #submit(submission: Submission): void {
+  announce(notice: Notice, version: VersionTag, done: () => void): (() => void) | undefined {
+    if (!this.#sender.canSend()) return undefined;
+    const ticket = ++this.#lastTicket;
+    this.#ports.invoke({ type: 'append', ticket, ...packNotice(notice, version) }, (result) => {
+      if (result.type === 'error') done();
+      else this.#progress.when(result.height, done);
+    });
+    return () => this.#ports.invoke({ type: 'abandon', ticket });
+  }
+
+  submit(submission: Submission): void {
     submission.call.onGiveUp = this.#dropGivenUp;
     this.#queue.push(submission);
     this.wake();
@@ -147,6 +164,8 @@ export class Submissions {
     for (; taken < this.#queue.length && bytes < limits.batchBytes; taken++) {
       const submission = this.#queue[taken]!;
       if (this.#givenUp > 0 && !this.#calls.isOpen(submission.call)) continue;
+      // A batch names one version.
+      if (submissions.length > 0 && submission.version !== submissions[0]!.version) break;
       submissions.push(submission);
       bytes += submission.data.length + limits.commandOverhead;
     }
@@ -166,7 +185,7 @@ export class Submissions {
     }
     this.#sent.set(ticket, submissions);
     this.#bytesInFlight += bytes;
-    this.#ports.invoke({ type: 'append', ticket, ...packBatch(submissions, this.#version) }, (result) => {
+    this.#ports.invoke({ type: 'append', ticket, ...packBatch(submissions, submissions[0]!.version) }, (result) => {
       this.#bytesInFlight -= bytes;
       this.wake();
       if (result.type === 'error' && this.#sender.rejoinsAfter(result.error)) {

@@ -6,7 +6,7 @@ const quietMs = 1_000;
 
 /**
  * Logs the errors that `apply` throws. A throw can be a normal answer. But if `apply` throws on only one server, that
- * server's state differs from the others, and this log line is the only sign of it.
+ * server diverges, and this log line gives the cause.
  */
 export class Thrown {
   readonly #ports: Ports;

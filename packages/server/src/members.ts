@@ -6,7 +6,10 @@ import type { ServerOptions } from './options.js';
 /** The part of `PeerLinks` that `Members` keeps up to date. */
 export type MemberLinks = Pick<PeerLinks<unknown>, 'setDisk' | 'setMember'> &
   Partial<
-    Pick<PeerLinks<unknown>, 'setPeers' | 'setFingerprint' | 'forgetMember' | 'addressOf' | 'health' | 'connected'>
+    Pick<
+      PeerLinks<unknown>,
+      'setPeers' | 'setFingerprint' | 'fingerprintsOf' | 'forgetMember' | 'addressOf' | 'health' | 'connected'
+    >
   >;
 
 /** Where the servers of a cluster are: as configured, until the application replaces one or changes the membership. */
@@ -87,9 +90,17 @@ export class Members {
     this.#links?.setDisk(disk);
   }
 
-  /** Takes the place of `Application.fingerprint`, for an application that has stored the one of its founding. */
-  setFingerprint(fingerprint: string): void {
-    this.#links?.setFingerprint?.(fingerprint);
+  /**
+   * Takes the place of `Application.fingerprint`, for an application that learns it from its store. Two servers also link
+   * if they have one of the `alternatives` in common.
+   */
+  setFingerprint(fingerprint: string, alternatives: readonly string[] = []): void {
+    this.#links?.setFingerprint?.(fingerprint, alternatives);
+  }
+
+  /** The fingerprint and the alternatives of a linked peer. */
+  fingerprintsOf(peer: NodeId): readonly string[] {
+    return this.#links?.fingerprintsOf?.(peer) ?? [];
   }
 
   /** Sets the whole membership, with or without this server. */

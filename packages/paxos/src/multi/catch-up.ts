@@ -92,7 +92,8 @@ export class CatchUp {
   }
 
   #serveChunk(to: NodeId, { id, index }: Body<'pull'>): void {
-    const { snapshots } = this.#context;
+    const { snapshots, options } = this.#context;
+    if (options.hasDiverged?.()) return;
     const data = snapshots.chunk(id, index);
     if (!data) return this.#offer(to);
     snapshots.lease(id);
@@ -100,9 +101,10 @@ export class CatchUp {
   }
 
   #offer(to: NodeId): void {
-    const { snapshots, peers } = this.#context;
+    const { snapshots, peers, options } = this.#context;
     const manifest = snapshots.current;
-    if (!manifest) return;
+    // Without an answer, the peer asks another server.
+    if (!manifest || options.hasDiverged?.()) return;
     snapshots.lease(manifest.id);
     peers.get(to)!.offered = manifest.head.height;
     this.#context.send(to, { type: 'offer', manifest });

@@ -3,7 +3,7 @@ import type { Context } from './context.js';
 import type { Election } from './election.js';
 import { isMajority, type Head } from './model.js';
 import type { Presence } from './presence.js';
-import type { Body } from './protocol.js';
+import { divergedDelayMs, type Body } from './protocol.js';
 
 /** The weight of one measurement in `Context.delayMs`, and the most that it counts for, so that one pause fades quickly. */
 const delaySample = { weight: 0.3, mostMs: 200 };
@@ -42,10 +42,12 @@ export class Follower {
   acknowledge(to: NodeId, { ballot, round }: Body<'heartbeat'>): void {
     const { self, linked, log, snapshots, options } = this.#context;
     // Between two writes even a very slow disk seems quick, and the leadership would go round in circles.
-    const delayMs = this.#hasSlowDisk ? delaySample.mostMs : this.#context.delayMs;
+    const measuredMs = this.#hasSlowDisk ? delaySample.mostMs : this.#context.delayMs;
+    const hasDiverged = options.hasDiverged?.() === true;
+    const delayMs = hasDiverged ? divergedDelayMs : measuredMs;
     const { config } = log.head;
     const isConnected = isMajority(config.members, (id) => id === self || linked.has(id));
-    const lacksState = (options.applied?.() ?? Infinity) < Math.max(config.height, snapshots.first - 1);
+    const lacksState = hasDiverged || (options.applied?.() ?? Infinity) < Math.max(config.height, snapshots.first - 1);
     const isStopping = this.#election.retired || this.#presence.hasResigned;
     const canLead = isConnected && !isStopping && (this.#election.isVoter || !lacksState);
     this.#context.send(to, { type: 'ack', ballot, round, delayMs: canLead ? Math.round(delayMs) : undefined });

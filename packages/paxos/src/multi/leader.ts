@@ -3,7 +3,7 @@ import { sameBallot, type Ballot } from '../ballot.js';
 import type { Context } from './context.js';
 import { isMajority, isSettled, memberOf, type Batch, type Block, type Config, type Member } from './model.js';
 import { Progress } from './progress.js';
-import { commitNoticeRound, type Body, type Message } from './protocol.js';
+import { commitNoticeRound, divergedDelayMs, type Body, type Message } from './protocol.js';
 import { Reconfiguration } from './reconfiguration.js';
 
 /** Followers without a batch in a block hear of its commit this much later, unless the next block comes first. */
@@ -157,6 +157,13 @@ export class Leader {
     const isSlow = delayMs > slow.factor * (this.#quickest()?.delayMs ?? Infinity) + slow.marginMs;
     this.#slowTicks = Math.max(0, this.#slowTicks + (isSlow ? 1 : -1));
     if (this.#slowTicks >= slow.ticks) this.handOver();
+    else if (this.#context.options.hasDiverged?.()) this.#handOverToSoundVoter();
+  }
+
+  /** Without such a voter it goes on leading, because its log is as good as any. */
+  #handOverToSoundVoter(): void {
+    const quickest = this.#quickest();
+    if (quickest && quickest.delayMs < divergedDelayMs) this.successor = quickest.id;
   }
 
   /** Voters that report no delay come last: they are stopping, poorly connected, or have not answered yet. */

@@ -40,6 +40,9 @@ export const noPreviousBatch = 0;
 /** The `disk` in the answer to a founder whose disk was not recorded. */
 export const notRecorded = '';
 
+/** The `delayMs` of a voter whose state has diverged. It keeps its vote, but any other voter is the better leader. */
+export const divergedDelayMs = 60_000;
+
 type Phase = 'starting' | 'serving' | 'stopping';
 
 interface Bodies {
@@ -166,6 +169,8 @@ export interface MultiOptions {
   readonly instance?: { readonly voters: number; readonly removeAfterMs: number; readonly found: boolean } | undefined;
   /** @internal While this is false, an instance neither seeks to lead nor becomes ready: a copy of it may be serving. */
   readonly mayServe?: (() => boolean) | undefined;
+  /** @internal While this is true, the server gives no peer its snapshot, and leads only if no other voter can. */
+  readonly hasDiverged?: (() => boolean) | undefined;
   /** A new disk waits until a `replace` change names it. */
   readonly replacement?: boolean | undefined;
   readonly random: Random;

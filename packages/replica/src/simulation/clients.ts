@@ -1,8 +1,10 @@
 import { invariant, quorumSize, type NodeId, type SynodError, type Time } from '@synod/kernel';
+import { fieldsOf } from '@synod/kernel/internal/error-fields';
 import type { Member } from '@synod/paxos/multi';
 import { countExcuse } from '@synod/simulator/internal/excuses';
 import type { History } from './history.js';
 import type { Wait } from './neighbours.js';
+import type { Programs } from './programs.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 
 /** How long a disturbance may go on delaying calls after its end, in virtual ms: links come up, and a leader is elected. */
@@ -19,6 +21,8 @@ interface Call {
   readonly beganAt: Time;
   /** Its server was still fetching the history up to its own admission. The operator's change goes on until then. */
   readonly wasJoining: boolean;
+  /** It needs a version that its server did not know to be in force. */
+  readonly awaitsVersion: boolean;
 }
 
 /**
@@ -28,12 +32,14 @@ interface Call {
 export class Clients {
   readonly #cluster: Cluster;
   readonly #history: History;
+  readonly #programs: Programs;
   readonly #open = new Set<Call>();
   readonly #distant: NodeId | undefined;
   #lastWord = 0;
 
   /** `distant`: a node whose round trips may take longer than an election timeout, as under the fault `delay`. */
-  constructor(cluster: Cluster, history: History, distant?: NodeId) {
+  constructor(cluster: Cluster, history: History, programs: Programs, distant?: NodeId) {
+    this.#programs = programs;
     this.#distant = distant;
     this.#cluster = cluster;
     this.#history = history;
@@ -41,11 +47,17 @@ export class Clients {
 
   /** The node must be up. `done`: whether the command was answered with its result. */
   submit(node: NodeId, word: string, id: string | undefined, done: (isAnswered: boolean) => void = () => {}): void {
-    const call = this.#begin(`the command ${word}`, node);
-    this.#history.submit(this.#cluster.replica(node)!, word, id, (isAnswered, error) => {
-      this.#end(call, error);
-      done(isAnswered);
-    });
+    const replica = this.#cluster.replica(node)!;
+    const sufficientVersion = this.#programs.sufficientVersion(node, word, id);
+    const awaitsVersion = this.#programs.isNew(word) && replica.status().version !== 2;
+    const call = this.#begin(`the command ${word}`, node, awaitsVersion);
+    const end = (isAnswered: boolean, error?: SynodError): void => {
+      // A server that started with `after` knows of a repeat only that it was applied.
+      const isKnownRepeat = id !== undefined && fieldsOf(error).wasApplied === true && this.#programs.skipsBlocks;
+      this.#end(call, isKnownRepeat ? undefined : error);
+      done(isAnswered || isKnownRepeat);
+    };
+    this.#history.submit(replica, word, id, end, sufficientVersion);
   }
 
   sync(node: NodeId, done: (isAnswered: boolean) => void = () => {}): void {
@@ -85,9 +97,9 @@ export class Clients {
     return [...this.#open].filter(({ node, beganAt }) => !this.#cluster.disturbances.hasStopped(node, beganAt));
   }
 
-  #begin(what: string, node: NodeId): Call {
+  #begin(what: string, node: NodeId, awaitsVersion = false): Call {
     const wasJoining = !this.#cluster.replica(node)!.hasCaughtUp;
-    const call = { what, node, beganAt: this.#cluster.simulation.now, wasJoining };
+    const call = { what, node, beganAt: this.#cluster.simulation.now, wasJoining, awaitsVersion };
     this.#open.add(call);
     return call;
   }
@@ -99,7 +111,8 @@ export class Clients {
     countExcuse(this.#history.answers, failedCall);
   }
 
-  #hasCause({ node, beganAt, wasJoining }: Call): boolean {
+  #hasCause({ node, beganAt, wasJoining, awaitsVersion }: Call): boolean {
+    if (awaitsVersion || this.#cluster.replica(node)?.whyDiverged !== undefined) return true;
     const { disturbances, head, membersChangedAt } = this.#cluster;
     const since = beganAt - aftermathMs;
     const isChanging = membersChangedAt >= since || wasJoining;

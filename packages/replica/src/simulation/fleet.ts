@@ -3,6 +3,7 @@ import type { Head, Member, MultiOptions } from '@synod/paxos/multi';
 import { rejoinRecord } from '../rejoin.js';
 import type { ReplicaNode } from '../replica-node.js';
 import { Datacenter, type DatacenterOptions } from './datacenter.js';
+import { orReject } from './history.js';
 import { SimulatedCluster, type SimulatedClusterOptions } from './simulated-cluster.js';
 
 const superviseMs = 400;
@@ -135,7 +136,7 @@ export class Fleet<Command, Result> {
     const settle = { resolve: () => this.#options.count('left'), reject: () => replica.stay() };
     this.#leaving.add(this.cluster.stored(node, 'identity')!.disk);
     replica.isLeaving = true;
-    replica.resign(() => replica.change({ type: 'remove', id: node }, {}, settle));
+    replica.resign(() => orReject(settle.reject, () => replica.change({ type: 'remove', id: node }, {}, settle)));
   }
 
   /** The address of a starting node. If another one has taken it meanwhile, the platform gives it a new one. */

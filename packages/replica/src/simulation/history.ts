@@ -5,6 +5,21 @@ import type { Position } from '../options.js';
 import type { ReplicaNode } from '../replica-node.js';
 
 type Replica = ReplicaNode<string, number>;
+
+interface Turn {
+  readonly place: number;
+  readonly order: number;
+}
+
+/** What a program keeps beside the words. */
+interface Extras {
+  /** How many words the state has at its start. */
+  readonly words: number;
+  /** Its part of a snapshot, in one line. */
+  save(): string;
+  load(saved: string): void;
+}
+
 type Done = (isAnswered: boolean, error?: SynodError) => void;
 
 /**
@@ -21,7 +36,8 @@ export class History {
   readonly #refused = new Set<string>();
   readonly #states = new Map<NodeId, { words: string[] }>();
   /** The place of the last command without an id that each process got an answer for, and when it was submitted. */
-  readonly #last = new WeakMap<Replica, { readonly place: number; readonly order: number }>();
+  readonly #last = new WeakMap<Replica, Turn>();
+  readonly #lastSufficient = new WeakMap<Replica, Turn>();
   #submitted = 0;
 
   /** `fail` ends the run. */
@@ -39,14 +55,15 @@ export class History {
   }
 
   /** The state machine of a new process. Its restores, and half of its snapshots, take time. */
-  machine(node: NodeId, clock: Clock, random: Random): StateMachine<string> {
-    const state = { words: [] as string[] };
+  machine(node: NodeId, clock: Clock, random: Random, extras?: Extras): StateMachine<string> {
+    const state = { words: this.words.slice(0, extras?.words ?? 0) };
     this.#states.set(node, state);
     const later = (task: () => void): void => void clock.at(clock.now() + random() * 30, task);
     return {
       apply: (word, position) => this.#apply(state.words, word, position),
       snapshot() {
-        const pieces = [Buffer.from(state.words.join(' '))].flatMap((all) => [all.subarray(0, 9), all.subarray(9)]);
+        const bytes = Buffer.from(state.words.join(' ') + (extras ? `\n${extras.save()}` : ''));
+        const pieces = [bytes.subarray(0, 9), bytes.subarray(9)];
         if (random() < 0.5) return pieces;
         // A thenable on the simulated clock, because a promise would settle only after the run.
         const iterator = pieces.values();
@@ -58,9 +75,11 @@ export class History {
       restore: (chunks, done) => {
         state.words = [];
         later(() => {
-          state.words = Buffer.concat([...chunks])
+          const [words, saved] = Buffer.concat([...chunks])
             .toString()
-            .split(' ');
+            .split('\n');
+          state.words = words === '' ? [] : words!.split(' ');
+          extras?.load(saved!);
           invariant(
             state.words.every((word, i) => word === this.words[i]),
             `${node} restores a state that the log has had`,
@@ -73,17 +92,27 @@ export class History {
   }
 
   /** `done`: whether the command was answered with its result, and else why not. */
-  submit(replica: Replica, word: string, id: string | undefined, done: Done = () => {}): void {
+  submit(
+    replica: Replica,
+    word: string,
+    id: string | undefined,
+    done: Done = () => {},
+    sufficientVersion?: number,
+  ): void {
     const order = ++this.#submitted;
     const resolve = (place: number): void => {
       invariant(this.words[place - 1] === word, `${word} is answered with its own result`);
-      const last = this.#last.get(replica) ?? { place: 0, order: 0 };
+      // A command for an older version may overtake those that wait for the new one, so each kind has its own order.
+      const lasts = sufficientVersion === undefined ? this.#last : this.#lastSufficient;
+      const last = lasts.get(replica) ?? { place: 0, order: 0 };
       invariant(id !== undefined || place > last.place === order > last.order, `${word} is applied in its turn`);
-      if (id === undefined) this.#last.set(replica, { place, order });
+      if (id === undefined) lasts.set(replica, { place, order });
       this.count('applied');
       done(true);
     };
     const reject = (error: unknown): void => {
+      // A program refuses a word by throwing its place.
+      if (error instanceof Error && 'place' in error) return resolve(error.place as number);
       if (!(error instanceof SynodError) || error.code === 'config') throw error;
       if (error.definite && id === undefined) this.#refused.add(word);
       invariant(!(this.#refused.has(word) && this.#applied.has(word)), `${word} was refused, and is not applied`);
@@ -91,7 +120,7 @@ export class History {
       this.count(error.definite ? 'refused' : 'unknown');
       done(false, error);
     };
-    replica.submit(word, { id }, { resolve, reject });
+    orReject(reject, () => replica.submit(word, { id, sufficientVersion }, { resolve, reject }));
   }
 
   /** A read must include all that any server had applied before it began. */
@@ -111,7 +140,7 @@ export class History {
       if (!(error instanceof SynodError)) throw error;
       fail(error);
     };
-    replica.sync({}, { resolve, reject });
+    orReject(reject, () => replica.sync({}, { resolve, reject }));
   }
 
   #apply(words: string[], word: string, position: Position): number {
@@ -139,5 +168,14 @@ export class History {
     this.#positions.push(position);
     this.#applied.add(word);
     return undefined;
+  }
+}
+
+/** A replica throws if it refuses a call at once. */
+export function orReject(reject: (error: unknown) => void, call: () => void): void {
+  try {
+    call();
+  } catch (error) {
+    reject(error);
   }
 }

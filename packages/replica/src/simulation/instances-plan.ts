@@ -3,6 +3,7 @@ import type { NodeId } from '@synod/kernel';
 import { drawIndex, drawSchedule, seededRandom, withEnoughFaults } from '@synod/simulator';
 import type { OperationDraw, PlanOptions, Schedule, System, Timed } from '@synod/simulator';
 import { copies } from './neighbours.js';
+import { drawProgramOperations, type ProgramOperation } from './programs.js';
 import { drawCalls, type ReplicaOperation } from './replica-system.js';
 
 export const changes = ['start', 'stop', 'kill', 'leave', 'move'] as const;
@@ -10,6 +11,7 @@ export const changes = ['start', 'stop', 'kill', 'leave', 'move'] as const;
 /** `wipes`: the node loses its disk, if a majority remains. `move` restarts all nodes, each at another address. */
 export type Operation =
   | Extract<ReplicaOperation, { pick: number }>
+  | ProgramOperation
   | { readonly type: (typeof changes)[number]; readonly server: NodeId; readonly wipes: boolean };
 
 /** A schedule's limits are numbers, so each of its surroundings is 1 if it is present, and 0 if not. */
@@ -33,6 +35,7 @@ export function planInstances(system: System, seed: number, options: PlanOptions
     ...drawChanges(draw, beginsAlone ? 2 : limits.voters),
     ...(beginsAlone ? drawJointStops(draw) : []),
     ...(limits.otherDeployment ? drawCopies(draw) : []),
+    ...drawProgramOperations(draw),
   ]);
   return options.faults ? schedule : withEnoughFaults(schedule);
 }

@@ -9,6 +9,7 @@ import { History } from './history.js';
 import { changes, planInstances, type Operation } from './instances-plan.js';
 import { copies, newVersion, OtherDeployment, OtherVersion, type Wait } from './neighbours.js';
 import { isOutdated, isRollbackExposed } from './operator.js';
+import { programOperations, Programs } from './programs.js';
 import { replicaSystem } from './replica-system.js';
 
 /** Every `discover` lists this node, because groups that share no server may found two clusters. */
@@ -33,7 +34,7 @@ const undecidedFounding = 'a founding whose deciding vote is lost';
 export const instancesSystem: System = {
   ...replicaSystem,
   name: 'instances',
-  operations: ['submit', 'sync', ...changes],
+  operations: ['submit', 'sync', ...changes, ...programOperations],
   messages: ['pledge', 'presence', 'cleared', 'join', 'members', 'takeover', 'chunk'],
   answers: [
     'applied',
@@ -53,6 +54,9 @@ export const instancesSystem: System = {
     'other history reported',
     'ready under writes',
     'handed over for good',
+    'halted',
+    'diverged',
+    'switched',
   ],
   ceilings: {
     [failedCall]: { atMost: 0.15, per: 'operation' },
@@ -67,6 +71,7 @@ class Run implements RunningSystem<Operation> {
   readonly #history = new History((problem) => this.simulation.violation(problem));
   readonly #fleet: Fleet<string, number>;
   readonly #clients: Clients;
+  readonly #programs: Programs;
   readonly #random: Random;
   /** The fleet's nodes, without its neighbours. */
   readonly #nodes: readonly NodeId[];
@@ -98,11 +103,15 @@ class Run implements RunningSystem<Operation> {
     this.#voters = Math.min(voters, nodes.length);
     this.#hasDistantMember = Boolean(limits['distantMember']) && nodes.includes(distant.node);
     this.#pool = ['spare', ...nodes].map((_, i) => `ip${i}`);
+    const programs = new Programs(seed, this.#history, () => this.#fleet.cluster);
+    this.#programs = programs;
     this.#fleet = new Fleet({
       ...{ seed, nodes, spares, network, disk, probe },
       outsiders: [...spares.keys()],
       tuning: { heartbeatMs: 400, electionMs: 900, keptBlocks: 3 },
-      machine: (...process) => ({ ...this.#history.machine(...process), snapshotEvery }),
+      machine: (...process) => ({ ...programs.machine(...process), snapshotEvery }),
+      restarts: (node, error) => programs.restarts(node, error),
+      mayFind: (node, verdict) => programs.mayFind(node, verdict),
       instance: (node) => ({
         voters: node === newVersion ? 1 : voters,
         removeAfterMs,
@@ -128,7 +137,12 @@ class Run implements RunningSystem<Operation> {
       count,
     });
     this.simulation = this.#fleet.cluster.simulation;
-    this.#clients = new Clients(this.#fleet.cluster, this.#history, this.#hasDistantMember ? distant.node : undefined);
+    this.#clients = new Clients(
+      this.#fleet.cluster,
+      this.#history,
+      programs,
+      this.#hasDistantMember ? distant.node : undefined,
+    );
     this.#random = this.simulation.random('platform');
     const surroundings = { fleet: this.#fleet, pool: this.#pool, count };
     if (limits['otherDeployment']) this.#otherDeployment = new OtherDeployment(surroundings);
@@ -160,6 +174,11 @@ class Run implements RunningSystem<Operation> {
       else this.#clients.sync(node);
       return true;
     }
+    if ('node' in operation) {
+      if (this.#runsOutdatedDisk || !fleet.started.has(operation.node)) return false;
+      const isVoterOfMany = fleet.voters.length >= 3 && fleet.voters.includes(operation.node);
+      return this.#programs.operate(operation, () => isVoterOfMany && this.#takeLoss(operation.node));
+    }
     const { type, server, wipes } = operation;
     if (this.#runsOutdatedDisk || simulation.isUp(server) === (type === 'start') || !this.#isWhole(server))
       return false;
@@ -183,10 +202,12 @@ class Run implements RunningSystem<Operation> {
     const wait = this.#wait;
     this.#isHealed = true;
     wait('no outdated disk runs', () => !this.#runsOutdatedDisk);
+    this.#programs.heal();
     for (const node of this.#nodes) if (!fleet.started.has(node)) fleet.start(node, this.#freeAddress());
     wait('every stop has ended', () => this.#operationsLeft === 0 && fleet.isAtRest);
     wait('all instances are ready members, and enough vote', () => this.#isFormed || this.#isUndecidable);
     if (!this.#isFormed) return countExcuse(history.answers, undecidedFounding);
+    this.#replaceDiverged();
     if (this.#hasDistantMember) this.#restartUnderWrites();
     this.#otherVersion?.settle(wait);
     this.#otherDeployment?.settle(wait);
@@ -220,6 +241,18 @@ class Run implements RunningSystem<Operation> {
     const isServing = (node: NodeId): boolean =>
       cluster.replica(node)?.status().ready === true && cluster.memberAt(node)?.address === addresses.get(node);
     return this.#nodes.every(isServing) && voters.length === this.#voters;
+  }
+
+  /** The platform replaces an instance that is no longer ready, which then starts on an empty disk. */
+  #replaceDiverged(): void {
+    const submit = (node: NodeId, word: string): void => this.#clients.submit(node, word, undefined);
+    const serving = this.#programs.settle(this.#nodes, this.#wait, submit);
+    for (const node of this.#nodes.filter((each) => !serving.includes(each))) {
+      this.simulation.crash(node);
+      this.simulation.loseDisk(node);
+      this.#fleet.start(node, this.#freeAddress());
+      this.#wait('an instance on an empty disk takes the place of one that has diverged', () => this.#isFormed);
+    }
   }
 
   /** The distant member and the last node restart while the log never rests, and must become ready all the same. */
@@ -301,6 +334,7 @@ class Run implements RunningSystem<Operation> {
     const { height, config } = cluster.head;
     const isSound = (other: NodeId): boolean =>
       this.#isWhole(other) &&
+      !this.#programs.isTainted(other) &&
       !cluster.replica(other)?.isLeaving &&
       (!voters.includes(other) || !!cluster.memberAt(other));
     const hasHealed = !this.#loss || (height > 0 && (this.#loss.node === node || height > this.#loss.height));

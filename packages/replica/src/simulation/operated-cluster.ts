@@ -1,6 +1,6 @@
 import type { NodeId } from '@synod/kernel';
 import { showBallot } from '@synod/paxos';
-import { multiKeys } from '@synod/paxos/multi';
+import { multiKeys, type Member } from '@synod/paxos/multi';
 import { drawIndex, drawSchedule, withEnoughFaults } from '@synod/simulator';
 import type {
   Fault,
@@ -21,7 +21,12 @@ type MembershipOperation =
   /** `leader`: the leader instead of `server`, if there is one. */
   | { readonly type: 'remove' | 'replace' | 'stop'; readonly server: NodeId; readonly leader: boolean };
 
-interface Application<Command> extends Pick<SimulatedClusterOptions<Command>, 'machine' | 'onStarted'> {
+interface Application<Command> extends Pick<
+  SimulatedClusterOptions<Command>,
+  'machine' | 'onStarted' | 'restarts' | 'mayFind'
+> {
+  /** Whether a node's state may be wrong. The operator does not count on such a node. Default: never. */
+  readonly isTainted?: (node: NodeId) => boolean;
   /** Counts how an operation ended. */
   readonly count: (answer: string) => void;
 }
@@ -71,8 +76,10 @@ export class OperatedCluster<Command> {
         chunkBytes,
       }),
       onStarted: application.onStarted,
+      restarts: application.restarts,
+      mayFind: application.mayFind,
     });
-    this.#operator = new Operator(this.servers, application.count);
+    this.#operator = new Operator(this.servers, application.count, application.isTainted);
     this.simulation = this.servers.simulation;
   }
 
@@ -89,11 +96,19 @@ export class OperatedCluster<Command> {
   /** The nodes of the members that run on their own, whole disks. Undefined while one of them has no role yet. */
   get intact(): NodeId[] | undefined {
     const { intact } = this.#operator;
-    return intact.some(({ role }) => role === 'joining') ? undefined : intact.map(({ address }) => address);
+    // A server that has diverged gets no vote.
+    const awaitsVote = ({ role, address }: Member): boolean =>
+      role === 'joining' && this.servers.replica(address)?.whyDiverged === undefined;
+    return intact.some(awaitsVote) ? undefined : intact.map(({ address }) => address);
   }
 
   allows(fault: Fault): boolean {
     return this.#operator.allows(fault);
+  }
+
+  /** @internal Whether a majority of the voters is intact without this node. */
+  canSpare(node: NodeId): boolean {
+    return this.#operator.keepsMajority(node);
   }
 
   operate(operation: MembershipOperation): boolean {

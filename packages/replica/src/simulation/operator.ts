@@ -1,6 +1,7 @@
 import { quorumSize, SynodError, type NodeId, type Random } from '@synod/kernel';
 import { isMajority, memberOf, type Change, type Member } from '@synod/paxos/multi';
 import { drawIndex, forgetfulFaults, type Fault, type SimulationControls } from '@synod/simulator';
+import { orReject } from './history.js';
 import type { SimulatedCluster, Start } from './simulated-cluster.js';
 
 /** How long the operator waits for an answer, and then before it asks another server. */
@@ -17,6 +18,7 @@ export class Operator<Command> {
   readonly #cluster: SimulatedCluster<Command, unknown>;
   readonly #random: Random;
   readonly #count: (answer: string) => void;
+  readonly #isTainted: (node: NodeId) => boolean;
   /** Servers with a change whose outcome is open. */
   readonly #changing = new Map<NodeId, Change>();
   readonly #starts = new Map<NodeId, Start>();
@@ -24,7 +26,12 @@ export class Operator<Command> {
   /** Replacements that have started, and whose disk is not known yet. */
   #starting = 0;
 
-  constructor(cluster: SimulatedCluster<Command, unknown>, count: (answer: string) => void) {
+  constructor(
+    cluster: SimulatedCluster<Command, unknown>,
+    count: (answer: string) => void,
+    isTainted: (node: NodeId) => boolean = () => false,
+  ) {
+    this.#isTainted = isTainted;
     this.#cluster = cluster;
     this.#random = cluster.simulation.random('operator');
     this.#count = count;
@@ -99,7 +106,7 @@ export class Operator<Command> {
     const { simulation } = this.#cluster;
     const { node } = fault;
     const others = [...this.#started].filter((other) => other !== node);
-    if (others.some((other) => isOutdated(simulation, other)) || !this.#isSettled || !this.#keepsMajority(node))
+    if (others.some((other) => isOutdated(simulation, other)) || !this.#isSettled || !this.keepsMajority(node))
       return false;
     return isRollbackExposed(this.#cluster, fault, others);
   }
@@ -126,12 +133,14 @@ export class Operator<Command> {
   }
 
   /** Whether intact voters are a majority however the open changes end, even if the disk of `lost` is gone. */
-  #keepsMajority(lost?: NodeId): boolean {
+  keepsMajority(lost?: NodeId): boolean {
     let [intact, voters] = [0, 0];
     for (const member of this.#cluster.head.config.members) {
       const change = this.#changing.get(member.id);
       if (member.role === 'learner' && !change) continue;
-      if (member.address === lost || change?.type === 'replace' || !this.#isIntact(member)) voters++;
+      // A server that has diverged gives no peer its snapshot.
+      const isLost = member.address === lost || this.#isTainted(member.address);
+      if (isLost || change?.type === 'replace' || !this.#isIntact(member)) voters++;
       else if (member.role === 'voter' && !change) [intact, voters] = [intact + 1, voters + 1];
     }
     return intact >= quorumSize(voters);
@@ -148,7 +157,7 @@ export class Operator<Command> {
     const { simulation } = this.#cluster;
     if (this.#changing.has(change.id)) return false;
     this.#changing.set(change.id, change);
-    if (!this.#keepsMajority()) return !this.#changing.delete(change.id);
+    if (!this.keepsMajority()) return !this.#changing.delete(change.id);
     const end = (): boolean => this.#changing.delete(change.id);
     const ask = (): void => {
       const { members } = this.#cluster.head.config;
@@ -166,7 +175,7 @@ export class Operator<Command> {
         if (error.code === 'unknown_server' || error.code === 'invalid_argument') end();
         if (error.code === 'no_quorum') this.#count('declined');
       };
-      replica?.change(change, { timeoutMs }, { resolve, reject });
+      orReject(reject, () => replica?.change(change, { timeoutMs }, { resolve, reject }));
       // Only one process at a time pursues the change, so that none does after it has ended here.
       const watch = (): void => {
         if (this.#changing.get(change.id) !== change) return;

@@ -1,10 +1,12 @@
-import { ByteWriter, type Clock, type NodeId, type Random } from '@synod/kernel';
+import { ByteWriter, SynodError, type Clock, type NodeId, type Random } from '@synod/kernel';
 import { firstHead, isMajority, multiKeys, multiRecordCodec } from '@synod/paxos/multi';
 import type { Change, Head, Member, MultiProtocol, MultiRecord } from '@synod/paxos/multi';
 import { lifecycleSystem, type LifecycleSubject, type System } from '@synod/simulator';
 import type { StateMachine } from '../applier.js';
 import { unpackBatch } from '../commands.js';
+import { HaltError } from '../halt-error.js';
 import { ReplicaNode } from '../replica-node.js';
+import { restartNow } from './simulated-cluster.js';
 import { replicaSystem } from './replica-system.js';
 
 type Subject = LifecycleSubject<MultiProtocol>;
@@ -14,7 +16,12 @@ type Records = ReadonlyMap<string, Uint8Array>;
 const tuning = { heartbeatMs: 300, electionMs: 900, keptBlocks: 0 };
 const ignore = (): void => {};
 
-/** Replicas under an operator who errs. */
+/** The share of commands at which a server halts. */
+const haltRate = 0.002;
+/** A deploy begins at a time up to this one. Each later start runs release 2. */
+const latestDeployMs = 60_000;
+
+/** Replicas under an operator who errs, with halts and a deploy. No server may take its state for diverged. */
 export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
   name: replicaSystem.name,
   subjectOf: (message) => replicaSystem.subjectOf(message),
@@ -22,6 +29,7 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
   create(world) {
     const { simulation } = world;
     const replicas = new Map<NodeId, ReplicaNode<string, void>>();
+    const deployAt = simulation.random('deploy')() * latestDeployMs;
     const change = (by: NodeId, wanted: Change): void =>
       replicas.get(by)!.change(wanted, {}, { resolve: ignore, reject: ignore });
     return {
@@ -33,19 +41,34 @@ export const replicaLifecycle: System = lifecycleSystem<MultiProtocol>({
             founders: isFounder ? founders.map((id) => ({ id, address: id })) : [],
             join: isFounder || role === 'replacement' ? undefined : { address, learner: false },
           },
-          machine: wordList(world, self, clock, random),
+          machine: releaseOf(wordList(world, self, clock, random), simulation.now < deployAt ? 1 : 2),
           quorumTimeoutMs: 5_000,
           clock,
           invoke: (command, done) => simulation.invoke(self, command, done),
-          report: ignore,
-          onFatal: (error) => simulation.violation(`${self} ended: ${error.message}`, error),
+          report(_level, kind, message) {
+            if (/^state-(diverged|disputed)$/.test(kind))
+              simulation.violation(`${self} is healthy, but says: ${message}`);
+          },
+          onFatal(error) {
+            const mustRestart = error instanceof HaltError || error.message.includes('by version 2');
+            if (!mustRestart) return void simulation.violation(`${self} ended: ${error.message}`, error);
+            // The node is in the middle of a step.
+            simulation.after(0, () => {
+              if (replicas.get(self) === replica && simulation.isUp(self)) restartNow(simulation, self);
+            });
+          },
+          peerVersions: (peer, version) => replicas.get(peer)!.runnableVersions.includes(version),
         });
         replicas.set(self, replica);
         clock.soon(() => replica.replay(() => clock.soon(() => replica.goLive())));
         return replica.definition;
       },
       observer: (node) => replicas.get(node)!,
-      write: (node, word, resolve) => replicas.get(node)!.submit(word, {}, { resolve, reject: ignore }),
+      write: (node, word, resolve) => {
+        // A word that `apply` refuses is in the list all the same.
+        const reject = (error: unknown): void => (error instanceof SynodError ? undefined : resolve());
+        replicas.get(node)!.submit(word, { sufficientVersion: 1 }, { resolve, reject });
+      },
       read: (node, _word, resolve) => replicas.get(node)!.sync({}, { resolve, reject: ignore }),
       replace(by, id, { address }) {
         const disk = stored(simulation.durable(id), 'identity')?.disk;
@@ -64,12 +87,15 @@ function wordList({ simulation, holds }: World, node: NodeId, clock: Clock, rand
   const add = (word: string): void => holds(node, word, String(words.push(word)));
   return {
     apply(word) {
+      if (random() < haltRate) throw new HaltError('the disk is full');
       try {
         add(word);
       } catch (error) {
         simulation.violation((error as Error).message, error); // what `apply` throws is only an outcome
       }
+      if (word.endsWith('7')) throw new Error(`${word} is refused`);
     },
+    digest: () => words.join(' '),
     snapshotEvery: 5 + Math.floor(random() * 40),
     snapshot: () => Buffer.from(words.join(' ')),
     restore(chunks, done) {
@@ -81,6 +107,11 @@ function wordList({ simulation, holds }: World, node: NodeId, clock: Clock, rand
       });
     },
   };
+}
+
+function releaseOf(machine: StateMachine<string>, version: 1 | 2): StateMachine<string> {
+  if (version === 1) return { ...machine, version };
+  return { ...machine, version, earlierVersions: [{ ...machine, version: 1 }] };
 }
 
 export function stored<T extends 'identity' | 'log' | 'snapshots'>(
@@ -104,7 +135,7 @@ export function restore(records: Records, founders: readonly NodeId[]): Records 
   const renewed = (head: Head): Head => ({ ...head, config, watermarks: inSession0(head.watermarks) });
   const restored = new Map<string, Uint8Array>();
   for (const key of records.keys()) {
-    if (!/^(log\/|snapshot\/|multi\/(log|snapshots))/.test(key) || key === multiKeys.block(log.head.height + 1))
+    if (!/^(log\/|note\/|snapshot\/|multi\/(log|snapshots))/.test(key) || key === multiKeys.block(log.head.height + 1))
       continue;
     let record = decode(records, key)!;
     if (record.type === 'log') record = { ...record, head: renewed(record.head), accepted: undefined };

@@ -6,6 +6,7 @@ import type { OperationDraw, Probe, RunningSystem, Schedule, System, Timed } fro
 import { Clients, failedCall } from './clients.js';
 import { History } from './history.js';
 import { OperatedCluster } from './operated-cluster.js';
+import { drawProgramOperations, programOperations, Programs, type ProgramOperation } from './programs.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 
 /** What a client or the operator does. `pick`, from 0 to 1, selects one of the servers that are running. */
@@ -15,26 +16,51 @@ export type ReplicaOperation =
   | { readonly type: 'sync'; readonly pick: number }
   | { readonly type: 'join'; readonly server: NodeId; readonly learner: boolean; readonly addFirst: boolean }
   /** `leader`: the leader instead of `server`, if there is one. */
-  | { readonly type: 'remove' | 'replace' | 'stop'; readonly server: NodeId; readonly leader: boolean };
+  | { readonly type: 'remove' | 'replace' | 'stop'; readonly server: NodeId; readonly leader: boolean }
+  | ProgramOperation;
 
 /**
  * Replicas with snapshots and a changing membership. In all runs: one block at each height, and the guarantees of
- * {@link History} and {@link Clients}. After healing, every intact member has its role, takes each kind of call, holds the same state, and stores
+ * {@link History}, {@link Clients} and {@link Programs}. After healing, every intact member has its role, takes each kind of call, holds the same state, and stores
  * nothing that its snapshot has replaced.
  */
 export const replicaSystem: System<ReplicaOperation> = {
   name: 'replica',
-  operations: ['submit', 'sync', 'join', 'remove', 'replace', 'stop'] satisfies ReplicaOperation['type'][],
+  operations: [
+    'submit',
+    'sync',
+    'join',
+    'remove',
+    'replace',
+    'stop',
+    ...programOperations,
+  ] satisfies ReplicaOperation['type'][],
   survives: faultKinds.filter((kind) => kind !== 'lost-write'), // which nobody can notice
   messages: multiMessageTypes,
   subjectOf(message) {
     const { sender, ...body } = message as Message;
     return `${'ballot' in body ? `ballot ${showBallot(body.ballot)}, ` : ''}height ${sender.height}`;
   },
-  answers: ['applied', 'refused', 'unknown', 'synced', 'restored', 'added', 'removed', 'replaced', 'declined'],
+  answers: [
+    'applied',
+    'refused',
+    'unknown',
+    'synced',
+    'restored',
+    'added',
+    'removed',
+    'replaced',
+    'declined',
+    'halted',
+    'diverged',
+    'switched',
+  ],
   ceilings: { [failedCall]: { atMost: 0.15, per: 'operation' } },
   plan(seed, options = {}) {
-    return OperatedCluster.plan(replicaSystem, seed, options, drawCalls);
+    return OperatedCluster.plan(replicaSystem, seed, options, (draw): Timed<ReplicaOperation>[] => [
+      ...drawCalls(draw),
+      ...drawProgramOperations(draw),
+    ]);
   },
   start: (schedule, probe) => new Run(schedule, probe),
 };
@@ -44,15 +70,25 @@ class Run implements RunningSystem<ReplicaOperation> {
   readonly #cluster: OperatedCluster<string>;
   readonly #history = new History((problem) => this.simulation.violation(problem));
   readonly #clients: Clients;
+  readonly #programs: Programs;
   /** Commands with an id that are still being repeated. */
   #repeating = 0;
 
   constructor(schedule: Schedule<ReplicaOperation>, probe?: Probe) {
     const history = this.#history;
-    const application = { machine: history.machine.bind(history), count: history.count.bind(history) };
+    const servers = (): SimulatedCluster<string, number> => this.#cluster.servers as SimulatedCluster<string, number>;
+    const programs = new Programs(schedule.seed, history, servers);
+    const application = {
+      machine: programs.machine.bind(programs),
+      restarts: programs.restarts.bind(programs),
+      mayFind: programs.mayFind.bind(programs),
+      isTainted: programs.isTainted.bind(programs),
+      count: history.count.bind(history),
+    };
+    this.#programs = programs;
     this.#cluster = new OperatedCluster(schedule, application, probe);
     this.simulation = this.#cluster.simulation;
-    this.#clients = new Clients(this.#cluster.servers as SimulatedCluster<string, number>, history);
+    this.#clients = new Clients(servers(), history, programs);
     this.#cluster.start();
   }
 
@@ -64,6 +100,7 @@ class Run implements RunningSystem<ReplicaOperation> {
 
   operate(operation: ReplicaOperation): boolean {
     if ('server' in operation) return this.#cluster.operate(operation);
+    if ('node' in operation) return this.#programs.operate(operation, () => this.#cluster.canSpare(operation.node));
     if (operation.type === 'submit' && operation.once) {
       this.#repeat(operation.word, operation.pick);
       return true;
@@ -82,10 +119,12 @@ class Run implements RunningSystem<ReplicaOperation> {
         if (simulation.now > end) throw simulation.violation(`after healing it does not hold that ${goal}`);
       }
     };
+    this.#programs.heal();
     wait('every change has ended', () => this.#cluster.isIdle);
     wait('every command with an id is answered', () => this.#repeating === 0);
     wait('every member has its role', () => this.#cluster.intact !== undefined);
-    const nodes = this.#cluster.intact!;
+    const submit = (node: NodeId, word: string): void => this.#clients.submit(node, word, undefined);
+    const nodes = this.#programs.settle(this.#cluster.intact!, wait, submit);
     this.#clients.callAll(nodes, wait);
     const { words } = this.#history;
     wait('all states are equal', () => nodes.every((node) => this.#history.stateOf(node).length === words.length));

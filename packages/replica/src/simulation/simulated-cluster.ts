@@ -11,9 +11,10 @@ import type {
   MultiRecord,
   Tuning,
 } from '@synod/paxos/multi';
-import { Simulation, type SimulationOptions } from '@synod/simulator';
+import { Simulation, type SimulationControls, type SimulationOptions } from '@synod/simulator';
 import { Disturbances } from '@synod/simulator/internal/excuses';
 import type { StateMachine } from '../applier.js';
+import { HaltError } from '../halt-error.js';
 import { ReplicaNode } from '../replica-node.js';
 import { Replica } from '../replica.js';
 
@@ -46,11 +47,15 @@ export interface SimulatedClusterOptions<Command> extends Pick<
   readonly onMembership?: (node: NodeId, config: Config, disk: string) => void;
   /** Receives what the nodes log. */
   readonly onEvent?: (node: NodeId, kind: string, message: string) => void;
+  /** @internal Whether a node that has ended with this error is started again. Default: only after a `HaltError`. */
+  readonly restarts?: ((node: NodeId, error: Error) => boolean) | undefined;
+  /** @internal Whether a node may find that states differ. Default: never. */
+  readonly mayFind?: ((node: NodeId, verdict: 'diverged' | 'disputed') => boolean) | undefined;
   readonly tuning?: Partial<Tuning>;
   readonly quorumTimeoutMs?: number;
 }
 
-/** Replicas in the simulator. It checks that they commit the same blocks, and that only former members end. */
+/** Replicas in the simulator. It checks that they commit the same blocks, that only former members end, and that no healthy one reports a divergence. */
 export class SimulatedCluster<Command, Result> {
   readonly simulation: Simulation<MultiProtocol>;
   readonly founders: readonly NodeId[];
@@ -64,6 +69,7 @@ export class SimulatedCluster<Command, Result> {
   readonly #replicas = new Map<NodeId, ReplicaNode<Command, Result>>();
   /** Resolves the `ended` of each replica that `onStarted` was given. */
   readonly #ends = new Map<NodeId, () => void>();
+  readonly #live = new WeakSet<ReplicaNode<Command, Result>>();
   readonly #soleVoterAt = new Map<NodeId, number>();
   readonly #chosen = new Map<number, Ballot>();
 
@@ -114,6 +120,11 @@ export class SimulatedCluster<Command, Result> {
     return this.simulation.isUp(node) ? this.#replicas.get(node) : undefined;
   }
 
+  /** @internal Whether a node has ended its replay. */
+  isLive(node: NodeId): boolean {
+    return this.#live.has(this.#replicas.get(node)!);
+  }
+
   /** A record of the disk that a node has now. */
   stored<T extends 'identity' | 'snapshots' | 'log' | 'pledge'>(node: NodeId, type: T): MultiRecord<T> | undefined {
     const bytes = this.simulation.durable(node).get(multiKeys[type]);
@@ -145,8 +156,9 @@ export class SimulatedCluster<Command, Result> {
       quorumTimeoutMs,
       clock,
       invoke: (command, done) => simulation.invoke(node, command, done),
-      report: (_level, kind, message) => this.#options.onEvent?.(node, kind, message),
-      onFatal: (error) => simulation.violation(`${node} ended: ${error.message}`, error),
+      report: (_level, kind, message) => this.#reported(node, kind, message),
+      onFatal: (error) => this.#ended(node, replica, error),
+      peerVersions: (peer, version) => this.#runs(peer, version),
       onMembership: (config, { identity }) => {
         this.#options.onMembership?.(node, config, identity);
         if (placeOf) return;
@@ -159,10 +171,36 @@ export class SimulatedCluster<Command, Result> {
     this.#ends.get(node)?.();
     const replayed = (): void => {
       this.#options.onStarted?.(node, this.#wrap(node, self, replica));
-      clock.soon(() => replica.goLive());
+      clock.soon(() => {
+        this.#live.add(replica);
+        replica.goLive();
+      });
     };
     clock.soon(() => replica.replay(replayed));
     return replica.definition;
+  }
+
+  #reported(node: NodeId, kind: string, message: string): void {
+    const { mayFind, onEvent } = this.#options;
+    const verdict = /^state-(diverged|disputed)$/.exec(kind)?.[1] as 'diverged' | 'disputed' | undefined;
+    if (verdict && !mayFind?.(node, verdict)) this.simulation.violation(`${node} is healthy, but says: ${message}`);
+    onEvent?.(node, kind, message);
+  }
+
+  #ended(node: NodeId, replica: ReplicaNode<Command, Result>, error: Error): void {
+    const { simulation } = this;
+    const restarts = this.#options.restarts?.(node, error) ?? error instanceof HaltError;
+    if (!restarts) return void simulation.violation(`${node} ended: ${error.message}`, error);
+    // The node is in the middle of a step.
+    simulation.after(0, () => {
+      if (this.replica(node) === replica) restartNow(simulation, node);
+    });
+  }
+
+  /** Whether a running process of a server can run a version. A real link says that in its hello. */
+  #runs(server: NodeId, version: string | null): boolean {
+    const nodes = [...this.#replicas.keys()].filter((node) => (this.#options.spares?.get(node) ?? node) === server);
+    return nodes.some((node) => this.replica(node)?.runnableVersions.includes(version));
   }
 
   /** `node` looks for the name of `from` elsewhere. A real link dials a later disk back at the address in its hello. */
@@ -203,4 +241,9 @@ export class SimulatedCluster<Command, Result> {
     if (head.config.height !== this.head.config.height) this.membersChangedAt = this.simulation.now;
     this.head = head;
   }
+}
+
+export function restartNow(simulation: SimulationControls, node: NodeId): void {
+  simulation.crash(node);
+  simulation.restart(node);
 }

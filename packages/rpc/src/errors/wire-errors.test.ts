@@ -37,6 +37,7 @@ describe('a SynodError', () => {
     disk_cut: status.FAILED_PRECONDITION,
     replaced: status.FAILED_PRECONDITION,
     removed: status.FAILED_PRECONDITION,
+    diverged: status.UNAVAILABLE,
     corrupt: status.DATA_LOSS,
     storage_failed: status.INTERNAL,
     config: status.FAILED_PRECONDITION,

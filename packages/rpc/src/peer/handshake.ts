@@ -10,6 +10,8 @@ export interface LinkIdentity {
   readonly cluster: string;
   /** Hash of the configuration that must be the same on all nodes. */
   readonly fingerprint: string;
+  /** Other configurations with which this node can work. */
+  readonly alternatives?: readonly string[];
   /** Default: that of a cluster that was never restored. */
   readonly generation?: Generation;
   /** Words the refusal of a peer that has another fingerprint, in at most 200 characters. */
@@ -51,7 +53,13 @@ export function helloTo(
     admittedBy: [...(admission?.by ?? [])],
     namedTo: [...(admission?.namedTo ?? [])],
     knownAs: admission?.peerDisks?.get(peer),
+    alternatives: [...(own.alternatives ?? [])],
   };
+}
+
+/** The configurations with which a peer can work. */
+export function fingerprintsIn({ fingerprint, alternatives = [] }: Hello): string[] {
+  return [splitGeneration(fingerprint).fingerprint, ...alternatives];
 }
 
 /** The disk state in a peer's hello. */
@@ -67,7 +75,7 @@ export function diskStateIn(hello: Hello): DiskState {
 
 /** Why the two nodes cannot work together, in one sentence; undefined if they can. */
 export function whyNot(hello: Hello, own: LinkIdentity, comparesGenerations = true): string | undefined {
-  const { self, cluster, fingerprint } = own;
+  const { self, cluster, fingerprint, alternatives = [] } = own;
   if (agreedVersion(hello, own.versions) === undefined) {
     const [ours, theirs] = [own.versions ?? linkVersions, versionsIn(hello)].map(showVersions);
     return `no link version in common: ${self} speaks ${ours}, ${hello.from} speaks ${theirs}; upgrade the older server`;
@@ -75,8 +83,9 @@ export function whyNot(hello: Hello, own: LinkIdentity, comparesGenerations = tr
   if (hello.cluster !== cluster) return `${self} belongs to cluster '${cluster}', not to '${hello.cluster}'`;
   if (hello.to !== self) return `this is ${self}, not '${hello.to}'`;
   const { fingerprint: theirs, generation } = splitGeneration(hello.fingerprint);
-  if (theirs === fingerprint && !comparesGenerations) return undefined;
-  if (theirs === fingerprint) return (own.generation ?? new Generation()).validate(self, hello.from, generation);
+  const isCompatible = fingerprintsIn(hello).some((each) => each === fingerprint || alternatives.includes(each));
+  if (isCompatible && !comparesGenerations) return undefined;
+  if (isCompatible) return (own.generation ?? new Generation()).validate(self, hello.from, generation);
   const explanation = own.explainFingerprint?.(theirs, hello.from);
   return explanation ?? `${self} runs with a different configuration than ${hello.from}`;
 }

@@ -2,6 +2,7 @@ import { status } from '@grpc/grpc-js';
 import type { NodeId, SynodError } from '@synod/kernel';
 import type { Hello } from '../gen/synod/peer/v1/peer.js';
 import type { Dialer } from './dialer.js';
+import { fingerprintsIn } from './handshake.js';
 import type { InboundStream } from './inbound-stream.js';
 import type { LinkMember } from './link-members.js';
 import { heartbeatVersion } from './link-versions.js';
@@ -26,6 +27,8 @@ export class PeerLink {
   readonly liveness = new Liveness();
   /** What the linked process last said about its history. */
   history: Hello['history'];
+  /** The configurations with which it said that it can work. */
+  fingerprints: readonly string[] = [];
   readonly #dialer: Dialer;
   readonly #changed: (up: boolean) => void;
   #inbound: Inbound | undefined;
@@ -107,8 +110,10 @@ export class PeerLink {
   }
 
   /** Accepts the peer's new stream in place of any older one, which the peer must have lost if it dials again. */
-  accept(stream: InboundStream, { incarnation, identity: disk, since, history }: Hello, version: number): void {
+  accept(stream: InboundStream, hello: Hello, version: number): void {
+    const { incarnation, identity: disk, since, history } = hello;
     this.history = history;
+    this.fingerprints = fingerprintsIn(hello);
     const older = this.#inbound;
     this.#inbound = { stream, incarnation, disk, since, version };
     this.liveness.reset();

@@ -179,9 +179,14 @@ export class PeerLinks<M> implements Transport<M> {
     this.#keepLinks();
   }
 
-  /** Sets the fingerprint for later hellos. */
-  setFingerprint(fingerprint: string): void {
-    this.#own = { ...this.#own, fingerprint };
+  /** Sets the fingerprint and its alternatives for later hellos. */
+  setFingerprint(fingerprint: string, alternatives: readonly string[] = []): void {
+    this.#own = { ...this.#own, fingerprint, alternatives };
+  }
+
+  /** The fingerprint and the alternatives in a peer's last hello. */
+  fingerprintsOf(peer: NodeId): readonly string[] {
+    return this.#links.get(peer)?.fingerprints ?? [];
   }
 
   /** Sets the disk identity for later hellos. */

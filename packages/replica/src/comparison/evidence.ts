@@ -1,0 +1,130 @@
+// What a server knows about its own state, in the form in which it is stored and sent.
+import type { NodeId } from '@synod/kernel';
+import type { VersionTag } from '../commands.js';
+
+/** The blocks above `from`, up to and including `to`. */
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The commands of one block for which `apply` threw. `hash` covers their places in the block. */
+export interface Throws {
+  readonly height: number;
+  readonly count: number;
+  readonly hash: string;
+}
+
+/** The hash of what `digest` returned after the commands up to a height. Only those of one version are comparable. */
+export interface Digest {
+  readonly height: number;
+  readonly version: VersionTag;
+  readonly hash: string;
+}
+
+/** The outcomes of a range of blocks, and the latest digests. */
+export interface Evidence extends Range {
+  /** A block that is not listed had no throw. */
+  readonly throws: readonly Throws[];
+  /** Here `apply` may have skipped commands, so more of them may have thrown than `throws` lists. */
+  readonly gaps: readonly Range[];
+  readonly digests: readonly Digest[];
+  /** The state up to this height was copied from elsewhere, or its origin is unknown. */
+  readonly copiedUpTo: number;
+}
+
+/** Where two states have parted, and what shows it. */
+export interface Difference extends Range {
+  readonly kind: 'outcomes' | 'digest';
+}
+
+/** What a server puts into the log. */
+export interface Report extends Evidence {
+  readonly disk: string;
+  readonly isVoter: boolean;
+  /** The size of a majority of the voters, as the sender knows them. */
+  readonly quorum: number;
+  /** No outcome up to this height counts any more, because `acceptChangedOutcomes` has changed some. */
+  readonly retractedUpTo: number;
+  /** A majority has contradicted the sender. */
+  readonly verdict?: Difference | undefined;
+  /** The sender differs from a member, and no majority says which of them is right. */
+  readonly dispute?: Difference | undefined;
+}
+
+/** A server whose report is in the log, as this server sees it. */
+export interface Witness {
+  readonly server: NodeId;
+  /** Its latest report. */
+  readonly report: Report;
+  /** The height of the latest digest that it has in common with this server. */
+  readonly agreedAt: number;
+  /** The first difference from this server that no majority has decided. */
+  readonly difference?: Difference | undefined;
+}
+
+/** What is known about one block, or about the state after it. */
+export interface Observation {
+  /** Empty for a block without throws. */
+  readonly hash: string;
+  /** How many commands threw. 0 for a digest. */
+  readonly count: number;
+  /** False in a gap. */
+  readonly isComplete: boolean;
+}
+
+/** Undefined if the evidence does not cover the block. */
+export function outcomesAt({ from, to, throws, gaps }: Evidence, height: number): Observation | undefined {
+  if (!covers({ from, to }, height)) return undefined;
+  const { hash = '', count = 0 } = throws.find((each) => each.height === height) ?? {};
+  return { hash, count, isComplete: !gaps.some((gap) => covers(gap, height)) };
+}
+
+export function digestAt({ digests }: Evidence, height: number, version: VersionTag): Observation | undefined {
+  const digest = digests.find((each) => each.height === height && each.version === version);
+  return digest && { hash: digest.hash, count: 0, isComplete: true };
+}
+
+export function agree(a: Observation, b: Observation): boolean {
+  if (a.hash !== b.hash) return false;
+  // A throw is certain even in a gap, but its absence is not.
+  return a.count > 0 || (a.isComplete && b.isComplete);
+}
+
+export function differ(a: Observation, b: Observation): boolean {
+  if (a.hash === b.hash) return false;
+  if (a.isComplete && b.isComplete) return true;
+  // Skipping commands can only hide throws.
+  if (a.isComplete) return b.count >= a.count;
+  return b.isComplete && a.count >= b.count;
+}
+
+/** The evidence without the outcomes up to a height. */
+export function above(evidence: Evidence, height: number): Evidence {
+  if (height <= evidence.from) return evidence;
+  const throws = evidence.throws.filter((each) => each.height > height);
+  const gaps = evidence.gaps.filter(({ to }) => to > height);
+  return { ...evidence, from: height, throws, gaps };
+}
+
+/** Beyond this number, the oldest two gaps become one. */
+const maxGaps = 8;
+
+/** Adds a gap that begins no earlier than the others. */
+export function withGap(evidence: Evidence, gap: Range): Evidence {
+  if (gap.to <= gap.from) return evidence;
+  const gaps = [...evidence.gaps];
+  const last = gaps.at(-1);
+  if (last && last.to >= gap.from) gaps.splice(-1, 1, joined(last, gap));
+  else gaps.push(gap);
+  if (gaps.length > maxGaps) gaps.splice(0, 2, joined(gaps[0]!, gaps[1]!));
+  return { ...evidence, gaps };
+}
+
+function joined(a: Range, b: Range): Range {
+  return { from: Math.min(a.from, b.from), to: Math.max(a.to, b.to) };
+}
+
+function covers({ from, to }: Range, height: number): boolean {
+  return from < height && height <= to;
+}
