@@ -302,6 +302,12 @@ interface FullKvMethods {
    * signals fire, so only `guard` and `token` keep them apart.
    */
   breakLock(name: string, options?: CallOptions): Promise<Entry[]>;
+  /**
+   * Writes a backup for `synod restore`, with every write that was acknowledged before the call. Resolves once the file is
+   * whole and durable; until then an older file of that name stays as it is. `timeoutMs` limits the wait for a working
+   * store, and not the time that the copy takes.
+   */
+  backup(file: string, options?: CallOptions): Promise<void>;
 }
 
 /** A client whose store runs in this process. Closing it stops that server. */

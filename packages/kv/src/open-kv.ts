@@ -1,7 +1,7 @@
 import { readOptions, SynodError, type GivenOptions } from '@synod/kernel';
 import type { EmbeddedKv, FullKv, KvInstance } from './api.js';
 import { KvClient } from './client/kv-client.js';
-import { RemoteBackend } from './client/remote-backend.js';
+import { PortBackend } from './client/remote-backend.js';
 import { embeddedReporter, remoteReporter } from './client/reporter.js';
 import { realClock } from './clock.js';
 import { embeddedOptionNames, remoteOptionNames } from './options.js';
@@ -13,6 +13,7 @@ import type {
   RemoteOptions,
   SharedOptions,
 } from './options.js';
+import type { Backend } from './protocol.js';
 
 type TlsMayBeOff<O extends { readonly tls?: unknown }> = GivenOptions<O, never>;
 type ServerOptions =
@@ -63,7 +64,7 @@ export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions):
     throw new SynodError('config', `timeoutMs: must be a positive number, got ${String(timeoutMs)}`);
   }
   if (endpoints !== undefined)
-    return new KvClient(new RemoteBackend(options), timeoutMs, realClock, undefined, remoteReporter(options));
+    return new KvClient(new PortBackend(options), timeoutMs, realClock, undefined, remoteReporter(options));
   const embedded = { ...(options as object), timeoutMs: undefined } as EmbeddedOptions & MayBeShared;
   const { shared, ...serverOptions } = embedded;
   // Any other value may be a setting of the program itself, but this one comes from an environment variable.
@@ -74,10 +75,14 @@ export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions):
     return openShared(serverOptions, timeoutMs);
   }
   const { startNode } = await import('./server/start-node.js');
+  const { writeOwnBackup } = await import('./backup/own-backup.js');
   const { node, clientAddress, stop } = await startNode(serverOptions);
   const { replica } = node;
   let end = stop;
-  const backend = node.backend(() => end());
+  const backend: Backend = {
+    ...node.backend(() => end()),
+    writeBackup: (file, callOptions) => writeOwnBackup(node, file, callOptions),
+  };
   const kv = new KvClient(backend, timeoutMs, realClock, undefined, embeddedReporter(replica, options.logger));
   let left: Promise<void> | undefined;
   const leave = async (): Promise<void> => {

@@ -43,6 +43,8 @@ export interface Backend {
    * `refused` if the store has gone back. `seen`: a revision that the store is known to have had.
    */
   watch(request: pb.WatchCreateRequest, signal: AbortSignal, seen?: number): AsyncIterable<pb.Event[]>;
+  /** Fills a file with a backup of the store. A simulated store has none. */
+  writeBackup?(file: string, options: CallOptions): Promise<void>;
   /** True if the store is known to end the lease of a `ttl` by itself once that has lost its keys. */
   endsTtlLeases?(): boolean;
   /** True if the store may be an etcd that leaves the leases out of a range with `keysOnly`. */

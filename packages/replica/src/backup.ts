@@ -44,6 +44,12 @@ export const replica: System<MultiRecord> = {
   },
 };
 
+/** The voters as of the end of a store's log. A server that has yet to join knows none. */
+export async function votersIn(image: Image): Promise<string[]> {
+  const { head } = await readLog(image);
+  return head.config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+}
+
 async function fill(
   images: readonly Image[],
   founders: readonly ClusterServer[],

@@ -1,13 +1,11 @@
-import { historyRecord, SynodError } from '@synod/kernel';
+import { SynodError } from '@synod/kernel';
 import type { BackupPage, Generation, PeerLinks } from '@synod/rpc/server';
 import type { LevelStorage } from '@synod/storage';
 import type { Application } from './application.js';
 import { generationKey } from './data-directory.js';
+import { pagesOf } from './internal/backup.js';
 import type { EventLog } from './observation/event-log.js';
 import type { ServedProtocol } from './served-protocol.js';
-
-/** A page ends after this many bytes. */
-const pageBytes = 512 << 10;
 
 /** A server's part in backups: it sends its store, and keeps to the generation that a restore gave its cluster. */
 export class Backups<P extends ServedProtocol> {
@@ -54,20 +52,9 @@ export class Backups<P extends ServedProtocol> {
       founding,
     };
     yield { store, records: [] };
-    let records: BackupPage['records'] = [];
-    let bytes = 0;
-    for await (const [key, value] of storage.scan({ from: fromKey, to: '\x7f' })) {
-      // A restore founds a new history, and earlier releases could not read the record.
-      if (key === historyRecord.key) continue;
-      records.push({ key, value });
-      bytes += key.length + value.length;
-      if (bytes < pageBytes) continue;
-      yield { store: undefined, records };
-      [records, bytes] = [[], 0];
-    }
+    yield* pagesOf(storage.scan({ from: fromKey, to: '\x7f' }));
     // The scan included writes in flight. If a crash lost them, the server could decide otherwise before its peers are read.
     await new Promise<void>((resolve, reject) => storage.write([], (error) => (error ? reject(error) : resolve())));
-    yield { store: undefined, records };
   }
 
   /** An empty disk cannot know that its cluster was restored, so it takes the generation of peers of earlier releases. */

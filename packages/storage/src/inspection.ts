@@ -1,18 +1,19 @@
-import { constants } from 'node:fs';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
-import type { KeyRange, Storage } from '@synod/kernel';
+import { join } from 'node:path';
+import { SynodError, type KeyRange, type Storage } from '@synod/kernel';
 import { closingOnError, openDatabase, requireStore } from './database.js';
 import type { StoreIdentity } from './identity.js';
 import { LevelStorage } from './level-storage.js';
-import { LOCK_FILE } from './lock.js';
 import { mendedIn, readMended } from './mending.js';
 import { readIdentity, replay } from './recovery.js';
+import { copyStore, stampOfStore } from './store-copy.js';
 import { Table } from './table.js';
 
+const mostAttempts = 5;
+
 /**
- * Reads the store of a process that does not run. Opening a LevelDB directory changes its files, so this opens a
+ * Reads a store, whether its process runs or not. Opening a LevelDB directory changes its files, so this opens a
  * temporary copy; the original stays as it is, byte for byte.
  */
 export class Inspection {
@@ -20,16 +21,30 @@ export class Inspection {
   readonly #copy: string;
 
   /**
-   * Copies the store of a directory into a folder under `temporary` and opens it. Rejects with `SynodError`: `config` if there is none, `corrupt` if it
-   * contradicts itself (as the copy of a store that is being written may).
+   * Copies the store of a directory into a folder under `temporary` and opens it. The copy has every write that was durable
+   * at the call. Rejects with `SynodError`: `config` if there is no store, `corrupt` if it contradicts itself,
+   * `unavailable` if it changes faster than it can be copied.
    */
   static async open(directory: string, temporary = tmpdir()): Promise<Inspection> {
+    for (let attempt = 1; ; attempt++) {
+      const before = await stampOfStore(directory);
+      try {
+        return await Inspection.#openCopy(directory, temporary);
+      } catch (error) {
+        const seemsDamaged = error instanceof SynodError && error.code === 'corrupt';
+        if (!seemsDamaged || attempt === mostAttempts) throw error;
+        // A writer that overtakes the reader of its journal leaves a gap in the copy.
+        const wasWritten = before !== (await stampOfStore(directory));
+        if (!wasWritten) throw error;
+      }
+    }
+  }
+
+  static async #openCopy(directory: string, temporary: string): Promise<Inspection> {
     await requireStore(directory);
     const copy = await mkdtemp(join(temporary, 'synod-inspection-'));
     try {
-      // Reading LevelDB's lock file would drop its lock, if this process holds it.
-      const filter = (path: string): boolean => path === directory || !['LOCK', LOCK_FILE].includes(basename(path));
-      await cp(directory, copy, { recursive: true, dereference: true, filter, mode: constants.COPYFILE_FICLONE });
+      await copyStore(directory, copy);
       const database = await openDatabase(copy, false);
       return await closingOnError(database, async () => {
         const table = new Table(database);

@@ -1,16 +1,12 @@
-import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
-import { ByteReader, SynodError, type KeyRange } from '@synod/kernel';
-import { BackupEncoder, backupFormat, corrupt, type Image } from '@synod/server/internal/backup';
+import { ByteReader, historyRecord, type KeyRange } from '@synod/kernel';
+import { allKeys, BackupEncoder, backupFormat, corrupt, type Image } from '@synod/server/internal/backup';
+import { checkBackupFile, readAt } from '@synod/server/internal/backup-file';
 import { refusePath, replaceFile } from '../files/output-file.js';
 
-const { version, magic, frameHeadBytes, frameTypes } = backupFormat;
-const checksumBytes = 32;
+const { magic, frameHeadBytes, frameTypes } = backupFormat;
 /** A frame of records ends after this many bytes. */
 const frameBytes = 512 << 10;
-/** What marks a bbolt database, and so a snapshot of etcd. */
-const bolt = { magic: '\xed\xda\x0c\xed', at: 16 };
 
 /** A backup file whose checksum is right. */
 export interface Backup {
@@ -33,16 +29,17 @@ export type AddImage = (
  */
 export function writeBackup<T>(
   path: string,
-  fill: (add: AddImage) => Promise<void>,
+  write: (file: string) => Promise<void>,
   check: (backup: Backup) => Promise<T>,
 ): Promise<T> {
   return replaceFile(path, async (partial) => {
-    await writeFrames(partial, fill);
+    await write(partial);
     return readBackup(partial, check);
   });
 }
 
-async function writeFrames(path: string, fill: (add: AddImage) => Promise<void>): Promise<void> {
+/** Fills an empty file with the stores that `fill` adds. */
+export async function writeFrames(path: string, fill: (add: AddImage) => Promise<void>): Promise<void> {
   const file = await open(path, 'a');
   try {
     const encoder = new BackupEncoder();
@@ -66,6 +63,18 @@ async function writeFrames(path: string, fill: (add: AddImage) => Promise<void>)
   }
 }
 
+/** Fills an empty file with the stores of data directories. */
+export function writeDisks(path: string, disks: readonly Image[]): Promise<void> {
+  return writeFrames(path, async (add) => {
+    for (const disk of disks) await add(disk, recordsOf(disk));
+  });
+}
+
+/** A backup holds no history, because a restore founds a new one. */
+async function* recordsOf(disk: Image): ReturnType<Image['scan']> {
+  for await (const record of disk.scan(allKeys)) if (record[0] !== historyRecord.key) yield record;
+}
+
 /**
  * Verifies the checksum of a backup file and passes the backup to `use`. Rejects with `SynodError`: `corrupt` if the file is
  * damaged or cut short, `config` if it is no backup of this version.
@@ -73,25 +82,8 @@ async function writeFrames(path: string, fill: (add: AddImage) => Promise<void>)
 export async function readBackup<T>(path: string, use: (backup: Backup) => Promise<T>): Promise<T> {
   const file = await open(path, 'r').catch(refusePath('read', path));
   try {
-    const stats = await file.stat();
-    const start = stats.isFile() ? (await read(file, 0, 32)).toString('latin1') : '';
-    const found = /^synod backup (\d+)\n/.exec(start)?.[1];
-    if (start.startsWith(bolt.magic, bolt.at)) {
-      const advice = 'start an etcd from it, and copy that with synod kv import';
-      throw new SynodError('config', `${path} is a snapshot of etcd, not a Synod backup file: ${advice}`);
-    }
-    if (found === undefined) throw new SynodError('config', `${path} is not a Synod backup file`);
-    if (found !== String(version)) {
-      throw new SynodError('config', `${path} has backup format ${found}, but this version reads ${version}`);
-    }
-    const end = Math.max(stats.size - checksumBytes, 1);
-    const hash = createHash('sha256');
-    for await (const chunk of createReadStream(path, { end: end - 1 })) hash.update(chunk as Buffer);
-    const checksum = await read(file, end, checksumBytes);
-    if (!hash.digest().equals(checksum)) {
-      throw corrupt(`the backup ${path} is damaged or cut short: its checksum does not match. Use another copy`);
-    }
-    return await use({ id: checksum.toString('hex', 0, 8), ...(await readFrames(file, end)) });
+    const { id, end } = await checkBackupFile(file, path);
+    return await use({ id, ...(await readFrames(file, end)) });
   } finally {
     await file.close();
   }
@@ -102,7 +94,7 @@ async function readFrames(file: FileHandle, end: number): Promise<Omit<Backup, '
   let time = '';
   let frames: Frame[] = [];
   for (let at = magic.length; at < end;) {
-    const head = await read(file, at, frameHeadBytes);
+    const head = await readAt(file, at, frameHeadBytes);
     const frame = { at: at + frameHeadBytes, length: head.readUInt32BE(1) };
     at = frame.at + frame.length;
     if (at > end) throw corrupt('the backup ends inside a frame');
@@ -110,7 +102,7 @@ async function readFrames(file: FileHandle, end: number): Promise<Omit<Backup, '
       frames.push(frame);
       continue;
     }
-    const reader = new ByteReader(await read(file, frame.at, frame.length));
+    const reader = new ByteReader(await readAt(file, frame.at, frame.length));
     if (head[0] === frameTypes.time) time = reader.text();
     else if (head[0] === frameTypes.store) {
       const own: Frame[] = (frames = []);
@@ -131,7 +123,7 @@ interface Frame {
 async function* scan(file: FileHandle, frames: Frame[], { from, to }: KeyRange): AsyncGenerator<[string, Uint8Array]> {
   for (const frame of frames) {
     if (frame.lastKey !== undefined && frame.lastKey < from) continue;
-    const reader = new ByteReader(await read(file, frame.at, frame.length));
+    const reader = new ByteReader(await readAt(file, frame.at, frame.length));
     let key = '';
     while (reader.hasMore) {
       key = reader.text();
@@ -141,16 +133,4 @@ async function* scan(file: FileHandle, frames: Frame[], { from, to }: KeyRange):
     }
     frame.lastKey = key;
   }
-}
-
-/** Shorter than `length` only at the end of the file. */
-async function read(file: FileHandle, at: number, length: number): Promise<Buffer> {
-  const buffer = Buffer.alloc(length);
-  let filled = 0;
-  while (filled < length) {
-    const { bytesRead } = await file.read(buffer, filled, length - filled, at + filled);
-    if (bytesRead === 0) break;
-    filled += bytesRead;
-  }
-  return buffer.subarray(0, filled);
 }

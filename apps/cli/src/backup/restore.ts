@@ -6,7 +6,7 @@ import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@sy
 import { LevelStorage, syncPath } from '@synod/storage';
 import { allKeys, type Image, type NewCluster, type NewStore } from '@synod/server/internal/backup';
 import { makeDirectory, remove, undoOnFailure, type Undo } from '../files/undo.js';
-import { readBackup, writeBackup, type Backup } from './backup-file.js';
+import { readBackup, writeBackup, writeDisks, type Backup } from './backup-file.js';
 import { checkBackup, checkImages, readDisks, systemOf, type BackupReport, type Report } from './verify.js';
 
 /** One write of a restore holds about this many bytes. */
@@ -76,9 +76,7 @@ export async function recover(
       // The new cluster takes its generation from this file, which also lets `restore` make a directory on another machine.
       return writeBackup(
         join(out, backupName),
-        async (add) => {
-          for (const disk of disks) await add(disk, recordsOf(disk));
-        },
+        (file) => writeDisks(file, disks),
         async (backup) => {
           const cluster = await plan(backup.images, configFile);
           const directories = cluster.servers.map(
@@ -97,11 +95,6 @@ export async function recover(
       );
     });
   });
-}
-
-/** A backup holds no history, because a restore founds a new one. */
-async function* recordsOf(disk: Image): ReturnType<Image['scan']> {
-  for await (const record of disk.scan(allKeys)) if (record[0] !== historyRecord.key) yield record;
 }
 
 async function plan(images: readonly Image[], configFile: string): Promise<NewCluster<unknown>> {

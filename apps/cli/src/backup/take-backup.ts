@@ -3,8 +3,11 @@ import { paxosKeys } from '@synod/paxos';
 import type { BackupPage, ServerConnection, StoreDescription } from '@synod/transport/client';
 import { areOfOtherHistories } from '@synod/transport/internal/other-history';
 import { reachServer } from '../commands/target.js';
-import { writeBackup, type AddImage } from './backup-file.js';
+import { writeBackup, writeFrames, type AddImage } from './backup-file.js';
 import { checkBackup, type BackupReport } from './verify.js';
+
+/** gRPC's status for a method that the server does not have. */
+const unimplemented = 12;
 
 /** The result of `synod backup`. */
 export interface TakenBackup extends BackupReport {
@@ -13,21 +16,26 @@ export interface TakenBackup extends BackupReport {
 }
 
 /**
- * Copies the stores of a running cluster into a backup file: one of a replica, and all reachable ones otherwise. Rejects with
- * `SynodError`, and writes no file, unless they hold all that a majority had acknowledged before the call.
+ * Copies the stores of a running cluster into a backup file: one of a replica, and all reachable ones otherwise. The
+ * addresses may also be the client ports of a key-value store. Rejects with `SynodError`,
+ * and writes no file, unless they hold all that a majority had acknowledged before the call.
  *
  * @param timeoutMs - How long a server may be silent.
  */
 export function takeBackup(addresses: readonly string[], path: string, timeoutMs: number): Promise<TakenBackup> {
   const copier = new Copier(timeoutMs);
-  return writeBackup(
-    path,
-    (add) => copier.copyCluster(addresses, add),
-    async (backup) => ({ ...(await checkBackup(backup)), skipped: copier.skipped }),
-  );
+  const write = async (file: string): Promise<void> => {
+    await writeFrames(file, (add) => copier.copyCluster(addresses, add));
+    if (!copier.needsClientPorts) return;
+    const { downloadBackup } = await import('@synod/kv/internal/download'); // slow to load
+    await downloadBackup(file, { addresses: copier.clientPorts, timeoutMs });
+  };
+  return writeBackup(path, write, async (backup) => ({ ...(await checkBackup(backup)), skipped: copier.skipped }));
 }
 
 class Copier {
+  /** The addresses that respond, but not as a server does to its peers. They may be client ports of a key-value store. */
+  readonly clientPorts: string[] = [];
   readonly #timeoutMs: number;
   readonly #copied = new Set<NodeId>();
   readonly #failures: SynodError[] = [];
@@ -45,6 +53,10 @@ class Copier {
     return this.#failures.map(({ message }) => message);
   }
 
+  get needsClientPorts(): boolean {
+    return !this.#first && this.clientPorts.length > 0;
+  }
+
   async copyCluster(given: readonly string[], add: AddImage): Promise<void> {
     const addresses = new Set(given);
     let cluster: string | undefined;
@@ -57,11 +69,13 @@ class Copier {
         if (!this.#copied.has(server)) await this.#copy(calls, add);
       }).catch((error: unknown) => {
         if (!(error instanceof SynodError) || this.#isCopying) throw error;
+        if (isUnknownMethod(error)) return void this.clientPorts.push(address);
         // A server's own text may name its address already, and no field says so.
         const message = error.message.includes(address) ? error.message : `${address}: ${error.message}`;
         this.#failures.push(new SynodError(error.code, message));
       });
     }
+    if (this.needsClientPorts) return;
     const reasons = this.skipped.join('; ');
     if (!this.#first) throw new SynodError(this.#failures[0]!.code, `no backup was written: ${reasons}`);
     for (const { servers } of this.#first.replicaSets) {
@@ -120,4 +134,8 @@ class Copier {
       }
     }
   }
+}
+
+function isUnknownMethod({ cause }: SynodError): boolean {
+  return (cause as { readonly code?: unknown } | undefined)?.code === unimplemented;
 }

@@ -89,17 +89,23 @@ export function systemOf([image]: readonly Image[]): System {
   throw new SynodError('config', `the store of ${image.server} has the unknown format "${image.format}"`);
 }
 
-/** Opens temporary copies of the stores in data directories, whose servers must be stopped, and passes them to `use`. */
-export function readDisks<T>(directories: readonly string[], use: (disks: Disk[]) => Promise<T>): Promise<T> {
+/** Like `readCopies`, for data directories whose servers must be stopped. */
+export async function readDisks<T>(directories: readonly string[], use: (disks: Disk[]) => Promise<T>): Promise<T> {
+  for (const directory of directories) {
+    if (!(await isLocked(storeIn(directory)))) continue;
+    throw new SynodError('config', `the store in ${storeIn(directory)} is in use: stop its server first`);
+  }
+  return readCopies(directories, use);
+}
+
+/** Opens temporary copies of the stores in data directories, and passes them to `use`. */
+export function readCopies<T>(directories: readonly string[], use: (disks: Disk[]) => Promise<T>): Promise<T> {
   return withTemporaryDirectory(async (temporary) => {
     const opened: Inspection[] = [];
     try {
       const disks: Disk[] = [];
       for (const directory of directories) {
         if (existsSync(unfinishedStoreIn(directory))) throw corrupt(`the restore into ${directory} has not finished`);
-        if (await isLocked(storeIn(directory))) {
-          throw new SynodError('config', `the store in ${storeIn(directory)} is in use: stop its server first`);
-        }
         const store = await Inspection.open(storeIn(directory), temporary);
         opened.push(store);
         disks.push(await diskOf(store));

@@ -1,39 +1,51 @@
+import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline/promises';
 import { Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
 import type { Finding } from '@synod/server/internal/backup';
+import { refusePlaceInStore } from '@synod/server/internal/backup-file';
+import { remoteTls } from '@synod/transport/internal/client-tls';
+import { backUpDirectory } from '../backup/directory-backup.js';
 import { recover, restore, type Restored } from '../backup/restore.js';
 import { takeBackup, type TakenBackup } from '../backup/take-backup.js';
 import { verify, type Report } from '../backup/verify.js';
 import { exitCodeHelp, exitCodes, type ExitCode } from '../exit-codes.js';
-import { isStandardOutput } from '../files/output-file.js';
+import { followLinks, isStandardOutput } from '../files/output-file.js';
 import { milliseconds } from './arguments.js';
 import { request } from './request.js';
-import { addressesIn } from './target-options.js';
+import { addressesIn, dataOption } from './target-options.js';
 import { writeErr, writeFound } from './write-out.js';
 
 type Choices<Names extends string> = Readonly<Record<Names, string> & { json: boolean }>;
+
+interface BackupChoices extends Choices<'out'> {
+  readonly connect: string | undefined;
+  readonly data: string | undefined;
+  readonly timeout: number;
+}
 
 /** `synod backup`, `restore`, `recover` and `verify`. */
 export function addBackup(program: Command, end: (code: ExitCode) => void): void {
   const backup = program
     .command('backup')
-    .description('write a backup of a running cluster to a file')
-    .requiredOption('--connect <host:port,…>', 'addresses of one or more servers; the others are discovered')
+    .description('write a backup of a running cluster, or of a data directory, to a file')
+    .option('--connect <host:port,…>', 'addresses of one or more servers, or client ports of a key-value store')
+    .addOption(dataOption('data directory of a key-value store or a replica, which may be running'))
     .requiredOption('--out <file>', 'file, pipe or device to write to, once the backup is complete')
     .addOption(
       new Option('--timeout <seconds>', 'how long a server may be silent')
         .argParser(milliseconds({ least: 0.1, most: 3_600 }))
         .default(10_000, '10'),
     );
-  withJson(backup).action(({ connect, out, timeout, json }: Choices<'connect' | 'out'> & { timeout: number }) => {
+  withJson(backup).action((choices: BackupChoices) => {
+    const { out, json } = choices;
     const render = (taken: TakenBackup): string[] => [
       `wrote backup ${taken.id} to ${out}: ${describe(taken)}`,
       ...taken.skipped.map((reason) => `skipped ${reason}`),
       ...taken.omissions.map((omission) => `not in the backup: ${omission}`),
     ];
     const take = async (): Promise<void> => {
-      const taken = await takeBackup(addressesIn(connect), out, timeout);
+      const taken = await backUp(choices);
       await writeFound(taken, { json, render, toStderr: isStandardOutput(out) });
     };
     return request(take, { json, end });
@@ -84,6 +96,20 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     await writeFound(report, { json, render: () => [verdict, ...omissions, ...findings.map(describeFinding)] });
     if (!isSound) end(exitCodes.failed);
   });
+}
+
+function backUp({ connect, data, out, timeout }: BackupChoices): Promise<TakenBackup> {
+  refusePlaceInStore(existsSync(out) ? followLinks(out) : out);
+  if (data !== undefined) return backUpDirectory(data, out);
+  if (connect !== undefined) return takeBackup(addressesOrUrlsIn(connect), out, timeout);
+  throw new SynodError('invalid_argument', 'synod backup: no store given; use --connect host:port,… or --data DIR');
+}
+
+/** Client ports are often written as URLs. */
+function addressesOrUrlsIn(list: string): string[] {
+  if (list.includes('https://') && remoteTls().ca === undefined)
+    throw new SynodError('config', '--connect: TLS needs --ca');
+  return addressesIn(list.replace(/\bhttps?:\/\//g, ''));
 }
 
 /** How many keys or accounts a line names. `--json` has all. */

@@ -49,14 +49,14 @@ export function withRequest(command: Command): Command {
 }
 
 /** `--data`, which names a shared key-value store in place of `--connect` or `--config`. */
-export function dataOption(): Option {
+export function dataOption(
+  description = 'data directory of a key-value store that runs on this host with `shared: true`',
+): Option {
   const directory = (text: string): string => {
     if (text === '') throw new InvalidArgumentError('It must name a directory.');
     return text;
   };
-  return new Option('--data <dir>', 'data directory of a key-value store that runs on this host with `shared: true`')
-    .argParser(directory)
-    .conflicts(['connect', 'config']);
+  return new Option('--data <dir>', description).argParser(directory).conflicts(['connect', 'config']);
 }
 
 /** Adds the flags of a command that can address either one server or a cluster. */

@@ -68,6 +68,11 @@ export class Endpoints {
     return this.#current;
   }
 
+  /** All addresses, the current one first. Throws as `current` does. */
+  get addresses(): string[] {
+    return [...new Set([this.current.address, ...this.#addresses])];
+  }
+
   /** Whether the current server is known to take batches. */
   get hasBatches(): boolean {
     return this.#current.channel.hasBatches;

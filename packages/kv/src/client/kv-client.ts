@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { SynodError, type Random } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { CallOptions } from '@synod/replica';
@@ -60,6 +61,7 @@ const check = {
   lease: optionCheck('lease', ...call, 'ttl'),
   lock: optionCheck('lock', ...call, 'ttl', 'value', 'mode', 'permits'),
   register: optionCheck('register', ...call, 'ttl'),
+  backup: optionCheck('backup', ...call),
   close: optionCheck('close', 'graceMs'),
   observe: optionCheck('observe', 'signal'),
   elect: optionCheck('elect', 'signal', 'ttl', 'value'),
@@ -336,6 +338,27 @@ export class KvClient implements api.FullKv {
     const holders = await holdersOf(this.#backend, name, Infinity, options);
     await Promise.all(holders.map(({ lease }) => this.revoke(lease!, options)));
     return holders;
+  }
+
+  async backup(file: string, options: CallOptions = {}): Promise<void> {
+    check.backup(options);
+    const { timeoutMs = this.#defaultTimeoutMs } = options;
+    if (typeof file !== 'string' || file === '') throw invalid('file', 'be a path', file);
+    const isTimeoutValid = timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs > 0);
+    if (!isTimeoutValid) throw invalid('timeoutMs', 'be a positive number', timeoutMs);
+    const write = this.#store.writeBackup?.bind(this.#store);
+    if (!write) throw new SynodError('refused', 'a simulated store has no backups: use `memory: true`');
+    this.#closing.signal.throwIfAborted();
+    const path = resolve(file);
+    const cancel = new AbortController();
+    const { signal } = cancel;
+    const unfollow = follow(cancel, options.signal, this.#closing.signal);
+    try {
+      const { saveBackup } = await import('../backup/save-backup.js');
+      await saveBackup(path, (partial) => write(partial, { signal, timeoutMs }), signal);
+    } finally {
+      unfollow();
+    }
   }
 
   close(options?: api.CloseOptions): Promise<void> {

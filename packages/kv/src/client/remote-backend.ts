@@ -1,4 +1,6 @@
 import { SynodError } from '@synod/kernel';
+import type { CallOptions } from '@synod/replica';
+import type { DownloadOptions } from '../backup/download.js';
 import { realClock, type KvClock } from '../clock.js';
 import type { RemoteOptions } from '../options.js';
 import type { Backend, BackendOptions, Event, Method, pb, Request, Response } from '../protocol.js';
@@ -81,10 +83,38 @@ export class RemoteBackend implements Backend {
     this.#endpoints.close();
   }
 
+  protected get addresses(): string[] {
+    return this.#endpoints.addresses;
+  }
+
+  /** Fills a file with a backup from one of these servers. */
+  protected async download(
+    file: string,
+    servers: Omit<DownloadOptions, keyof CallOptions>,
+    { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
+  ): Promise<void> {
+    const { downloadBackup } = await import('../backup/download.js');
+    await downloadBackup(file, { ...servers, signal, timeoutMs });
+  }
+
   #probe(keys: Keys): void {
     if (this.#clock.now() < this.#probedAt + probeEveryMs) return;
     this.#probedAt = this.#clock.now();
     this.call('range', rangeOf(keys, { countOnly: true }), { timeoutMs: probeEveryMs }).catch(() => {});
+  }
+}
+
+/** A remote backend whose endpoints are real ports, and not those of a simulation. */
+export class PortBackend extends RemoteBackend {
+  readonly #tls: RemoteOptions['tls'];
+
+  constructor(options: RemoteOptions) {
+    super(options);
+    this.#tls = options.tls;
+  }
+
+  writeBackup(file: string, options: CallOptions): Promise<void> {
+    return this.download(file, { addresses: this.addresses, tls: this.#tls }, options);
   }
 }
 

@@ -165,7 +165,7 @@ function isRequestTooLarge(details: string, sizeOfRequest?: () => number): boole
 }
 
 /** Gives an error of etcd's protocol its code. */
-function translated(error: SynodError, sizeOfRequest?: () => number): SynodError {
+export function translated(error: SynodError, sizeOfRequest?: () => number): SynodError {
   const { code, details = '' } = (error.cause ?? {}) as Partial<ServiceError>;
   // gRPC's libraries report this, and the reset below, as RESOURCE_EXHAUSTED. Only their texts distinguish the cases.
   if (isRequestTooLarge(details, sizeOfRequest)) return new EtcdError('tooLarge', 'unknown');

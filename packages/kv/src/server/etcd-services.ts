@@ -78,7 +78,12 @@ export class EtcdServices {
       service(pb.AuthService, { authenticate }),
       service(pb.LockService, this.#elections.lock),
       service(pb.ElectionService, this.#elections.election),
-      service(pb.MaintenanceService, { ...unaries('status'), ...maintenance, alarm, snapshot: snapshotCall(node) }),
+      service(pb.MaintenanceService, {
+        ...unaries('status'),
+        ...maintenance,
+        alarm,
+        snapshot: snapshotCall(this.#port),
+      }),
       { ...service(definitions.batch, { batch: this.#batch }), joinsWrites: false },
     ];
   }

@@ -1,37 +1,30 @@
 import { once } from 'node:events';
 import { status, type handleServerStreamingCall } from '@grpc/grpc-js';
-import { BackupEncoder, backupSources, TemporaryFile } from '@synod/server/internal/backup';
-import { hasCode, statusOf } from '../errors.js';
+import { TemporaryFile } from '@synod/server/internal/backup';
+import { backupOf } from '../backup/own-backup.js';
+import { unsizedKey } from '../backup/unsized.js';
+import { EtcdError, hasCode, statusOf } from '../errors.js';
 import type { KvNode } from '../node/kv-node.js';
 import type { pb } from '../protocol.js';
+import type { Port } from './serve-request.js';
+import { lacksLeader } from './unary-call.js';
 
-/** etcdctl keeps a file only if it consists of blocks of this size and a SHA-256. */
-const blockBytes = 512;
 const checksumBytes = 32;
 const messageBytes = 256 << 10;
 
-/**
- * Serves `etcdctl snapshot save` with a backup file, as fast as the client reads it. Each message says how much follows, so
- * the file is first written to disk.
- */
-export function snapshotCall(node: KvNode): handleServerStreamingCall<object, pb.SnapshotResponse> {
+/** Serves `etcdctl snapshot save` and `kv.backup` with a backup file, as fast as the client reads it. */
+export function snapshotCall(port: Port): handleServerStreamingCall<object, pb.SnapshotResponse> {
   return (call) => {
     const cancelled = new AbortController();
     const { signal } = cancelled;
     call.once('cancelled', () => cancelled.abort());
+    const isUnsized = call.metadata.get(unsizedKey).length > 0;
     const send = async (): Promise<void> => {
-      const file = await TemporaryFile.create(node.dataDirectory!);
-      try {
-        for await (const part of backupOf(node)) {
-          signal.throwIfAborted();
-          await file.append(part);
-        }
-        for await (const message of messagesOf(file)) {
-          signal.throwIfAborted();
-          if (!call.write(message)) await once(call, 'drain', { signal });
-        }
-      } finally {
-        await file.close();
+      if (lacksLeader(port, call)) throw new EtcdError('noLeader');
+      const messages = isUnsized ? unsizedMessages(port.node) : sizedMessages(port.node, signal);
+      for await (const message of messages) {
+        signal.throwIfAborted();
+        if (!call.write(message)) await once(call, 'drain', { signal });
       }
       call.end();
     };
@@ -41,10 +34,32 @@ export function snapshotCall(node: KvNode): handleServerStreamingCall<object, pb
   };
 }
 
-/** etcd has no text for a disk without room, and the nearest one would blame the lack of a leader. */
+/** etcd has no text for a damaged store or a disk without room, and the nearest one would blame the lack of a leader. */
 function statusOfFailure(error: unknown): ReturnType<typeof statusOf> {
-  if (!hasCode(error, 'resource_exhausted')) return statusOf(error);
-  return { code: status.RESOURCE_EXHAUSTED, details: `etcdserver: ${(error as Error).message}` };
+  const details = `etcdserver: ${(error as Error).message}`;
+  if (hasCode(error, 'resource_exhausted')) return { code: status.RESOURCE_EXHAUSTED, details };
+  if (hasCode(error, 'corrupt')) return { code: status.DATA_LOSS, details };
+  return statusOf(error);
+}
+
+async function* unsizedMessages(node: KvNode): AsyncGenerator<pb.SnapshotResponse> {
+  for await (const part of backupOf(node)) {
+    for (let at = 0; at < part.length; at += messageBytes) yield { blob: part.subarray(at, at + messageBytes) };
+  }
+}
+
+/** Each message says how much follows, so the backup is first written to disk. */
+async function* sizedMessages(node: KvNode, signal: AbortSignal): AsyncGenerator<pb.SnapshotResponse> {
+  const file = await TemporaryFile.create(node.dataDirectory!);
+  try {
+    for await (const part of backupOf(node)) {
+      signal.throwIfAborted();
+      await file.append(part);
+    }
+    yield* messagesOf(file);
+  } finally {
+    await file.close();
+  }
 }
 
 /** Unlike etcd's, the count includes the checksum. A program that stops reading at 0 then has a file that can be restored. */
@@ -55,13 +70,4 @@ async function* messagesOf(file: TemporaryFile): AsyncGenerator<pb.SnapshotRespo
   }
   // As in etcd, the checksum has a message of its own.
   yield { blob: await file.read(checksumBytes) };
-}
-
-async function* backupOf({ replica }: KvNode): AsyncGenerator<Buffer> {
-  const encoder = new BackupEncoder();
-  for await (const { store, records } of backupSources.get(replica)!.pages('')) {
-    if (store) yield* [encoder.start(), encoder.store(store)];
-    else yield encoder.records(records);
-  }
-  yield* [encoder.padding(blockBytes), encoder.checksum()];
 }

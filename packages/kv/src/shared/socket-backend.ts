@@ -1,4 +1,5 @@
 import { runFakeTicks } from '@synod/kernel/internal/real-time';
+import type { CallOptions } from '@synod/replica';
 import { Channel } from '../client/channel.js';
 import { RemoteBackend } from '../client/remote-backend.js';
 import { GrpcTransport } from '../client/transport.js';
@@ -48,6 +49,16 @@ export class SocketBackend extends RemoteBackend {
     const node = this.#options.ownNode?.();
     if (node && method === 'leaseKeepAlive') return node.call(method, request, options);
     return super.call(method, request, options);
+  }
+
+  async writeBackup(file: string, options: CallOptions): Promise<void> {
+    const { socket, ownStore } = this.#options;
+    const requireOwnStore = async (): Promise<void> => {
+      await ownStore.check();
+      const refusal = ownStore.refusal();
+      if (refusal) throw refusal;
+    };
+    await this.download(file, { addresses: [addressOfSocket(socket)], beforeAttempt: requireOwnStore }, options);
   }
 
   onStoreGone(listener: () => void): () => void {

@@ -152,7 +152,7 @@ export class Connection {
   async *pages<Request, Page>(
     method: Method<Request, Page>,
     request: Request,
-    { timeoutMs = Infinity, signal }: CallOptions,
+    { timeoutMs = Infinity, signal, metadata = this.#metadata }: CallOptions & Pick<UnaryOptions, 'metadata'>,
   ): AsyncGenerator<Page> {
     const deadline = deadlineIn(timeoutMs);
     const giveUp = new GiveUp(this.#closed.signal, signal);
@@ -163,7 +163,7 @@ export class Connection {
       method.requestSerialize,
       method.responseDeserialize,
       request,
-      this.#metadata,
+      metadata,
       { deadline },
     );
     const forget = giveUp.on(() => call.cancel());

@@ -1,6 +1,7 @@
-import { SynodError, type KeyRange, type NodeId, type RecordCodec } from '@synod/kernel';
+import { historyRecord, SynodError, type KeyRange, type NodeId, type RecordCodec } from '@synod/kernel';
 import type { BackupPage } from '@synod/rpc/server';
 
+export type { BackupPage };
 export { TemporaryFile } from '@synod/storage/internal/temporary-file';
 export { BackupEncoder, backupFormat } from '../backup-encoder.js';
 
@@ -72,6 +73,26 @@ export interface System<R = unknown> {
 }
 
 export const allKeys: KeyRange = { from: '', to: '\x7f' };
+
+/** A page ends after this many bytes. */
+const pageBytes = 512 << 10;
+
+/** Gathers the records of a store into the pages of a backup. */
+export async function* pagesOf(entries: ReturnType<Image['scan']>): AsyncGenerator<BackupPage> {
+  let records: BackupPage['records'] = [];
+  let bytes = 0;
+  for await (const [key, value] of entries) {
+    // A restore founds a new history, and earlier releases could not read the record.
+    if (key === historyRecord.key) continue;
+    records.push({ key, value });
+    bytes += key.length + value.length;
+    if (bytes < pageBytes) continue;
+    yield { store: undefined, records };
+    records = [];
+    bytes = 0;
+  }
+  yield { store: undefined, records };
+}
 
 /** The decoded records whose keys begin with `prefix`. */
 export async function* recordsIn<R>(image: Image, prefix: string, codec: RecordCodec<R>): AsyncGenerator<[string, R]> {

@@ -1,0 +1,35 @@
+import { SynodError } from '@synod/kernel';
+import { replica, votersIn } from '@synod/replica/internal/backup';
+import type { Image } from '@synod/server/internal/backup';
+import { writeBackup, writeDisks } from './backup-file.js';
+import type { TakenBackup } from './take-backup.js';
+import { checkBackup, readCopies, systemOf } from './verify.js';
+
+/**
+ * Writes a backup from the data directory of a replica or a key-value store, whether its server runs or not. It changes
+ * nothing there, and takes no lock. Rejects with `SynodError`, and writes no file, if the store is absent or damaged.
+ */
+export async function backUpDirectory(directory: string, path: string): Promise<TakenBackup> {
+  let omissions: string[] = [];
+  const write = (file: string): Promise<void> =>
+    readCopies([directory], async (disks) => {
+      omissions = await omissionsOf(disks[0]!, directory);
+      await writeDisks(file, disks);
+    });
+  return writeBackup(path, write, async (backup) => ({ ...(await checkBackup(backup)), omissions, skipped: [] }));
+}
+
+/** Only a sole voter is certain to have every acknowledged write. Rejects for a disk that cannot stand for its cluster. */
+async function omissionsOf(disk: Image, directory: string): Promise<string[]> {
+  const { name } = systemOf([disk]);
+  if (name !== replica.name) {
+    const advice = 'use --connect, or synod recover if the cluster has lost its majority';
+    throw new SynodError('config', `${directory} holds only one server's part of the ${name}: ${advice}`);
+  }
+  const voters = await votersIn(disk);
+  if (voters.length === 0) {
+    throw new SynodError('config', `${directory} holds no data: ${disk.server} has not joined its cluster yet`);
+  }
+  if (voters.every((voter) => voter === disk.server)) return [];
+  return [`acknowledged writes that ${disk.server} had not received; --connect asks a majority, and misses none`];
+}

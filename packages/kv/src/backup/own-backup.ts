@@ -1,0 +1,25 @@
+// The backup of a store that runs in this process.
+import { writeFile } from 'node:fs/promises';
+import type { CallOptions } from '@synod/replica';
+import { BackupEncoder, backupSources } from '@synod/server/internal/backup';
+import type { KvNode } from '../node/kv-node.js';
+
+/** etcdctl keeps a file only if it consists of blocks of this size and a SHA-256. */
+const blockBytes = 512;
+
+/** The bytes of a backup file. The last part is the checksum. */
+export async function* backupOf({ replica }: KvNode): AsyncGenerator<Buffer> {
+  const encoder = new BackupEncoder();
+  for await (const { store, records } of backupSources.get(replica)!.pages('')) {
+    if (store) yield* [encoder.start(), encoder.store(store)];
+    else yield encoder.records(records);
+  }
+  yield* [encoder.padding(blockBytes), encoder.checksum()];
+}
+
+/** Fills a file with a backup. `timeoutMs` limits the wait for a majority. */
+export async function writeOwnBackup(node: KvNode, file: string, options: CallOptions): Promise<void> {
+  // The store's own wait for a majority knows neither limit, and refuses a server that has only just started.
+  await node.replica.sync(options);
+  await writeFile(file, backupOf(node), { signal: options.signal });
+}

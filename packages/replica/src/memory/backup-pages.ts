@@ -1,0 +1,11 @@
+import type { NodeId, Storage } from '@synod/kernel';
+import { alone } from '@synod/server/internal/alone';
+import { allKeys, pagesOf, type BackupPage } from '@synod/server/internal/backup';
+import { format } from '../format.js';
+
+/** The store of a server in memory, as that of a server which runs alone. */
+export async function* backupPagesOf(storage: Storage, server: NodeId): AsyncGenerator<BackupPage> {
+  const store = { cluster: alone.cluster, server, format, fingerprint: '', replicaSets: [], founding: '' };
+  yield { store, records: [] };
+  yield* pagesOf(storage.scan(allKeys));
+}
