@@ -4,38 +4,53 @@ import { join } from 'node:path';
 import { ByteWriter, historyRecord, SynodError, type NodeId, type RecordCodec } from '@synod/kernel';
 import { configurationKey, generationKey, storeIn, unfinishedStoreIn } from '@synod/server';
 import { LevelStorage, syncPath } from '@synod/storage';
-import { allKeys, type Image, type NewCluster, type NewStore } from '@synod/server/internal/backup';
+import type { Image, NewCluster, NewStore } from '@synod/server/internal/backup';
 import { makeDirectory, remove, undoOnFailure, type Undo } from '../files/undo.js';
-import { readBackup, writeBackup, writeDisks, type Backup } from './backup-file.js';
+import { readBackup, writeBackup, writeDisks } from './backup-file.js';
+import { generationOf, planOf, type Plan, type PlanChoices } from './plan.js';
 import { checkBackup, checkImages, readDisks, systemOf, type BackupReport, type Report } from './verify.js';
 
 /** One write of a restore holds about this many bytes. */
 const writeBytes = 1 << 20;
 const backupName = 'recovered.backup';
 
+/** What all stores of a new cluster are made from. */
+interface Founding {
+  readonly images: readonly Image[];
+  readonly cluster: NewCluster<unknown>;
+  readonly generation: string;
+}
+
 /** The result of `synod restore` and `synod recover`. */
-export interface Restored extends BackupReport {
+export interface Restored extends BackupReport, Pick<Plan, 'revision' | 'warnings'> {
   /** The new data directories, by server. */
   readonly directories: Readonly<Record<NodeId, string>>;
+  /** The name of the new cluster. `cluster` is that of the old one. */
+  readonly restoredAs: string;
+  /** The same on all servers of the new cluster. */
+  readonly generation: string;
 }
 
 /**
  * Makes the data directory of one server of a new cluster from a backup file. Rejects with `SynodError`: `corrupt` if the
- * file is damaged, `config` if the configuration does not suit it or the directory is not empty.
+ * file is damaged, `config` if the choices do not suit it or the directory is not empty.
  */
-export async function restore(file: string, configFile: string, server: NodeId, directory: string): Promise<Restored> {
+export async function restore(file: string, directory: string, choices: PlanChoices): Promise<Restored> {
+  const { config, id } = choices;
+  if (config !== undefined && id === undefined) {
+    throw new SynodError('config', `--id is required with --config: name the server whose directory ${directory} is`);
+  }
   await requireEmpty(directory);
   return readBackup(file, async (backup) => {
     const report = await checkBackup(backup);
-    const cluster = await plan(backup.images, configFile);
+    const { cluster, revision, warnings } = await planOf(backup.images, choices);
+    const server = id ?? cluster.servers[0]!;
     if (!cluster.servers.includes(server)) {
-      throw new SynodError(
-        'config',
-        `--id: ${configFile} has no server "${server}", only ${cluster.servers.join(', ')}`,
-      );
+      throw new SynodError('config', `--id: ${config} has no server "${server}", only ${cluster.servers.join(', ')}`);
     }
-    await undoOnFailure((undo) => createStore(backup, cluster, server, directory, undo));
-    return { ...report, directories: { [server]: directory } };
+    const generation = generationOf(backup.id, choices);
+    await undoOnFailure((undo) => createStore({ images: backup.images, cluster, generation }, server, directory, undo));
+    return { ...report, directories: { [server]: directory }, restoredAs: cluster.id, generation, revision, warnings };
   });
 }
 
@@ -47,7 +62,7 @@ export async function restore(file: string, configFile: string, server: NodeId, 
  */
 export async function recover(
   survivors: readonly string[],
-  configFile: string,
+  choices: PlanChoices,
   out: string,
   confirm: (report: Report) => Promise<void>,
 ): Promise<Restored> {
@@ -68,7 +83,7 @@ export async function recover(
       throw new SynodError('config', 'two of the directories belong to the same server: name only the newer one');
     }
     const found = await checkImages(disks, false);
-    await plan(disks, configFile);
+    await planOf(disks, choices);
     const omissions = [systemOf(disks).risk, ...found.omissions];
     await confirm({ ...found, omissions });
     return undoOnFailure((undo) => {
@@ -78,11 +93,15 @@ export async function recover(
         join(out, backupName),
         (file) => writeDisks(file, disks),
         async (backup) => {
-          const cluster = await plan(backup.images, configFile);
+          const { images } = backup;
+          const { cluster, revision, warnings } = await planOf(images, choices);
+          const generation = generationOf(backup.id, choices);
           const directories = cluster.servers.map(
             (id) => [id, join(out, id.replace(/[^\p{L}\p{N}.-]|^\./gu, '_'))] as const,
           );
-          for (const [server, directory] of directories) await createStore(backup, cluster, server, directory, undo);
+          for (const [server, directory] of directories) {
+            await createStore({ images, cluster, generation }, server, directory, undo);
+          }
           undo(() => remove(join(out, backupName)));
           return {
             id: backup.id,
@@ -90,18 +109,15 @@ export async function recover(
             ...found,
             omissions,
             directories: Object.fromEntries(directories),
+            restoredAs: cluster.id,
+            generation,
+            revision,
+            warnings,
           };
         },
       );
     });
   });
-}
-
-async function plan(images: readonly Image[], configFile: string): Promise<NewCluster<unknown>> {
-  const cluster = await systemOf(images).plan(images, configFile);
-  const name = images[0]!.cluster;
-  if (cluster.id === name) return cluster;
-  throw new SynodError('config', `${configFile} describes cluster "${cluster.id}", but the data belongs to "${name}"`);
 }
 
 /** A new volume has a `lost+found`. */
@@ -111,8 +127,7 @@ async function requireEmpty(directory: string): Promise<void> {
 }
 
 async function createStore(
-  { id, images }: Backup,
-  cluster: NewCluster<unknown>,
+  { images, cluster, generation }: Founding,
   server: NodeId,
   directory: string,
   undo: Undo,
@@ -128,7 +143,7 @@ async function createStore(
   try {
     const writer = new StoreWriter(storage, codec);
     writer.putBytes(configurationKey, Buffer.from(cluster.configuration));
-    writer.putBytes(generationKey, Buffer.from(id));
+    writer.putBytes(generationKey, Buffer.from(generation));
     await cluster.fill(server, writer);
     await writer.flush();
     await storage.checkpoint();

@@ -2,16 +2,18 @@ import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline/promises';
 import { Option, type Command } from 'commander';
 import { SynodError } from '@synod/kernel';
+import { alone } from '@synod/server/internal/alone';
 import type { Finding } from '@synod/server/internal/backup';
 import { refusePlaceInStore } from '@synod/server/internal/backup-file';
 import { remoteTls } from '@synod/transport/internal/client-tls';
 import { backUpDirectory } from '../backup/directory-backup.js';
+import type { PlanChoices } from '../backup/plan.js';
 import { recover, restore, type Restored } from '../backup/restore.js';
 import { takeBackup, type TakenBackup } from '../backup/take-backup.js';
 import { verify, type Report } from '../backup/verify.js';
 import { exitCodeHelp, exitCodes, type ExitCode } from '../exit-codes.js';
 import { followLinks, isStandardOutput } from '../files/output-file.js';
-import { milliseconds } from './arguments.js';
+import { milliseconds, wholeNumber } from './arguments.js';
 import { request } from './request.js';
 import { addressesIn, dataOption } from './target-options.js';
 import { writeErr, writeFound } from './write-out.js';
@@ -22,6 +24,10 @@ interface BackupChoices extends Choices<'out'> {
   readonly connect: string | undefined;
   readonly data: string | undefined;
   readonly timeout: number;
+}
+
+interface RecoverChoices extends Choices<'out'>, PlanChoices {
+  readonly yes: boolean;
 }
 
 /** `synod backup`, `restore`, `recover` and `verify`. */
@@ -53,17 +59,21 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
 
   const restoring = program
     .command('restore')
-    .description('make the data directory of one server of a new cluster from a backup')
+    .description('make a store that runs alone, or the data directory of one server of a new cluster, from a backup')
     .argument('<file>', 'backup file; use the same one for every server')
-    .requiredOption('--config <file>', 'cluster.yaml or token scheme of the new cluster')
-    .requiredOption('--id <server>', 'server whose directory to make')
-    .requiredOption('--data <dir>', 'data directory to make; must be empty or absent');
-  withJson(restoring).action(async (file: string, { config, id, data, json }: Choices<'config' | 'id' | 'data'>) => {
+    .option('--config <file>', 'cluster.yaml or token scheme of the new cluster; omit it for a store that runs alone')
+    .option('--id <server>', 'server whose directory to make (with --config)')
+    .requiredOption('--data <dir>', 'data directory to make; must be empty or absent')
+    .option('--rename', "give a replica or a key-value store the name in --config, in place of the backup's", false)
+    .addOption(bumpOption());
+  withJson(restoring).action(async (file: string, choices: Choices<'data'> & PlanChoices) => {
+    const { id = 'a store that runs alone', data, json } = choices;
     const render = (restored: Restored): string[] => [
       `restored ${id} in ${data} from backup ${restored.id} of ${restored.time}: ${describe(restored)}`,
       ...restored.omissions.map((omission) => `not in the backup: ${omission}`),
+      ...describeChanges(restored),
     ];
-    await writeFound(await restore(file, config, id, data), { json, render });
+    await writeFound(await restore(file, data, choices), { json, render });
   });
 
   const recovering = program
@@ -72,14 +82,16 @@ export function addBackup(program: Command, end: (code: ExitCode) => void): void
     .argument('<dir...>', 'surviving data directories, whose servers are stopped; they are not changed')
     .requiredOption('--config <file>', 'cluster.yaml or token scheme of the new cluster')
     .requiredOption('--out <dir>', 'where to make a data directory for each server; must be empty or absent')
-    .option('--yes', 'accept the possible loss of data without being asked', false);
-  withJson(recovering).action(async (survivors: string[], choices: Choices<'config' | 'out'> & { yes: boolean }) => {
-    const { config, out, yes, json } = choices;
-    const render = ({ directories }: Restored): string[] => [
+    .option('--yes', 'accept the possible loss of data without being asked', false)
+    .addOption(bumpOption());
+  withJson(recovering).action(async (survivors: string[], choices: RecoverChoices) => {
+    const { out, yes, json } = choices;
+    const render = (recovered: Restored): string[] => [
       'recovered; start each server with its new data directory:',
-      ...Object.entries(directories).map(([server, directory]) => `  ${server}  ${directory}`),
+      ...Object.entries(recovered.directories).map(([server, directory]) => `  ${server}  ${directory}`),
+      ...describeChanges(recovered),
     ];
-    await writeFound(await recover(survivors, config, out, (report) => confirm(report, yes)), { json, render });
+    await writeFound(await recover(survivors, choices, out, (report) => confirm(report, yes)), { json, render });
   });
 
   const verifying = program
@@ -110,6 +122,24 @@ function addressesOrUrlsIn(list: string): string[] {
   if (list.includes('https://') && remoteTls().ca === undefined)
     throw new SynodError('config', '--connect: TLS needs --ca');
   return addressesIn(list.replace(/\bhttps?:\/\//g, ''));
+}
+
+function bumpOption(): Option {
+  const description =
+    'raise the revision of a key-value store by n, so that fencing tokens keep rising and older watches end; ' +
+    'n must exceed the revisions that are lost, and be the same for every server';
+  return new Option('--bump-revision <n>', description).argParser(wholeNumber);
+}
+
+/** How the new cluster differs from the old one, and what to beware of. */
+function describeChanges({ cluster, restoredAs, generation, revision, warnings }: Restored): string[] {
+  const lines: string[] = [];
+  const hasNewName = restoredAs !== cluster && restoredAs !== alone.cluster;
+  if (hasNewName) lines.push(`the cluster is now named ${restoredAs}`);
+  if (revision !== undefined) {
+    lines.push(`it starts at revision ${revision}, with all earlier ones compacted, as generation ${generation}`);
+  }
+  return [...lines, ...warnings.map((warning) => `warning: ${warning}`)];
 }
 
 /** How many keys or accounts a line names. `--json` has all. */

@@ -17,7 +17,7 @@ export interface MemoryServerOptions<Command> extends Pick<
   readonly log: MultiOptions;
   readonly machine: Pick<
     ReplicaOptions<Command, unknown>,
-    'apply' | 'snapshot' | 'restore' | 'snapshotEvery' | 'codec'
+    'apply' | 'snapshot' | 'restore' | 'snapshotEvery' | 'codec' | 'version'
   >;
   readonly network: MemoryNetwork<MultiProtocol['message']>;
   readonly storage: MemoryStorage;

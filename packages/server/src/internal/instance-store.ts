@@ -28,8 +28,12 @@ export async function instanceIdIn(directory: string): Promise<string> {
   try {
     return (await LevelStorage.identityIn(storeIn(directory))).node;
   } catch {
-    return `i-${randomBytes(6).toString('hex')}`;
+    return newInstanceId();
   }
+}
+
+export function newInstanceId(): string {
+  return `i-${randomBytes(6).toString('hex')}`;
 }
 
 /** Replaces a store with one that holds only `records` and its history, so that it can join no other. */

@@ -1,0 +1,244 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { freeAddresses } from '@synod/cluster';
+import { openKv, type FullKv } from '@synod/kv';
+import { startReplica } from '@synod/replica';
+import { cleanup } from '@synod/rpc/testing';
+import { runMain } from '../../test/run-main.js';
+
+interface Server {
+  readonly id: string;
+  readonly address: string;
+}
+
+const opened = cleanup(afterEach);
+let folder: string;
+let file: string;
+const at = (name: string): string => join(folder, name);
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'synod-kv-backup-'));
+  file = at('night.backup');
+  opened({ close: () => rmSync(folder, { recursive: true }) });
+});
+
+async function synod(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runMain(...args);
+  expect({ code, stderr }).toMatchObject({ code: 0 });
+  return stdout;
+}
+
+async function restoreAlone(...flags: string[]): Promise<FullKv> {
+  await synod('restore', file, '--data', at('restored'), ...flags);
+  return opened(await openKv({ dataDirectory: at('restored') }));
+}
+
+async function serversOf(cluster: string, count: number): Promise<Server[]> {
+  const servers = (await freeAddresses(count)).map((address, place) => ({ id: `S${place + 1}`, address }));
+  writeFileSync(at(`${cluster}.yaml`), JSON.stringify({ cluster, servers }));
+  return servers;
+}
+
+function restoreServer(cluster: string, id: string, ...flags: string[]): Promise<string> {
+  return synod('restore', file, '--config', at(`${cluster}.yaml`), '--id', id, '--data', at(cluster + id), ...flags);
+}
+
+async function openServer(cluster: string, servers: Server[], id: string, more: { client?: string } = {}) {
+  return opened(await openKv({ cluster, servers, id, dataDirectory: at(cluster + id), ...more }));
+}
+
+const takeToken = (kv: FullKv): Promise<number> => kv.lock('report', ({ token }) => token);
+
+describe('a backup has every acknowledged write, and is restored without a configuration', () => {
+  const inDirectory = () => synod('backup', '--data', at('data'), '--out', file);
+  const ways: Record<string, () => Promise<{ kv: FullKv; backUp: () => Promise<unknown> }>> = {
+    async 'of an embedded store'() {
+      const kv = await openKv({ dataDirectory: at('data') });
+      return { kv, backUp: () => kv.backup(file) };
+    },
+    async 'of a shared store, by a process that does not own it'() {
+      opened(await openKv({ dataDirectory: at('data'), shared: true }));
+      const kv = await openKv({ dataDirectory: at('data'), shared: true });
+      return { kv, backUp: () => kv.backup(file) };
+    },
+    async 'at a client port, behind an address that is down'() {
+      const kv = await openKv({ dataDirectory: at('data'), client: '127.0.0.1:0' });
+      const connect = `${(await freeAddresses(1))[0]},http://${kv.clientAddress}`;
+      return { kv, backUp: () => synod('backup', '--connect', connect, '--out', file) };
+    },
+    async 'of the directory of a running store'() {
+      return { kv: await openKv({ dataDirectory: at('data') }), backUp: inDirectory };
+    },
+    async 'of the directory of a shared store'() {
+      return { kv: await openKv({ dataDirectory: at('data'), shared: true }), backUp: inDirectory };
+    },
+    async 'of the directory of a stopped store'() {
+      const kv = await openKv({ dataDirectory: at('data') });
+      return { kv, backUp: () => kv.close().then(inDirectory) };
+    },
+  };
+
+  test.each(Object.keys(ways))('%s', async (way) => {
+    const { kv, backUp } = await ways[way]!();
+    opened(kv);
+    await kv.put('large', 'x'.repeat(700_000));
+    await kv.put('small', 'value');
+    const before = await kv.list('');
+    await backUp();
+    expect(await (await restoreAlone()).list('')).toEqual(before);
+  });
+});
+
+test('a directory is backed up while its store takes writes, snapshots and checkpoints', async () => {
+  const kv = opened(await openKv({ dataDirectory: at('data') }));
+  const value = 'x'.repeat(50_000);
+  let acknowledged = 0;
+  let isWriting = true;
+  while (acknowledged < 150) acknowledged = await kv.put('key', value);
+  const writing = (async () => {
+    while (isWriting && acknowledged < 2_000) acknowledged = await kv.put('key', value);
+  })();
+  const needed = acknowledged;
+  await synod('backup', '--data', at('data'), '--out', file).finally(() => (isWriting = false));
+  await writing;
+  expect(acknowledged).toBeGreaterThan(needed);
+  expect(await (await restoreAlone()).revision()).toBeGreaterThanOrEqual(needed);
+});
+
+test("the backup of one voter's directory says what it may lack", async () => {
+  const servers = await serversOf('prod', 2);
+  const [kv] = await Promise.all(servers.map(({ id }) => openServer('prod', servers, id)));
+  await kv!.put('key', 'value');
+  const output = await synod('backup', '--data', at('prodS1'), '--out', file);
+  expect(output).toContain('not in the backup: acknowledged writes that S1 had not received');
+});
+
+test('a backup without a store, or into the store, is refused and leaves the older file', async () => {
+  await (await openKv({ dataDirectory: at('data') })).close();
+  writeFileSync(file, 'older');
+  for (const flags of [[], ['--data', at('absent')], ['--data', at('data'), '--connect', '127.0.0.1:1']]) {
+    expect(await runMain('backup', '--out', file, ...flags)).toMatchObject({ code: 2 });
+  }
+  expect(readFileSync(file, 'utf8')).toBe('older');
+  expect(existsSync(at('absent'))).toBe(false);
+  expect(await runMain('backup', '--data', at('data'), '--out', at('data/store/CURRENT'))).toMatchObject({ code: 2 });
+});
+
+test("production's backup opens in staging only with --rename, and leads no client to production", async () => {
+  const production = await openServer('prod', await serversOf('prod', 1), 'S1', { client: '127.0.0.1:0' });
+  await production.put('key', 'value');
+  do await production.backup(file);
+  while (!readFileSync(file, 'latin1').includes(production.clientAddress!));
+  const servers = await serversOf('staging', 1);
+  const refused = await runMain('restore', file, '--config', at('staging.yaml'), '--id', 'S1', '--data', at('no'));
+  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('--rename') });
+  expect(await runMain('restore', file, '--id', 'S1', '--data', at('no'))).toMatchObject({ code: 2 });
+  expect(await restoreServer('staging', 'S1', '--rename')).toContain('the cluster is now named staging');
+  await synod('backup', '--data', at('stagingS1'), '--out', at('staging.backup'));
+  expect(readFileSync(at('staging.backup'), 'latin1')).not.toContain(production.clientAddress);
+  expect(await (await openServer('staging', servers, 'S1')).get('key')).toMatchObject({ value: 'value' });
+});
+
+test("another application's backup is neither opened alone nor bumped, but can be renamed", async () => {
+  const servers = await serversOf('prod', 1);
+  const options = { id: 'S1', servers, apply: (command: number) => command };
+  const replica = await startReplica({ ...options, cluster: 'prod', dataDirectory: at('data') });
+  await replica.submit(7).finally(() => replica.stop());
+  await synod('backup', '--data', at('data'), '--out', file);
+  for (const flags of [[], ['--config', at('prod.yaml'), '--id', 'S1', '--bump-revision', '5']]) {
+    const refused = await runMain('restore', file, '--data', at('no'), ...flags);
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('key-value store') });
+  }
+  await serversOf('staging', 1);
+  expect(await restoreServer('staging', 'S1', '--rename')).not.toContain('tokens');
+});
+
+test('a restore without a bump warns of repeated tokens, and a bad choice makes no directory', async () => {
+  await opened(await openKv({ dataDirectory: at('data') })).backup(file);
+  await serversOf('prod', 1);
+  const bumps = ['-1', '1.5', '1e9', '9'.repeat(16)].map((bump) => ['--bump-revision', bump]);
+  for (const flags of [...bumps, ['--rename'], ['--config', at('prod.yaml')]]) {
+    expect(await runMain('restore', file, '--data', at('no'), ...flags)).toMatchObject({ code: 2 });
+  }
+  expect(existsSync(at('no'))).toBe(false);
+  expect(await synod('restore', file, '--data', at('new'))).toMatch(/warning: .*fencing tokens.*--bump-revision/);
+});
+
+test.each([
+  ['a log', undefined],
+  ['a snapshot and a log', 4],
+])('a bump of %s keeps keys and leases, raises tokens and ends older watches', async (_, snapshotEvery) => {
+  const old = opened(await openKv({ dataDirectory: at('data'), snapshotEvery }));
+  const lease = await old.lease({ ttl: 600 });
+  await old.put('leased', 'value', { lease });
+  for (let i = 0; i < 9; i++) await old.put(`key/${i % 3}`, i);
+  await old.delete('key/0');
+  const entries = await old.list('');
+  const revision = await old.revision();
+  await old.backup(file);
+  await takeToken(old);
+  const highest = await takeToken(old);
+  const original = readFileSync(file);
+
+  const kv = await restoreAlone('--bump-revision', '1000');
+  expect(await kv.revision()).toBe(revision + 1000);
+  expect(await kv.list('')).toEqual(entries);
+  await expect(kv.watch('key/1', { fromRevision: highest + 1 }).next()).rejects.toMatchObject({ code: 'compacted' });
+  expect(await takeToken(kv)).toBeGreaterThan(revision + 1000);
+  await kv.revoke(lease.id);
+  expect(await kv.get('leased')).toBeUndefined();
+  expect(readFileSync(file).equals(original)).toBe(true);
+});
+
+test('a watch that outlives a restore with a bump fails, and misses no change in silence', async () => {
+  const [client] = await freeAddresses(1);
+  const old = opened(await openKv({ dataDirectory: at('data'), client }));
+  await old.backup(file);
+  const watch = opened(await openKv({ endpoints: client! })).watch('key', { fromRevision: 1 });
+  await old.put('key', 'lost');
+  await watch.next();
+  await synod('restore', file, '--data', at('new'), '--bump-revision', '1000');
+  await old.close();
+  opened(await openKv({ dataDirectory: at('new'), client }));
+  await expect(watch.next()).rejects.toMatchObject({ code: 'compacted' });
+});
+
+test('a bump of an empty log reaches a server that joins later', async () => {
+  await (await openServer('prod', await serversOf('prod', 2), 'S1')).close();
+  const servers = await serversOf('prod', 1);
+  const flags = ['--config', at('prod.yaml'), '--out', at('new'), '--yes', '--bump-revision', '1000'];
+  expect(await synod('recover', at('prodS1'), ...flags)).toContain('it starts at revision 1001');
+  opened(await openKv({ cluster: 'prod', id: 'S1', servers, dataDirectory: at('new/S1') }));
+  const [address] = await freeAddresses(1);
+  const joiner = { cluster: 'prod', id: 'S2', address, join: [servers[0]!.address], dataDirectory: at('joiner') };
+  expect(await opened(await openKv(joiner)).revision()).toBe(1001);
+});
+
+test('servers with the same bump have one state, and refuse a server with another bump', async () => {
+  const old = opened(await openKv({ dataDirectory: at('data') }));
+  await old.put('key', 'value');
+  await old.backup(file);
+  const servers = await serversOf('prod', 3);
+  for (const { id } of servers) await restoreServer('prod', id, '--bump-revision', '1000');
+  const cluster = await Promise.all(servers.map(({ id }) => openServer('prod', servers, id)));
+  expect(await cluster[0]!.put('later', 'value')).toBe(1003);
+  for (const kv of cluster) expect(await kv.list('')).toMatchObject([{ modRevision: 2 }, { modRevision: 1003 }]);
+  await Promise.all(cluster.map((kv) => kv.close()));
+
+  const pair = await serversOf('pair', 2);
+  await restoreServer('pair', 'S1', '--bump-revision', '1000');
+  await restoreServer('pair', 'S2', '--bump-revision', '2000');
+  const refusal = new Promise<string>((resolve) => {
+    const note = (...line: unknown[]): void => {
+      if (JSON.stringify(line).includes('another generation')) resolve('refused');
+    };
+    const logger = { debug: note, info: note, warn: note, error: note };
+    const starts = pair.map(({ id }) =>
+      openKv({ cluster: 'pair', servers: pair, id, dataDirectory: at(`pair${id}`), logger }),
+    );
+    opened({ close: () => Promise.allSettled(starts.map(async (start) => (await start).close())) });
+  });
+  expect(await refusal).toBe('refused');
+});
