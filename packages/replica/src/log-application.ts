@@ -4,6 +4,7 @@ import { realTime } from '@synod/kernel/internal/real-time';
 import { multiMessageCodec, multiMessageTypes, type Config, type MultiProtocol } from '@synod/paxos/multi';
 import { DataDirectoryError, replicaService, RequestGate, systemRandom } from '@synod/server/embed';
 import type { Application, Instruments } from '@synod/server/embed';
+import { isAlone, whenDamagedAlone } from '@synod/server/internal/alone';
 import { gaugeSources } from '@synod/server/internal/gauges';
 import type { CheckedOptions } from './check-options.js';
 import type { VersionTag } from './commands.js';
@@ -109,12 +110,7 @@ export function logApplication<Command, Result>(
         const message = `upgraded the store to the format ${format}, with ${height} blocks`;
         events.add('info', 'store-upgraded', message, { format, height: String(height) });
       }),
-      whenDamaged:
-        (instance
-          ? 'Start the instance with an empty data directory. '
-          : 'Remove the server (`synod cluster remove`) and start it with `join` and an empty data directory. ') +
-        'Keep this one until the server is back. ' +
-        'If a majority of the disks is lost, use `synod recover` or `synod restore`.',
+      whenDamaged: isAlone({ cluster }) ? whenDamagedAlone : whenDamagedInCluster(instance !== undefined),
     },
     definition: node.definition,
     observer: { released: node.released },
@@ -216,6 +212,14 @@ class ReplicaGate extends RequestGate<MultiProtocol> {
     this.#node.end(cause);
     super.abandon(cause);
   }
+}
+
+function whenDamagedInCluster(isInstance: boolean): string {
+  const start = isInstance
+    ? 'Start the instance with an empty data directory.'
+    : 'Remove the server (`synod cluster remove`) and start it with `join` and an empty data directory.';
+  const recover = 'If a majority of the disks is lost, use `synod recover` or `synod restore`.';
+  return `${start} Keep this one until the server is back. ${recover}`;
 }
 
 function link(config: Config, members: Instruments['members'], isInstance: boolean): void {

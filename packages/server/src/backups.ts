@@ -52,7 +52,13 @@ export class Backups<P extends ServedProtocol> {
       founding,
     };
     yield { store, records: [] };
-    yield* pagesOf(storage.scan({ from: fromKey, to: '\x7f' }));
+    try {
+      yield* pagesOf(storage.scan({ from: fromKey, to: '\x7f' }));
+    } catch (error) {
+      if (!(error instanceof SynodError && error.code === 'corrupt')) throw error;
+      const message = `the store of ${server} is damaged: ${error.message}. ${this.#application.store.whenDamaged}`;
+      throw new SynodError('corrupt', message, { cause: error });
+    }
     // The scan included writes in flight. If a crash lost them, the server could decide otherwise before its peers are read.
     await new Promise<void>((resolve, reject) => storage.write([], (error) => (error ? reject(error) : resolve())));
   }

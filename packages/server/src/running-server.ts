@@ -24,6 +24,8 @@ export interface ServerParts extends Instruments {
   readonly storage: LevelStorage;
   readonly audit?: { flush(): void };
   readonly discovery?: { close(): void };
+  /** @internal Adds advice to an error about damage. */
+  readonly explain?: (error: Error) => Error;
 }
 
 /** A server that runs. It ends in one of two ways: `stop`, or `fail`. */
@@ -60,8 +62,9 @@ export class RunningServer {
    * Ends the server at once, so that nothing more is acknowledged. The server calls it when its storage fails, an
    * invariant breaks or its disk turns out to be lost. A program can call it with an uncaught error.
    */
-  fail(error: Error): void {
+  fail(cause: Error): void {
     if (this.#failed) return;
+    const error = this.#parts.explain?.(cause) ?? cause;
     this.#failed = true;
     this.#resolveEnded(error);
     const { events } = this.#parts;

@@ -89,7 +89,7 @@ async function open<P extends ServedProtocol>(
   const log = opened.keep(
     openLog({ file: logIn(dataDirectory), level: logLevel, console, sync: diskIo === 'auto', ...rotation }),
   );
-  warnOfMendedKeys(storage, events);
+  warnOfMendedKeys(storage, events, isAlone(options));
   assembly.backups.open(storage);
   links.hold(true);
   const wasOutvoted = historyRecord.decode(storage.get(historyRecord.key)).stop !== '';
@@ -99,7 +99,8 @@ async function open<P extends ServedProtocol>(
   const parts = { ...assembly, cluster: cluster.id, tls: assembly.security.tls };
   const discovery =
     join && opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts));
-  const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery });
+  const explain = (error: Error): Error => explainDamage(error, dataDirectory, application.store);
+  const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery, explain });
   backupSources.set(server, assembly.backups);
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
@@ -138,11 +139,12 @@ async function failWhenDisplaced(server: RunningServer, dataDirectory: string): 
 }
 
 /** Warns once, because the server may have acted on the old values before they were mended. */
-function warnOfMendedKeys(storage: LevelStorage, events: EventLog): void {
+function warnOfMendedKeys(storage: LevelStorage, events: EventLog, runsAlone: boolean): void {
   const mended = mendedIn.get(storage);
   if (!mended || mended.isReported) return;
   const what = 'under an earlier release, LevelDB had brought back old values of records in this store';
-  const advice = 'They have their newest values again. If the server ran in between, treat its disk as lost to be sure';
+  const toBeSure = runsAlone ? 'check its data, or restore a backup' : 'treat its disk as lost to be sure';
+  const advice = `They have their newest values again. If the server ran in between, ${toBeSure}`;
   events.add('warn', 'store-mended', `${what}. ${advice}`, { keys: mended.keys.join(' ') });
 }
 
@@ -195,7 +197,7 @@ async function recover<P extends ServedProtocol>(
     clock: systemClock,
     observer: new ServerObserver<P>(metrics, trace, application.observer),
     failpoints: allowFaults ? failpoints : undefined,
-    onFatal: (error) => onFatal(explainDamage(error, dataDirectory, application.store)),
+    onFatal,
   }).catch((error: unknown) => {
     throw refusedByStore(error, dataDirectory, application.store);
   });

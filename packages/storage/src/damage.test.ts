@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import type { Database } from './database.js';
 import { BLOCK } from './journal/blocks.js';
+import { SIZES_FILE } from './journal/reached-sizes.js';
 import { CHECKPOINT_KEY, IDENTITY_KEY, tableKey } from './layout.js';
 import { sealCheckpoint } from './checkpoint.js';
 import { content, put, read, TemporaryStore } from '../test/temporary-store.js';
@@ -255,7 +256,7 @@ describe('on the disk', () => {
 
   test('a torn end costs the entry it tears, and the journal goes on there', async () => {
     const frame = 3 * BLOCK;
-    await truncate(await store.journal(), BLOCK + ENTRIES * frame - BLOCK);
+    await tamperWithJournal((bytes) => void bytes.fill(0, BLOCK + ENTRIES * frame - BLOCK));
     const storage = await store.open();
     expect(storage.lastNumber).toBe(ENTRIES - 1);
     expect(storage.get(`k${ENTRIES}`)).toBeUndefined();
@@ -265,6 +266,47 @@ describe('on the disk', () => {
     expect(again.lastNumber).toBe(ENTRIES);
     expect(read(again, 'after')).toBe('yes');
   });
+
+  test.each([
+    ['in the middle of a block', 300_001],
+    ['at the end of an entry', BLOCK + 25 * 3 * BLOCK],
+    ['to a size that it once had', 64 * BLOCK],
+    ['to its header', BLOCK],
+    ['to nothing', 0],
+  ])('a journal that is cut %s is damage, at every open', async (_, size) => {
+    await truncate(await store.journal(), size);
+    const damage = corrupt(`was cut short: it has ${size} bytes, but had at least ${128 * BLOCK}`);
+    await expect(store.open()).rejects.toEqual(damage);
+    await expect(store.open()).rejects.toEqual(damage);
+  });
+
+  test('a cut journal that is filled up with zeros opens with the entries before the cut', async () => {
+    const journal = await store.journal();
+    await truncate(journal, BLOCK + 25 * 3 * BLOCK);
+    await truncate(journal, 128 * BLOCK);
+    expect((await store.open()).lastNumber).toBe(25);
+  });
+
+  test('a journal whose growth a full disk has interrupted is sound', async () => {
+    await truncate(await store.journal(), 130 * BLOCK + 1024);
+    expect((await store.open()).lastNumber).toBe(ENTRIES);
+  });
+
+  test.each([
+    ['absent, as in earlier releases', (path: string) => rm(path)],
+    ['torn', (path: string) => writeFile(path, Buffer.alloc(20, 0xff))],
+  ])(
+    'if the record of sizes is %s, the store opens, and a journal below the first size is damage',
+    async (_, spoil) => {
+      const journal = await store.journal();
+      await spoil(join(journal, '..', SIZES_FILE));
+      const storage = await store.open();
+      expect(storage.lastNumber).toBe(ENTRIES);
+      await storage.close();
+      await truncate(journal, 63 * BLOCK);
+      await expect(store.open()).rejects.toEqual(corrupt('was cut short'));
+    },
+  );
 
   test('a bit flipped in the middle of the journal is damage', async () => {
     await tamperWithJournal((bytes) => void (bytes[BLOCK * ENTRIES]! ^= 1));

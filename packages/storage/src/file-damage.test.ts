@@ -62,7 +62,7 @@ test('a table that the manifest does not name is none in use, and may be damaged
 
 describe('cut short', () => {
   test(
-    'the journal: wherever it ends, what is left is a prefix of whole groups (large)',
+    'the journal: it is refused, and if it is filled up with zeros, a prefix of whole groups is left (large)',
     async () => {
       const tally = new Tally();
       for (const file of await store.files(/^journal/)) {
@@ -70,15 +70,14 @@ describe('cut short', () => {
         const written = writtenIn(bytes).at(-1)! + 1;
         let last = Infinity;
         for (let length = 0; length <= written + 1; length += length < (tail + 2) * BLOCK ? 509 : 100_003) {
-          const verdict = await store.with({ [file]: bytes.subarray(0, length) });
-          tally.add(verdict, `${file} cut to ${length} bytes`);
-          if (length < BLOCK) expect(verdict).toMatchObject({ kind: 'refused' });
+          expect(await store.with({ [file]: bytes.subarray(0, length) })).toMatchObject({ kind: 'refused' });
           if (length < BLOCK) continue;
+          const verdict = await store.with({ [file]: Buffer.from(bytes).fill(0, length) });
+          tally.add(verdict, `${file} cut to ${length} bytes`);
           const groups = verdict.kind === 'shorter' ? verdict.groups : 0;
           expect(groups).toBeLessThanOrEqual(last);
           last = groups;
         }
-        expect(await store.with({ [file]: bytes.subarray(0, written) })).toEqual({ kind: 'right' });
       }
       tally.proves('journal, lengths');
       expect(tally.counts.shorter).toBeGreaterThan(0);

@@ -27,6 +27,7 @@ export async function copyStore(directory: string, copy: string): Promise<void> 
   for (let pass = 0; pass < mostPasses; pass++) {
     const before = await controlStampsIn(directory);
     await copyChanges(directory, copy, copied);
+    // The journal comes after the record of its sizes, which therefore claims no more than the copy has.
     for (const name of journalNames) await copyIfPresent(directory, copy, name);
     const after = await controlStampsIn(directory);
     if (before === after) return;

@@ -1,9 +1,9 @@
 import { SynodError } from '@synod/kernel';
 import { replica, votersIn } from '@synod/replica/internal/backup';
 import type { Image } from '@synod/server/internal/backup';
-import { writeBackup, writeDisks } from './backup-file.js';
+import { writeBackup, writeDisks, type Backup } from './backup-file.js';
 import type { TakenBackup } from './take-backup.js';
-import { checkBackup, readCopies, systemOf } from './verify.js';
+import { adviseOnDamage, checkBackup, readCopies, systemOf } from './verify.js';
 
 /**
  * Writes a backup from the data directory of a replica or a key-value store, whether its server runs or not. It changes
@@ -16,7 +16,12 @@ export async function backUpDirectory(directory: string, path: string): Promise<
       omissions = await omissionsOf(disks[0]!, directory);
       await writeDisks(file, disks);
     });
-  return writeBackup(path, write, async (backup) => ({ ...(await checkBackup(backup)), omissions, skipped: [] }));
+  const check = async (backup: Backup): Promise<TakenBackup> => ({
+    ...(await checkBackup(backup)),
+    omissions,
+    skipped: [],
+  });
+  return writeBackup(path, write, check).catch(adviseOnDamage);
 }
 
 /** Only a sole voter is certain to have every acknowledged write. Rejects for a disk that cannot stand for its cluster. */

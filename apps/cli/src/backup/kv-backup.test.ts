@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -124,6 +124,34 @@ test('a backup without a store, or into the store, is refused and leaves the old
   expect(readFileSync(file, 'utf8')).toBe('older');
   expect(existsSync(at('absent'))).toBe(false);
   expect(await runMain('backup', '--data', at('data'), '--out', at('data/store/CURRENT'))).toMatchObject({ code: 2 });
+});
+
+test('a lone store with a cut journal is refused by every tool, with advice that works', async () => {
+  const kv = opened(await openKv({ dataDirectory: at('data') }));
+  await kv.put('first', 'value');
+  await kv.backup(file);
+  await kv.put('large', 'x'.repeat(600_000));
+  cpSync(at('data'), at('cut'), { recursive: true });
+  const journals = ['journal-1', 'journal-2'].map((name) => join(at('cut'), 'store', name));
+  const journal = journals.find((path) => statSync(path).size > 600_000)!;
+  const { size } = statSync(journal);
+  truncateSync(journal, 1 << 19);
+
+  const advised = expect.stringMatching(/was cut short.*runs alone.*synod restore FILE --data DIR/);
+  for (const more of [{}, { shared: true }]) {
+    const opening = openKv({ dataDirectory: at('cut'), ...more });
+    await expect(opening).rejects.toMatchObject({ code: 'corrupt', message: advised });
+  }
+  expect(await runMain('verify', at('cut'))).toMatchObject({ code: 1, stderr: advised });
+  expect(await runMain('backup', '--data', at('cut'), '--out', file)).toMatchObject({ code: 1, stderr: advised });
+  expect(await (await restoreAlone()).list('')).toMatchObject([{ key: 'first' }]);
+
+  // The manual's way for a store without a backup.
+  truncateSync(journal, size);
+  await synod('backup', '--data', at('cut'), '--out', file);
+  rmSync(at('cut'), { recursive: true });
+  await synod('restore', file, '--data', at('cut'), '--bump-revision', '1000');
+  expect(await opened(await openKv({ dataDirectory: at('cut') })).list('')).toMatchObject([{ key: 'first' }]);
 });
 
 test("production's backup opens in staging only with --rename, and leads no client to production", async () => {

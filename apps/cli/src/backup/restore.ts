@@ -8,7 +8,15 @@ import type { Image, NewCluster, NewStore } from '@synod/server/internal/backup'
 import { makeDirectory, remove, undoOnFailure, type Undo } from '../files/undo.js';
 import { readBackup, writeBackup, writeDisks } from './backup-file.js';
 import { generationOf, planOf, type Plan, type PlanChoices } from './plan.js';
-import { checkBackup, checkImages, readDisks, systemOf, type BackupReport, type Report } from './verify.js';
+import {
+  adviseOnDamage,
+  checkBackup,
+  checkImages,
+  readDisks,
+  systemOf,
+  type BackupReport,
+  type Report,
+} from './verify.js';
 
 /** One write of a restore holds about this many bytes. */
 const writeBytes = 1 << 20;
@@ -117,7 +125,7 @@ export async function recover(
         },
       );
     });
-  });
+  }).catch(adviseOnDamage);
 }
 
 /** A new volume has a `lost+found`. */

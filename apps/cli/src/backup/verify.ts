@@ -50,7 +50,16 @@ export async function verify(path: string): Promise<Report> {
     const report = await checkImages(disks, true);
     const findings = [...oldValuesIn(disk), ...((await systemOf(disks).findFaults?.(disk)) ?? [])];
     return findings.length > 0 ? { ...report, findings } : report;
-  });
+  }).catch(adviseOnDamage);
+}
+
+/** Adds advice to an error about a damaged data directory, whose damage may hide what kind of store it has. */
+export function adviseOnDamage(error: unknown): never {
+  if (!(error instanceof SynodError && error.code === 'corrupt')) throw error;
+  const advice =
+    'Keep the directory. Restore a store that runs alone from its last backup (`synod restore FILE --data DIR`), ' +
+    'and replace a server of a cluster: see docs/operating/replacing.md';
+  throw new SynodError('corrupt', `${error.message}. ${advice}`, { cause: error });
 }
 
 function oldValuesIn({ mended: { keys, isReported } }: Disk): Finding[] {

@@ -12,7 +12,7 @@ import {
 import type { SyncedFile } from './synced-file.js';
 
 /** A file grows by so much at a time, bytes: to write into what is there already takes a disk less than to make room. */
-const growth = 1 << 18;
+export const growth = 1 << 18;
 
 /** What a file holds of its present use. */
 export interface FileContent {
@@ -36,6 +36,10 @@ export class JournalFile {
   /** How much of the present use there is, bytes. */
   get used(): number {
     return this.#end;
+  }
+
+  get size(): number {
+    return this.#file.size;
   }
 
   /** Nothing was ever written to it: a crash came between its making and its first header. */

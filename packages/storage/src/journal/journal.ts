@@ -6,6 +6,7 @@ import { syncPath } from '../sync-path.js';
 import { chainBehind, type Chain } from './chain.js';
 import { encodeEntry, JOURNAL_START, type JournalPosition } from './entry.js';
 import { JournalFile } from './journal-file.js';
+import { ReachedSizes, SIZES_FILE } from './reached-sizes.js';
 import { SyncedFile, type SyncedFileOptions } from './synced-file.js';
 
 /** Beside those of LevelDB, which leaves alone what it does not know. */
@@ -22,12 +23,14 @@ const openFile: OpenFile = (path, options) => new SyncedFile(path, options);
  */
 export class Journal {
   readonly #files: readonly [JournalFile, JournalFile];
+  readonly #sizes: ReachedSizes;
   /** Which of them is written, or was last. */
   #present: 0 | 1 = 0;
   #last = JOURNAL_START;
 
-  private constructor(files: readonly [JournalFile, JournalFile]) {
+  private constructor(files: readonly [JournalFile, JournalFile], sizes: ReachedSizes) {
     this.#files = files;
+    this.#sizes = sizes;
   }
 
   /** A journal with nothing in it. Throws `Damage` if there is one with entries already; else what `node:fs` throws. */
@@ -46,12 +49,13 @@ export class Journal {
   /** Throws `Damage` if a file is missing; what `node:fs` throws. */
   static open(directory: string, open = openFile): Journal {
     for (const name of journalNames) if (!existsSync(join(directory, name))) throw new Damage(`${name}: is missing`);
-    return Journal.#over(directory, (path) => open(path, {}));
+    // The stores of releases up to 0.4.0 have no file of sizes.
+    return Journal.#over(directory, (path) => open(path, { create: !existsSync(path) }));
   }
 
   static #over(directory: string, open: (path: string) => SyncedFile): Journal {
     const [one, two] = journalNames.map((name) => new JournalFile(open(join(directory, name))));
-    return new Journal([one!, two!]);
+    return new Journal([one!, two!], new ReachedSizes(open(join(directory, SIZES_FILE))));
   }
 
   /** The last durable entry. */
@@ -66,6 +70,7 @@ export class Journal {
 
   /** What it holds behind a checkpoint, which is where it goes on. Throws `Damage`. */
   read(covered: JournalPosition): Chain {
+    for (const [i, file] of this.#files.entries()) inFile(journalNames[i]!, () => this.#sizes.check(i, file.size));
     const contents = this.#files.map((file, i) => ({
       name: journalNames[i]!,
       ...inFile(journalNames[i]!, () => file.read(covered.number)),
@@ -88,13 +93,17 @@ export class Journal {
   async append(puts: readonly StorageWrite[], size: number): Promise<void> {
     const number = this.#last.number + 1;
     const content = encodeEntry({ number, previous: this.#last.checksum, puts }, size);
-    const { checksum, durable } = this.#files[this.#present].append(content);
+    const present = this.#present;
+    const { checksum, durable } = this.#files[present].append(content);
     await durable;
+    const fileSize = this.#files[present].size;
+    if (this.#sizes.isBehind(present, fileSize)) await this.#sizes.record(present, fileSize);
     this.#last = { number, checksum };
   }
 
   close(): void {
     for (const file of this.#files) file.close();
+    this.#sizes.close();
   }
 }
 
