@@ -266,3 +266,27 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, server: S1 }
             exp_annotations: { summary: The key-value store uses more than 80 % of the quota of S1 }
+  # The CA of S1 enters its last 30 days after ten minutes. S2 has certificates for an hour, and renews them in time. S3 does not.
+  - interval: 1m
+    input_series:
+      - { series: 'synod_certificate_start_timestamp_seconds{server="S1",depth="1"}', values: -300000000x70 }
+      - { series: 'synod_certificate_expiry_timestamp_seconds{server="S1",depth="1"}', values: 2592600x70 }
+      - { series: 'synod_certificate_start_timestamp_seconds{server="S2",depth="0"}', values: 0x39 2400x30 }
+      - { series: 'synod_certificate_expiry_timestamp_seconds{server="S2",depth="0"}', values: 3600x39 6000x30 }
+      - { series: 'synod_certificate_start_timestamp_seconds{server="S3",depth="0"}', values: 0x70 }
+      - { series: 'synod_certificate_expiry_timestamp_seconds{server="S3",depth="0"}', values: 3600x70 }
+    alert_rule_test:
+      - { alertname: SynodCertificateExpiring, eval_time: 9m }
+      - alertname: SynodCertificateExpiring
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: { severity: warning, server: S1, depth: '1' }
+            exp_annotations: { summary: The certificate of S1 at depth 1 of its chain must be renewed }
+          - exp_labels: { severity: warning, server: S3, depth: '0' }
+            exp_annotations: { summary: The certificate of S3 at depth 0 of its chain must be renewed }
+      - { alertname: SynodCertificateExpired, eval_time: 59m }
+      - alertname: SynodCertificateExpired
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: S3, depth: '0' }
+            exp_annotations: { summary: The certificate of S3 at depth 0 of its chain has expired }

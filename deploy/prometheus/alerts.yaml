@@ -76,3 +76,17 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The event loop of {{ $labels.server }} is more than 250 ms late'
+      - alert: SynodCertificateExpiring
+        # In the last 30 days, as in the log. A short-lived certificate is usually renewed before its last quarter.
+        expr: >-
+          last_over_time(synod_certificate_expiry_timestamp_seconds[5m]) - time()
+          < clamp_max((last_over_time(synod_certificate_expiry_timestamp_seconds[5m])
+          - last_over_time(synod_certificate_start_timestamp_seconds[5m])) / 4, 30 * 86400)
+        labels: { severity: warning }
+        annotations:
+          summary: 'The certificate of {{ $labels.server }} at depth {{ $labels.depth }} of its chain must be renewed'
+      - alert: SynodCertificateExpired
+        expr: last_over_time(synod_certificate_expiry_timestamp_seconds[5m]) < time()
+        labels: { severity: critical }
+        annotations:
+          summary: 'The certificate of {{ $labels.server }} at depth {{ $labels.depth }} of its chain has expired'

@@ -14,6 +14,7 @@ import type {
   SharedOptions,
 } from './options.js';
 import type { Backend } from './protocol.js';
+import { logRefusals } from './server/refusal-log.js';
 
 type TlsMayBeOff<O extends { readonly tls?: unknown }> = GivenOptions<O, never>;
 type ServerOptions =
@@ -77,6 +78,7 @@ export async function openKv(given: TlsMayBeOff<RemoteOptions> | ServerOptions):
   const { startNode } = await import('./server/start-node.js');
   const { writeOwnBackup } = await import('./backup/own-backup.js');
   const { node, clientAddress, stop } = await startNode(serverOptions);
+  logRefusals(node);
   const { replica } = node;
   let end = stop;
   const backend: Backend = {

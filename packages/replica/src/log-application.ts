@@ -142,6 +142,7 @@ export function logApplication<Command, Result>(
       barrier: () => started().sync(),
       isEmpty: async () => !door.refusal && !node.isAdmitted && node.status().height === 0,
     },
+    logsReadiness: true,
     ready: async () => !door.refusal && node.isAdmitted && node.isReady,
     progress(responds) {
       started();

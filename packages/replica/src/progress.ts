@@ -3,7 +3,7 @@ import type { Progress } from '@synod/server/embed';
 import type { ReplicaNode } from './replica-node.js';
 
 /** A replica that lacks more blocks than this is not ready. Under load a healthy one lacks a few. */
-const maxReadyLag = 100;
+export const maxReadyLag = 100;
 
 /** What a replica reports to its server's probes and metrics. */
 export function progressOf(

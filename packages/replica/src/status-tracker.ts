@@ -1,7 +1,8 @@
 import type { Input, Time } from '@synod/kernel';
 import { isMajority, type Config, type Head, type MultiPaxos, type MultiProtocol } from '@synod/paxos/multi';
 import type { Ports } from './ports.js';
-import { soleVoterWarning, whyNoMajority, whyNotReady } from './problems.js';
+import { soleVoterWarning, whyNotReady } from './problems.js';
+import { ServiceLog } from './service-log.js';
 import type { ReplicaEventName, ReplicaStatus } from './status.js';
 
 /** An instance's problem is logged when it has lasted this long. */
@@ -40,6 +41,7 @@ export class StatusTracker {
   readonly #log: MultiPaxos;
   readonly #applier: Applied;
   readonly #owner: StatusOwner;
+  readonly #serviceLog: ServiceLog;
   /** What the last check for changes saw. */
   #seen: { config: Config; since: number | undefined; status: ReplicaStatus };
   #announcedRoute: MultiPaxos['route'];
@@ -50,6 +52,7 @@ export class StatusTracker {
     this.#log = log;
     this.#applier = applier;
     this.#owner = owner;
+    this.#serviceLog = new ServiceLog(log, owner);
     this.#problemDueAt = owner.clock.now() + problemMs;
     this.head = log.context.log.head;
     this.#promised = log.context.log.promised;
@@ -121,6 +124,7 @@ export class StatusTracker {
     const [members, height] = [describeMembers(status), String(status.height)];
     const { report } = this.#owner;
     const events: ReplicaEventName[] = [];
+    this.#serviceLog.follow(before, status);
     if (status.leader !== before.leader) {
       events.push('leader');
       if (status.leader && this.#lastLeader && status.leader !== this.#lastLeader) this.counts.leaderChanges++;
@@ -131,11 +135,7 @@ export class StatusTracker {
       events.push('members');
       report('info', 'members-changed', `the members are ${members}`, { height });
     }
-    if (status.hasMajority !== before.hasMajority) {
-      events.push('majority');
-      if (!status.hasMajority && !this.#owner.isStopping())
-        report('warn', 'majority-lost', whyNoMajority(this.#log.context));
-    }
+    if (status.hasMajority !== before.hasMajority) events.push('majority');
     if (status.lag !== before.lag) events.push('lag');
     if (status.version !== before.version) events.push('version');
     if (status.divergence !== before.divergence) events.push('divergence');

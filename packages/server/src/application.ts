@@ -64,6 +64,8 @@ export interface Application<P extends ServedProtocol> {
     /** Whether the disk is not admitted and holds no data. It then takes the generation of a restored cluster. */
     isEmpty(): Promise<boolean>;
   };
+  /** @internal It logs by itself why it cannot serve, and when it can again. */
+  readonly logsReadiness?: boolean;
   /** Whether the server is ready, for `GET /health`. A rejection counts as not ready. */
   ready(): Promise<boolean>;
   /**

@@ -24,6 +24,8 @@ export interface ServerParts extends Instruments {
   readonly storage: LevelStorage;
   readonly audit?: { flush(): void };
   readonly discovery?: { close(): void };
+  /** @internal What logs the server's troubles. A stop is none of them. */
+  readonly troubleLogs?: readonly { close(): void }[];
   /** @internal Adds advice to an error about damage. */
   readonly explain?: (error: Error) => Error;
 }
@@ -82,6 +84,7 @@ export class RunningServer {
     try {
       events.add('info', 'server-stopping', 'refusing new calls, finishing those in flight');
       this.#parts.discovery?.close();
+      this.#closeTroubleLogs();
       host.setServing(false);
       application.door.close();
       await application.door.drained(drainMs);
@@ -104,9 +107,14 @@ export class RunningServer {
     }
   }
 
+  #closeTroubleLogs(): void {
+    for (const log of this.#parts.troubleLogs ?? []) log.close();
+  }
+
   async #abandon(cause: Error): Promise<void> {
     const { host, page, application, loop, storage, metrics, silence } = this.#parts;
     this.#parts.discovery?.close();
+    this.#closeTroubleLogs();
     application.door.close(cause);
     await host.close(0);
     await page?.close();

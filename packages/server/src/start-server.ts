@@ -1,5 +1,5 @@
 import type { ClusterServer } from '@synod/cluster';
-import { historyRecord, NodeLoop, SynodError, systemClock } from '@synod/kernel';
+import { historyRecord, NodeLoop, SynodError, systemClock, type Storage } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
 import type { LevelStorage } from '@synod/storage';
 import { mendedIn } from '@synod/storage/internal/mending';
@@ -11,10 +11,13 @@ import { DataDirectoryError, explainDamage, logIn, openStore, refusedByStore, st
 import { Discovery } from './discovery.js';
 import { claimStore, isAlone, withNameAdvice } from './internal/alone.js';
 import { backupSources } from './internal/backup.js';
+import { certificateMetrics } from './observation/certificate-metrics.js';
 import type { EventLog } from './observation/event-log.js';
 import { HealthPage } from './observation/health-page.js';
 import { openLog } from './observation/log.js';
+import { ReadinessLog } from './observation/readiness-log.js';
 import { ServerObserver } from './observation/server-observer.js';
+import { Slowdowns } from './observation/slowdowns.js';
 import { statusMetrics } from './observation/status-metrics.js';
 import { Opened } from './opened.js';
 import { checkOptions, usableOptions, type GivenRunOptions, type ServerOptions } from './options.js';
@@ -94,13 +97,19 @@ async function open<P extends ServedProtocol>(
   links.hold(true);
   const wasOutvoted = historyRecord.decode(storage.get(historyRecord.key)).stop !== '';
   await application.beforeRecovery?.({ storage, tls: assembly.security.tls });
-  const loop = await recover(options, assembly, storage, (error) => server.fail(error));
+  const report = events.add.bind(events);
+  const slowdowns = opened.keep(new Slowdowns(report));
+  const loop = await recover(options, assembly, slowdowns.watched(storage), (error) => server.fail(error));
   const { join, instances } = application.dynamic ?? {};
   const parts = { ...assembly, cluster: cluster.id, tls: assembly.security.tls };
   const discovery =
     join && opened.keep(instances ? assembly.instanceDiscovery.start(instances, parts) : new Discovery(join, parts));
+  const troubleLogs: { close(): void }[] = [slowdowns];
+  if (!application.logsReadiness)
+    troubleLogs.push(opened.keep(new ReadinessLog(() => assembly.monitor.observe(), report)));
+  slowdowns.start();
   const explain = (error: Error): Error => explainDamage(error, dataDirectory, application.store);
-  const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery, explain });
+  const server = new RunningServer({ ...assembly, host, page, storage, loop, discovery, troubleLogs, explain });
   backupSources.set(server, assembly.backups);
   void server.ended.then(() => assembly.security.tls?.close());
   events.writeTo(log, options.logger);
@@ -171,10 +180,13 @@ async function listen<P extends ServedProtocol>(
 
 function openPage<P extends ServedProtocol>(
   address: string,
-  { server, metrics, application, links, monitor, events }: Assembly<P>,
+  { server, metrics, application, links, monitor, events, security }: Assembly<P>,
 ): Promise<HealthPage> {
   return HealthPage.listen(address, {
-    metrics: async () => metrics.prometheus(statusMetrics(server, await monitor.observe(), application.gauges?.())),
+    async metrics() {
+      const ofStatus = statusMetrics(server, await monitor.observe(), application.gauges?.());
+      return metrics.prometheus([...ofStatus, ...certificateMetrics(security.tls)]);
+    },
     status: () => monitor.observe(),
     ready: () => application.ready(),
     missing: () => links.missing,
@@ -186,7 +198,7 @@ function openPage<P extends ServedProtocol>(
 async function recover<P extends ServedProtocol>(
   { allowFaults, dataDirectory }: ServerOptions,
   { server, application, links, failpoints, trace, metrics }: Assembly<P>,
-  storage: LevelStorage,
+  storage: Storage,
   onFatal: (error: Error) => void,
 ): Promise<NodeLoop<P>> {
   return NodeLoop.open<P>({

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -170,6 +171,25 @@ describe('the start', () => {
     const soon = ca.server('S1', { notBefore: Date.now() - 80 * day, notAfter: Date.now() + 10 * day });
     expect((await single({ tls: soon })).lines('tls-expiring')).toEqual([expect.stringContaining('"S1" expires on')]);
     expect((await single({ tls: own })).lines('tls-expiring')).toEqual([]);
+  });
+
+  test('serves the expiry of its certificate and its CA as metrics, and follows a renewal', async () => {
+    const counters = keep(await Counters.make(1, { admin: true }));
+    const today = Math.floor(Date.now() / day) * day;
+    const until = (days: number) => ca.server('S1', { notBefore: today - day, notAfter: today + days * day });
+    let current = until(10);
+    const { logged } = await start(counters, 'S1', { tls: () => current });
+    const expiries = async (): Promise<number[]> => {
+      const text = await (await fetch(`http://${counters.cluster.servers[0]!.admin}/metrics`)).text();
+      return [...text.matchAll(/^synod_certificate_expiry_timestamp_seconds\S+ (\S+)$/gm)].map(
+        ([, at]) => Number(at) * 1000,
+      );
+    };
+    const ofCa = Date.parse(new X509Certificate(ca.ca).validTo);
+    expect(await expiries()).toEqual([today + 10 * day, ofCa]);
+    current = until(20);
+    await logged('tls-reloaded');
+    expect(await expiries()).toEqual([today + 20 * day, ofCa]);
   });
 
   test('warns of listening beyond loopback without TLS', async () => {

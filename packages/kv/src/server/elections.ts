@@ -92,7 +92,10 @@ export class Elections {
     if (lacksLeader(this.#port, call)) throw new EtcdError('noLeader');
     // A waiter holds several copies of its name.
     const bytes = kind === 'brief' ? 0 : callBytes + 8 * weightOf(call.request);
-    if (this.#waitingBytes + bytes > maxWaitingBytes) throw new EtcdError('tooManyRequests');
+    if (this.#waitingBytes + bytes > maxWaitingBytes) {
+      this.#port.turns.backlog.onOverload('too many calls wait for locks and elections, so further ones are refused');
+      throw new EtcdError('tooManyRequests');
+    }
     const own = new ElectionCall(this.#port, call);
     this.#waitingBytes += bytes;
     this.#open.set(own, kind);

@@ -99,7 +99,10 @@ export function decode<M extends Method>(method: M, bytes: Buffer): Request<M> {
 /** Counts a request until the returned function is called. It has arrived, so without room it can only be refused. */
 function keep({ backlog }: Turns, bytes: number): () => void {
   if (bytes <= tinyBytes) return () => {};
-  if (!backlog.hasRoomFor(bytes > smallBytes ? bytes + reservedBytes : bytes)) throw new EtcdError('tooManyRequests');
+  if (!backlog.hasRoomFor(bytes > smallBytes ? bytes + reservedBytes : bytes)) {
+    backlog.onOverload('the requests that wait fill the memory for them, so further ones are refused');
+    throw new EtcdError('tooManyRequests');
+  }
   backlog.defer(bytes);
   return () => backlog.defer(-bytes);
 }

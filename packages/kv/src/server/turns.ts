@@ -81,6 +81,7 @@ export class Turns {
           return true;
         }
         waiting = { lane, retry };
+        this.backlog.noteWait();
         queue.set(connection, (queue.get(connection) ?? new Set()).add(retry));
         this.#wakeSoon();
         return false;

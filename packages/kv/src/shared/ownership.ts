@@ -1,6 +1,7 @@
 import { SynodError } from '@synod/kernel';
 import type { SharedDirectory } from '@synod/server/internal/shared-directory';
 import { after, realClock, sleep } from '../clock.js';
+import { logRefusals } from '../server/refusal-log.js';
 import type { StartedNode } from '../server/start-node.js';
 import type { OwnStore } from './own-store.js';
 
@@ -73,6 +74,7 @@ export class Ownership {
       throw error;
     });
     this.#owned = { server, unlock };
+    logRefusals(server.node);
     const { replica } = server.node;
     const pid = String(process.pid);
     replica.log('info', 'store-shared', `the process ${pid} runs the store for all that share it`, { owner: pid });

@@ -13,6 +13,9 @@ import { emptyState, readSnapshot, record, writeSnapshot, type Lease, type State
 /** etcd's bounds, in seconds. A shorter TTL is raised. */
 const [minTtl, maxTtl] = [2, 9_000_000_000];
 
+/** The size of the store when it refused a write, and that of the write. */
+export type QuotaRefusal = Readonly<Record<'bytes' | 'cost' | 'quotaBytes', number>>;
+
 /** The branch that a transaction takes, with those of the transactions in it. */
 interface Plan {
   readonly succeeded: boolean;
@@ -27,6 +30,8 @@ type Step = Exclude<pb.RequestOp['request'], undefined | { $case: 'requestTxn' }
 export class KvMachine {
   /** For reading. `restore` and an import replace it. */
   state: State = emptyState();
+  /** @internal For the log. It is no part of the state. */
+  lastQuotaRefusal: QuotaRefusal | undefined;
   /** The bound leases that have lost a key in the current command. A later step of it may give them another. */
   readonly #left = new Set<Lease>();
 
@@ -197,7 +202,9 @@ export class KvMachine {
   }
 
   #exceeds(quotaBytes: number, cost: number): boolean {
-    return cost > 0 && this.bytes + cost > quotaBytes;
+    const exceeds = cost > 0 && this.bytes + cost > quotaBytes;
+    if (exceeds) this.lastQuotaRefusal = { bytes: this.bytes, cost, quotaBytes };
+    return exceeds;
   }
 
   #refusePut({ key, lease, ignoreValue, ignoreLease }: pb.PutRequest): Refusal | undefined {

@@ -13,6 +13,11 @@ export interface Route {
   readonly via: NodeId;
 }
 
+/** Why a server has given up its leader. It serves only the log. */
+export interface LeaderLoss {
+  readonly cause: 'silent' | 'unreachable' | 'no-majority' | 'handed-over' | 'members-changed' | 'outvoted';
+}
+
 interface Candidacy {
   readonly ballot: Ballot;
   readonly config: Config;
@@ -27,6 +32,7 @@ interface Candidacy {
 export class Election {
   route: Route | undefined;
   leader: Leader | undefined;
+  loss: LeaderLoss | undefined;
   /** It is stopping, and does not seek to lead. */
   retired = false;
   readonly backoff: Backoff;
@@ -101,6 +107,7 @@ export class Election {
   /** The leader has stepped down in favour of this server. */
   takeOver(ballot: Ballot): void {
     if (compareBallots(ballot, this.#context.log.promised) < 0 || !this.isVoter || this.retired) return;
+    this.#mayLose('handed-over');
     if (!this.route || compareBallots(ballot, this.route.ballot) >= 0) this.#prepare(ballot);
   }
 
@@ -113,7 +120,10 @@ export class Election {
     this.#dependents.delete(peer);
     this.leader?.linkDown(peer);
     const awaited = this.route?.via ?? this.#context.log.promised.server;
-    if (peer === awaited || this.leader?.hasMajority === false) this.#suspect();
+    if (peer === awaited || this.leader?.hasMajority === false) {
+      this.#mayLose(this.leader ? 'no-majority' : 'unreachable');
+      this.#suspect();
+    }
   }
 
   /** This process was paused, so the last `ms` milliseconds do not count as silence of its peers. */
@@ -134,6 +144,7 @@ export class Election {
     if (this.leader ? !this.leader.hasMajority : now >= this.#suspectAt) {
       // A majority was willing just before, so its promises take longer than this.
       if (this.#candidacy) this.backoff.allowFor(timeoutMs);
+      this.#mayLose(this.leader ? 'no-majority' : 'silent');
       return this.#suspect();
     }
     this.leader?.tick();
@@ -156,12 +167,14 @@ export class Election {
     if (identity.isNew) return;
     const config = (this.leader ?? this.#candidacy)?.config;
     if (config && config !== log.head.config) {
+      this.#mayLose('members-changed');
       // The majorities of the new members need not overlap with the one that promised.
       if (this.isVoter && !this.retired) this.#prepare();
       else this.#suspect();
     }
     const { leader } = this;
     if (leader?.successor !== undefined) {
+      this.#mayLose('handed-over');
       this.#context.send(leader.successor, { type: 'takeover', ballot: leader.ballot });
       this.#wait(undefined);
     }
@@ -200,6 +213,7 @@ export class Election {
     const { log } = this.#context;
     const isNews = compareBallots(ballot, log.promised) > 0;
     if (!log.promise(ballot)) return this.#context.send(to, { type: 'nack', promised: log.promised });
+    if (isNews) this.#mayLose('outvoted');
     if (isNews && !(this.route && sameBallot(this.route.ballot, ballot))) this.#wait(undefined);
     this.#context.send(to, { type: 'promise', ballot, accepted: log.accepted });
   }
@@ -211,6 +225,11 @@ export class Election {
     // A leader stays one. If the majority still follows it, the probe lets it take a higher ballot.
     if (!this.leader) this.#wait(undefined);
     else if (!this.#probing) this.#probe();
+  }
+
+  /** Notes the cause, in case this step ends the route. */
+  #mayLose(cause: LeaderLoss['cause']): void {
+    if (this.route) this.loss = { cause };
   }
 
   #see(ballot: Ballot): void {

@@ -2,7 +2,7 @@ import type { Input, Machine, NodeId, SynodError, Time } from '@synod/kernel';
 import { CatchUp } from './catch-up.js';
 import { Commands } from './commands.js';
 import type { Context } from './context.js';
-import { Election, type Route } from './election.js';
+import { Election, type LeaderLoss, type Route } from './election.js';
 import { Follower } from './follower.js';
 import { Founding } from './founding.js';
 import { Inbox } from './inbox.js';
@@ -53,6 +53,11 @@ export class MultiPaxos implements Machine<MultiProtocol> {
   /** The leader, while this server can send it requests. */
   get route(): Route | undefined {
     return this.#requests.route;
+  }
+
+  /** @internal Why the leader was last given up. */
+  get leaderLoss(): LeaderLoss | undefined {
+    return this.#election.loss;
   }
 
   /** False until an instance has caught up and taken any vacant vote. */

@@ -29,6 +29,8 @@ const unreadBytes = 256 << 20;
  * its address and certificate, so its calls meet the same access rules, audit log and limits as all others.
  */
 export class Gateway {
+  /** Receives the reason whenever a request is refused for lack of room. */
+  onOverload: (reason: string) => void = () => {};
   readonly #services: readonly GrpcService[];
   readonly #version: string;
   readonly #bounds: Bounds;
@@ -122,6 +124,7 @@ export class Gateway {
       return void response.end(JSON.stringify(version));
     }
     if (this.#open.isFull) {
+      this.onOverload(`${this.#open.limit} HTTP requests are open, so further ones are refused`);
       const message = `too many open HTTP requests (limit ${this.#open.limit}); nothing was done`;
       // As in gRPC, a stream gets the status after which etcd's clients resume it.
       if (method.methodKind === 'unary') return refuse(response, status.RESOURCE_EXHAUSTED, message);

@@ -26,7 +26,18 @@ const resumable: ReadonlySet<string> = new Set([
   '/v3electionpb.Election/Observe',
 ]);
 
+const unfinishedFill = 'messages that are still arriving fill the memory for them, so calls are reset';
+const standingStill = 'clients do not finish their messages or read their responses, so their calls are reset';
+
 type GuardLimits = Pick<GrpcLimits, 'maxCalls' | 'maxUnfinishedBytes' | 'messageMs' | 'pressedMessageMs'>;
+
+interface GuardOptions {
+  readonly backlog: Backlog | undefined;
+  /** The services whose calls are not counted. */
+  readonly essential: readonly GrpcService[];
+  /** Receives the reason whenever a call is refused or reset. */
+  readonly onOverload?: (reason: string) => void;
+}
 
 /**
  * Bounds the memory that all calls of a server use below the services: incomplete messages and unread responses.
@@ -36,6 +47,7 @@ export class CallGuard {
   readonly #limits: GuardLimits;
   readonly #backlog: Backlog | undefined;
   readonly #essential: readonly string[];
+  readonly #onOverload: (reason: string) => void;
   readonly #calls = new ChurnMap<ServerHttp2Stream, GuardedCall>();
   /** The calls with an incomplete message, oldest message first. */
   readonly #unfinished = new Set<GuardedCall>();
@@ -44,11 +56,8 @@ export class CallGuard {
   #counted = 0;
   readonly #look: NodeJS.Timeout;
 
-  /** `essential`: services whose calls are not counted. */
-  constructor(
-    limits: GuardLimits,
-    { backlog, essential }: { readonly backlog: Backlog | undefined; readonly essential: readonly GrpcService[] },
-  ) {
+  constructor(limits: GuardLimits, { backlog, essential, onOverload = () => {} }: GuardOptions) {
+    this.#onOverload = onOverload;
     this.#limits = limits;
     this.#backlog = backlog;
     this.#essential = essential.map(({ name }) => `/${name}/`);
@@ -57,8 +66,10 @@ export class CallGuard {
 
   readonly watcher: CallWatcher = ({ path, requestStream }, call) => {
     const isCounted = !this.#essential.some((name) => path.startsWith(name));
-    if (isCounted && this.#counted >= this.#limits.maxCalls)
+    if (isCounted && this.#counted >= this.#limits.maxCalls) {
+      this.#onOverload(`${this.#limits.maxCalls} calls are open, so further ones are refused`);
       return { arrived: () => tooMany(this.#limits.maxCalls, path) };
+    }
     const guarded = new GuardedCall(streamOf(call), (of, before) => this.#arrived(of, before), !requestStream);
     guarded.isResumable = resumable.has(path);
     this.#calls.set(guarded.stream, guarded);
@@ -83,7 +94,7 @@ export class CallGuard {
     guarded.stream.on('data', () => {
       const { decodedBytes } = guarded;
       const hasRoom = this.#unfinishedBytes + 2 * decodedBytes <= this.#limits.maxUnfinishedBytes;
-      if (decodedBytes > burstBytes && !hasRoom) this.#cut(guarded);
+      if (decodedBytes > burstBytes && !hasRoom) this.#shed(guarded, unfinishedFill);
     });
   }
 
@@ -112,12 +123,17 @@ export class CallGuard {
     this.#unfinished.add(call);
     for (const oldest of this.#unfinished) {
       if (this.#unfinishedBytes <= this.#limits.maxUnfinishedBytes) return;
-      this.#cut(oldest);
+      this.#shed(oldest, unfinishedFill);
     }
   }
 
   #forget(call: GuardedCall): void {
     if (this.#unfinished.delete(call)) this.#unfinishedBytes -= call.unfinished;
+  }
+
+  #shed(call: GuardedCall, reason: string): void {
+    this.#onOverload(reason);
+    this.#cut(call);
   }
 
   #cut(call: GuardedCall): void {
@@ -135,7 +151,7 @@ export class CallGuard {
     for (const call of this.#calls.values()) {
       const pressedMs = pressedMessageMs + Math.floor(call.unread / pressedBytesPerLook) * lookMs;
       const patience = isPressed ? Math.min(pressedMs, Math.max(messageMs, pressedMessageMs)) : messageMs;
-      if (call.standsStillMs(now) >= patience) this.#cut(call);
+      if (call.standsStillMs(now) >= patience) this.#shed(call, standingStill);
     }
   }
 }

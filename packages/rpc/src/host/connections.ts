@@ -17,14 +17,23 @@ export class Connections {
    * call). It picks the oldest that never had a call, or else the oldest idle one; that is the new one if all others
    * are busy. `busy` returns the connections that have calls.
    */
-  constructor(server: Server, most: number, busy: () => ReadonlySet<Http2Session | undefined>) {
+  constructor(
+    server: Server,
+    most: number,
+    busy: () => ReadonlySet<Http2Session | undefined>,
+    onOverload: (reason: string) => void,
+  ) {
+    const reason = `more than ${most} connections are open, so idle and new ones are closed`;
     for (const listening of listenersOf(server)) {
       listening.maxConnections = Math.ceil(1.5 * most); // headroom for bursts, because closing takes a moment
       listening.on('session', (session: Http2Session) => {
         this.#sessions.add(session);
         session.once('close', () => this.#sessions.delete(session));
-        if (this.#sessions.size > most) this.#closeIdle(busy());
+        if (this.#sessions.size <= most) return;
+        onOverload(reason);
+        this.#closeIdle(busy());
       });
+      listening.on('drop', () => onOverload(reason));
       listening.on('connection', (socket: Socket) => {
         this.#open.add(socket);
         socket.once('close', () => this.#open.delete(socket));

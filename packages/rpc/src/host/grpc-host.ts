@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { isPromise } from 'node:util/types';
 import { Server, type ServerDuplexStream } from '@grpc/grpc-js';
 import { SynodError, type CallObserver, type NodeId } from '@synod/kernel';
+import { Episode } from '@synod/kernel/internal/episode';
 import { realTime, wasLoadedUnderFakeTimers } from '@synod/kernel/internal/real-time';
 import { Authoriser, type AccessControl } from '../access/authoriser.js';
 import type { Backlog } from '../session/backlog.js';
@@ -47,7 +48,8 @@ export interface GrpcHostOptions {
   readonly refusals?: RefusalLog;
   /**
    * Receives the failures in handling a connection or call, each of which ends only that. By default they become
-   * warnings of the process. A broken invariant is no such failure: it is thrown as an uncaught exception.
+   * warnings of the process. A broken invariant is no such failure: it is thrown as an uncaught exception. It also
+   * receives the beginning and the end of an overload.
    */
   readonly report?: Report;
   /** The access rules, and the log for denials and admin calls. By default every call is allowed and none is logged. */
@@ -75,6 +77,7 @@ export class GrpcHost {
   readonly #isSocket: boolean;
   readonly #guard: CallGuard;
   readonly #barrier: FaultBarrier;
+  readonly #overload: Episode;
   #port = 0;
   #acceptors: readonly TlsAcceptor[] = [];
   #connections: Connections | undefined;
@@ -85,7 +88,11 @@ export class GrpcHost {
     this.#isSocket = options.isSocket === true;
     this.#hostname = this.#isSocket ? address : splitAddress(address);
     this.#barrier = new FaultBarrier(options.report);
-    this.#guard = new CallGuard(limits, { backlog, essential: services.filter(({ essential }) => essential) });
+    const end = { kind: 'overload-ended', message: 'the server is no longer overloaded' };
+    this.#overload = new Episode({ kind: 'overloaded', end, report: options.report ?? (() => {}) });
+    if (backlog) backlog.onOverload = this.#onOverload;
+    const essential = services.filter((service) => service.essential);
+    this.#guard = new CallGuard(limits, { backlog, essential, onOverload: this.#onOverload });
     const watchers = [this.#guard.watcher];
     if (tls) watchers.push(refusePlainText);
     const authoriser = access && new Authoriser(access);
@@ -122,6 +129,7 @@ export class GrpcHost {
       ? new (await import('../gateway/gateway.js')).Gateway(services, etcdVersion, limits, options.probedState)
       : undefined;
     const host = new GrpcHost(options, limits);
+    if (gateway) gateway.onOverload = host.#onOverload;
     if (gateway) allowManyCancellations(host.#server);
     host.#port = await bind(host.#server, options.address, host.#isSocket).catch((error: unknown) => {
       host.#guard.close();
@@ -134,9 +142,12 @@ export class GrpcHost {
         acceptUrlAuthority(listener, gateway?.attach(listener, host.#barrier));
     }
     host.#secure(options, most);
-    host.#connections = new Connections(host.#server, most, () => host.#guard.connections);
+    host.#connections = new Connections(host.#server, most, () => host.#guard.connections, host.#onOverload);
     return host;
   }
+
+  readonly #onOverload = (reason: string): void =>
+    this.#overload.note(`overloaded at ${this.address}: ${reason}`, reason);
 
   #secure({ tls, etcdVersion, refusals = new RefusalLog() }: GrpcHostOptions, most: number): void {
     const listeners = listenersOf(this.#server);
@@ -182,6 +193,7 @@ export class GrpcHost {
 
   /** Refuses new calls, ends streams, lets running calls finish for at most `graceMs` (default 2,000). */
   async close(graceMs = 2_000): Promise<void> {
+    this.#overload.close();
     this.setServing(false);
     for (const acceptor of this.#acceptors) acceptor.close();
     for (const service of [...this.#services, this.#health.service]) service.close?.();

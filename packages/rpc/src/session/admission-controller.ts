@@ -2,7 +2,7 @@ import { SynodError } from '@synod/kernel';
 import { rightsOf, type Rights } from '../access/rights.js';
 import { asSynodError, senseless } from '../errors/wire-errors.js';
 import { never, wholeServer, type Muting, type Topic } from '../silence/topic.js';
-import { Backlog, tooMuchUnread } from './backlog.js';
+import { Backlog } from './backlog.js';
 import { beginLater } from './begin-later.js';
 import type { OpenCall } from './open-call.js';
 import type { SessionAdmission } from './session-wire.js';
@@ -95,7 +95,7 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
 
   /** Refuses an operation that has arrived, and for which there is no room. */
   refuse(request: Request | undefined, done: (answer: Answer | undefined, ok: boolean) => void): void {
-    done(this.#isMuted(request) ? undefined : this.write(tooMuchUnread()), false);
+    done(this.#isMuted(request) ? undefined : this.write(this.backlog.refusal()), false);
   }
 
   /** Bytes that an operation holds while it is in flight: its request, plus an estimate of its answer. */
@@ -110,8 +110,10 @@ export abstract class AdmissionController<Request, Result, Answer> implements Se
     ended: (result: Result | SynodError) => void,
   ): (() => void) | undefined {
     try {
-      if (this.#inFlight++ >= this.#limit)
+      if (this.#inFlight++ >= this.#limit) {
+        this.backlog.onOverload(`${this.#limit} operations are in flight, so further ones are refused`);
         throw new SynodError('resource_exhausted', `too many operations in flight (limit ${this.#limit}); retry later`);
+      }
       if (!request) throw new SynodError('invalid_argument', `${this.asked} is missing`);
       this.authorise(request, rights);
       return this.begin(request, ended);

@@ -10,6 +10,8 @@ const light = 64 * 1024;
 const timeoutMs = 100;
 /** A waiting request retries whenever there may be room. One that has not retried for this long is considered gone. */
 const goneMs = 1_000;
+/** Waits for room that go on for this long are an overload. */
+const overloadMs = 2_000;
 
 export interface BacklogLimits {
   /**
@@ -37,6 +39,8 @@ export interface Waiting {
  */
 export class Backlog {
   readonly limits: BacklogLimits;
+  /** @internal Receives the reason whenever a request is refused or held up for lack of room. The host logs it. */
+  onOverload: (reason: string) => void = () => {};
   #inFlight = 0;
   #unread = 0;
   #deferred = 0;
@@ -44,6 +48,8 @@ export class Backlog {
   #waking = false;
   /** When a large request was first and last refused for lack of room. */
   #refused: { readonly since: number; readonly last: number } | undefined;
+  /** When the present series of waits for room began, and its last one. */
+  #waits = { since: 0, last: -Infinity };
 
   constructor(limits: Partial<BacklogLimits> = {}) {
     this.limits = { ...defaultLimits, ...limits };
@@ -103,7 +109,7 @@ export class Backlog {
    * once. Throws `SynodError` `resource_exhausted` if there is no room.
    */
   lend(bytes: number): () => void {
-    if (!this.admits(bytes)) throw tooMuchUnread();
+    if (!this.admits(bytes)) throw this.refusal();
     this.answered(0, bytes);
     return () => this.read(bytes);
   }
@@ -121,6 +127,22 @@ export class Backlog {
   /** `proceed` is called when there may be room again, once. */
   wait(waiting: Waiting): void {
     this.#waiting.add(waiting);
+    this.noteWait();
+  }
+
+  /** @internal A request must wait for room. That is normal for a moment, and an overload if it goes on. */
+  noteWait(): void {
+    const now = realTime.now();
+    if (now - this.#waits.last > goneMs) this.#waits.since = now;
+    this.#waits.last = now;
+    if (now - this.#waits.since < overloadMs) return;
+    this.onOverload('requests are held up, because those in flight or unread responses fill the memory for them');
+  }
+
+  /** @internal The error for a request that is refused for lack of room. */
+  refusal(): SynodError {
+    this.onOverload('unread responses or waiting requests fill the memory for them, so requests are refused');
+    return new SynodError('resource_exhausted', 'too many unread responses: read them first; nothing was done');
   }
 
   leave(waiting: Waiting): void {
@@ -161,9 +183,4 @@ export class Backlog {
 
 function timesFor(bytes: number): number {
   return bytes <= light ? 2 : 1;
-}
-
-/** The error for a caller that is refused for lack of room. */
-export function tooMuchUnread(): SynodError {
-  return new SynodError('resource_exhausted', 'too many unread responses: read them first; nothing was done');
 }

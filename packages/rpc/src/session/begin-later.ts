@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { tooMuchUnread, type Backlog, type Waiting } from './backlog.js';
+import type { Backlog, Waiting } from './backlog.js';
 import type { OpenCall } from './open-call.js';
 
 export interface LaterOperation {
@@ -17,7 +17,7 @@ export interface LaterOperation {
  */
 export function beginLater(backlog: Backlog, { weight, asked, call }: LaterOperation): Promise<SynodError | undefined> {
   return new Promise((resolve) => {
-    if (backlog.isUnread || !backlog.hasRoomFor(asked)) return resolve(tooMuchUnread());
+    if (backlog.isUnread || !backlog.hasRoomFor(asked)) return resolve(backlog.refusal());
     const leave = (): void => {
       backlog.leave(waiting);
       backlog.defer(-asked);
@@ -32,7 +32,7 @@ export function beginLater(backlog: Backlog, { weight, asked, call }: LaterOpera
         const admits = backlog.admits(weight);
         if (!admits && !backlog.isUnread) return backlog.wait(waiting);
         leave();
-        if (!admits) return resolve(tooMuchUnread());
+        if (!admits) return resolve(backlog.refusal());
         backlog.begin(weight);
         resolve(undefined);
       },

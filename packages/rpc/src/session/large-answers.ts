@@ -1,5 +1,5 @@
 import { SynodError } from '@synod/kernel';
-import { tooMuchUnread, type Backlog } from './backlog.js';
+import type { Backlog } from './backlog.js';
 import type { OpenCall } from './open-call.js';
 
 /** An answer, and a function to call once when it has been read. */
@@ -31,7 +31,7 @@ export class LargeAnswers {
   ): Promise<HeldAnswer<T>> {
     const made = this.#last.then(async () => {
       if (call.cancelled) throw new SynodError('cancelled', 'the caller is no longer waiting for this response');
-      if (this.#backlog.isUnread) throw tooMuchUnread();
+      if (this.#backlog.isUnread) throw this.#backlog.refusal();
       const answer = await ask();
       const most = this.#backlog.limits.unreadBytes / 2;
       return { answer, release: this.#backlog.lend(Math.min(bytesOf(answer), most)) };

@@ -82,6 +82,14 @@ export class ServerTls implements TlsSource {
     return whyNotServer(holder, this.#usesIds ? id : this.service);
   }
 
+  /** @internal When each certificate is valid, in Unix milliseconds: the server's own, and then its issuers. */
+  get validity(): { readonly from: number; readonly to: number }[] {
+    return pathOf(this.#loaded).map(({ validFrom, validTo }) => ({
+      from: Date.parse(validFrom),
+      to: Date.parse(validTo),
+    }));
+  }
+
   current(): LoadedTls {
     return this.#loaded;
   }

@@ -15,6 +15,7 @@ import { performance } from 'node:perf_hooks';
 import { promisify } from 'node:util';
 import { systemClock } from '@synod/kernel';
 import { realTime } from '@synod/kernel/internal/real-time';
+import { diskTime } from '../disk-time.js';
 
 /**
  * A disk that takes less than this on average, milliseconds, is waited for at once: to hand its work to another thread and
@@ -121,6 +122,7 @@ export class SyncedFile {
     const expectedMs = Math.max(this.#mean, start < this.#longSync.restsUntil ? this.#longSync.tookMs : 0);
     const mayBlock = this.#probation === 0 || expectedMs < busyLoop.syncShare * busyMs;
     if (!isAlone || !mayBlock) {
+      diskTime.addBlocked(realTime.now() - start);
       // The elapsed time would include whatever else this thread does. The time it spends idle is the disk's alone.
       const idleBefore = performance.nodeTiming.idleTime;
       await syncElsewhere(this.#descriptor);
@@ -130,6 +132,7 @@ export class SyncedFile {
     const end = realTime.now();
     this.#judge(start, end - start);
     this.#blockedMs += end - start;
+    diskTime.addBlocked(end - start);
     if (this.#keepsOthersWaiting(end, busyMs)) await realTime.endOfTurn();
   }
 

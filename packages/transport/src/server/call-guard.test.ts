@@ -72,6 +72,17 @@ test('calls beyond a number are refused, and served again when others have ended
   expect(await good.balance('S1')).toMatchObject({ spendable: 100n });
 });
 
+test('refused calls are logged as one overload', async () => {
+  const lines: string[] = [];
+  const report = (_level: string, kind: string, message: string): void => void lines.push(`${kind}: ${message}`);
+  const host = opened(await serveBank(new Bank(), { limits: { maxCalls: 1 }, report }));
+  const raw = opened(new RawStreams(host.address));
+  const first = raw.open(ledger.session.path);
+  await new Promise((resolve) => first.once('response', resolve));
+  for (let i = 0; i < 3; i++) expect(await statusOf(raw.open(ledger.session.path))).toBe('8');
+  expect(lines).toEqual([expect.stringMatching(/^overloaded: .* 1 calls are open/)]);
+});
+
 test('whole requests whose streams are never ended count as unfinished, and the oldest are cut', async () => {
   const { host, good } = await serve({ maxUnfinishedBytes: 100 * KiB });
   const raw = opened(new RawStreams(host.address));

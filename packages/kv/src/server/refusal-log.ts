@@ -1,0 +1,40 @@
+// Explains in the log why the store refuses requests although it has a majority.
+import { backgroundClock, Episode } from '@synod/kernel/internal/episode';
+import { every, realClock } from '../clock.js';
+import type { KvNode } from '../node/kv-node.js';
+import type { QuotaRefusal } from '../store/kv-machine.js';
+
+const checkEveryMs = 100;
+
+/** Logs a full store and an import, each once and with its end, until the node's replica ends. */
+export function logRefusals(node: KvNode): void {
+  const { replica, machine } = node;
+  const report = replica.log.bind(replica);
+  const clock = node.clock === realClock ? backgroundClock : node.clock;
+  const fullEnd = { kind: 'quota-cleared', message: 'the store has room again' };
+  const full = new Episode({ kind: 'quota-reached', end: fullEnd, report, clock });
+  const importEnd = { kind: 'import-finished', message: 'the import has ended, and the store serves requests' };
+  const importing = new Episode({ kind: 'import-running', end: importEnd, report, clock });
+  // What the replay at the start has refused is past.
+  let seen = machine.lastQuotaRefusal;
+  const check = (): void => {
+    const refusal = machine.lastQuotaRefusal;
+    const isNew = refusal !== seen;
+    seen = refusal;
+    // A store stays full while nobody tries to write, until a delete or a larger quota changes its size.
+    const isStillFull = full.isOpen && machine.bytes === refusal?.bytes;
+    if (refusal && (isNew || isStillFull)) full.note(describe(refusal), 'full');
+    if (node.isImporting) importing.note('the store refuses requests until `synod kv import` has finished');
+  };
+  const stop = every(node.clock, checkEveryMs, check, { background: true });
+  void replica.ended.then(() => {
+    stop();
+    full.close();
+    importing.close();
+  });
+}
+
+function describe({ bytes, cost, quotaBytes }: QuotaRefusal): string {
+  const finding = `the store holds ${bytes} bytes, and has refused a write of ${cost} more for its quota of ${quotaBytes}`;
+  return `${finding}. Puts, leases and locks fail while they do not fit: delete keys and compact, or raise the quota`;
+}

@@ -1,0 +1,74 @@
+import { expect, test } from '@jest/globals';
+import { MemoryStorage } from '@synod/kernel';
+import { TestClock } from '@synod/kernel/testing';
+import { Slowdowns } from './slowdowns.js';
+
+/** A server whose time a test divides between waiting, work and blocking syncs. */
+function setUp() {
+  const timers = new TestClock();
+  const spent = { working: 0, syncing: 0 };
+  const busy = (): number => spent.working + spent.syncing;
+  const clock = {
+    now: () => timers.now() + busy(),
+    at: (time: number, task: () => void) => timers.at(time - busy(), task),
+  };
+  const disk = { blocked: () => spent.syncing, waited: () => timers.now() + spent.syncing };
+  const kinds: string[] = [];
+  const slowdowns = new Slowdowns((_level, kind) => kinds.push(kind), { clock, disk });
+  let finish = (): void => {};
+  const write = (_batch: unknown, done: () => void): void => void (finish = done);
+  const storage = slowdowns.watched(Object.assign(new MemoryStorage(), { write }));
+  slowdowns.start();
+  const writeWhile = async (pass: () => unknown): Promise<void> => {
+    storage.write([], () => {});
+    await pass();
+    finish();
+    await timers.advance(100);
+  };
+  return { timers, spent, kinds, slowdowns, writeWhile };
+}
+
+test('a disk that is slow at every write is logged once, and so is its recovery, each time', async () => {
+  const { timers, kinds, writeWhile } = setUp();
+  for (let round = 0; round < 2; round++) {
+    for (let i = 0; i < 60; i++) await writeWhile(() => timers.advance(120));
+    for (let i = 0; i < 60; i++) await writeWhile(() => timers.advance(5));
+  }
+  expect(kinds).toEqual(['disk-slow', 'disk-recovered', 'disk-slow', 'disk-recovered']);
+});
+
+test('rare short stalls are not logged', async () => {
+  const { timers, spent, kinds, writeWhile } = setUp();
+  for (let i = 0; i < 3; i++) {
+    await writeWhile(() => timers.advance(300));
+    spent.working += 300;
+    await timers.advance(6_000);
+  }
+  expect(kinds).toEqual([]);
+});
+
+test('a write that hangs is logged while it hangs, and does not pass for recovered', async () => {
+  const { timers, kinds, writeWhile } = setUp();
+  await writeWhile(async () => {
+    await timers.advance(20_000);
+    expect(kinds).toEqual(['disk-slow']);
+  });
+});
+
+test.each([
+  ['syncing', ['disk-slow', 'disk-recovered']],
+  ['working', ['event-loop-blocked', 'event-loop-recovered']],
+] as const)('a process that is held up by %s during a write blames only that', async (activity, expected) => {
+  const { timers, spent, kinds, writeWhile } = setUp();
+  await writeWhile(() => (spent[activity] += 2_000));
+  await timers.advance(6_000);
+  expect(kinds).toEqual(expected);
+});
+
+test('a stop is not logged as a recovery', async () => {
+  const { timers, kinds, slowdowns, writeWhile } = setUp();
+  await writeWhile(() => timers.advance(600));
+  slowdowns.close();
+  await timers.advance(6_000);
+  expect(kinds).toEqual(['disk-slow']);
+});
