@@ -1,9 +1,7 @@
 import type { NodeId } from '@synod/kernel';
 import type { Progress } from '@synod/server/embed';
 import type { ReplicaNode } from './replica-node.js';
-
-/** A replica that lacks more blocks than this is not ready. Under load a healthy one lacks a few. */
-export const maxReadyLag = 100;
+import { maxReadyLag } from './service-log.js';
 
 /** What a replica reports to its server's probes and metrics. */
 export function progressOf(

@@ -3,11 +3,12 @@ import type { Time } from '@synod/kernel';
 import type { MultiPaxos } from '@synod/paxos/multi';
 import type { Ports } from './ports.js';
 import { whyNoMajority } from './problems.js';
-import { maxReadyLag } from './progress.js';
 import type { ReplicaStatus } from './status.js';
 
 /** A start that has found no majority after this time is logged. */
 const awaitedMs = 3_000;
+/** A replica that lacks more blocks than this is not ready. Under load a healthy one lacks a few. */
+export const maxReadyLag = 100;
 /** Catching up ends well below the lag at which it begins, so that a server near that lag logs it once. */
 const caughtUpLag = 10;
 

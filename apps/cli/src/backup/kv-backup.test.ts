@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { freeAddresses } from '@synod/cluster';
 import { openKv, type FullKv } from '@synod/kv';
 import { startReplica } from '@synod/replica';
-import { cleanup } from '@synod/rpc/testing';
+import { cleanup, TestCa } from '@synod/rpc/testing';
 import { runMain } from '../../test/run-main.js';
 
 interface Server {
@@ -218,6 +218,42 @@ test.each([
   await kv.revoke(lease.id);
   expect(await kv.get('leased')).toBeUndefined();
   expect(readFileSync(file).equals(original)).toBe(true);
+});
+
+test.each(['df7de959/kv', 'a0db18cf/leases', '5a8709b2/leases'])(
+  'a bump keeps all keys of the released backup %s',
+  async (name) => {
+    cpSync(new URL(`../../../../tools/compatibility/stores/${name}-restored.backup`, import.meta.url), file);
+    const { cluster } = JSON.parse(await synod('verify', file, '--json')) as { cluster: string };
+    const servers = await serversOf(cluster, 1);
+    expect(await restoreServer(cluster, 'S1')).toContain('fencing tokens');
+    const plain = await openServer(cluster, servers, 'S1');
+    const revision = await plain.revision();
+    const entries = await plain.list('', { revision });
+    expect(entries).not.toEqual([]);
+    const bumped = await restoreAlone('--bump-revision', '1000');
+    expect(await bumped.list('', { revision: revision + 1000 })).toEqual(entries);
+  },
+);
+
+test('at a client port with access rules, only an admin gets a backup', async () => {
+  const ca = new TestCa();
+  const access = { admins: ['ops'], clients: { app: { read: ['*'] } } };
+  const store = opened(
+    await openKv({ dataDirectory: at('data'), client: '127.0.0.1:0', tls: ca.server('kv'), access }),
+  );
+  const backUpAs = (name: string) => {
+    const pems = ca.client(name);
+    const flags = (['ca', 'cert', 'key'] as const).flatMap((part) => {
+      writeFileSync(at(part), pems[part]);
+      return [`--${part}`, at(part)];
+    });
+    return runMain('backup', '--connect', `https://${store.clientAddress}`, '--out', file, ...flags);
+  };
+  expect(await backUpAs('app')).toMatchObject({ code: 3 });
+  expect(existsSync(file)).toBe(false);
+  expect(await backUpAs('ops')).toEqual({ code: 0, stdout: expect.stringContaining('wrote backup'), stderr: '' });
+  await opened(await openKv({ endpoints: store.clientAddress!, tls: ca.client('ops') })).backup(file);
 });
 
 test('a watch that outlives a restore with a bump fails, and misses no change in silence', async () => {

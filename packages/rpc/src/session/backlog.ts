@@ -49,7 +49,7 @@ export class Backlog {
   /** When a large request was first and last refused for lack of room. */
   #refused: { readonly since: number; readonly last: number } | undefined;
   /** When the present series of waits for room began, and its last one. */
-  #waits = { since: 0, last: -Infinity };
+  readonly #waits = { since: 0, last: -Infinity };
 
   constructor(limits: Partial<BacklogLimits> = {}) {
     this.limits = { ...defaultLimits, ...limits };
