@@ -73,8 +73,9 @@ export class Episode {
 
   #end(): void {
     const { end, report } = this.#options;
-    const seconds = ((this.#notedAt - this.#beganAt) / 1000).toFixed(1);
+    const seconds = Math.round((this.#notedAt - this.#beganAt) / 1000);
+    const duration = seconds > 0 ? `; the trouble went on for ${seconds} s after the first warning` : '';
     this.#reasons.clear();
-    report('info', end.kind, `${end.message}; it was last seen ${seconds} s after the first warning`);
+    report('info', end.kind, end.message + duration);
   }
 }

@@ -58,7 +58,8 @@ export class ServiceLog {
       outvoted: 'another server has called an election',
     };
     const isFault = cause === 'silent' || cause === 'unreachable' || cause === 'no-majority';
-    const message = `${leader} no longer leads for ${status.id}: ${reasons[cause]}`;
+    const what = leader === status.id ? `${leader} no longer leads` : `${status.id} no longer follows ${leader}`;
+    const message = `${what}: ${reasons[cause]}`;
     this.#owner.report(isFault ? 'warn' : 'info', 'leader-lost', message, { leader, cause });
   }
 

@@ -8,7 +8,7 @@ const opened = cleanup(afterEach);
 const value = 'x'.repeat(3_000);
 const full = { code: 'resource_exhausted' };
 
-test('a full store is logged once, however long it stays idle, and so is its room after a delete', async () => {
+test('a full store is logged once, however long it stays idle, and so is its room after a compaction', async () => {
   const { clock, a } = await startCluster({ quotaBytes: 5_000 });
   const log = jest.spyOn(a.node.replica, 'log');
   const kinds = (): string[] => log.mock.calls.map(([, kind]) => kind);
@@ -18,9 +18,9 @@ test('a full store is logged once, however long it stays idle, and so is its roo
     await expect(a.put('second', value)).rejects.toMatchObject(full);
     await clock.advance(200);
   }
+  await a.delete('first');
   await clock.advance(6_000);
   expect(kinds()).toEqual(['quota-reached']);
-  await a.delete('first');
   await a.compact(await a.revision());
   await clock.advance(6_000);
   expect(kinds()).toEqual(['quota-reached', 'quota-cleared']);

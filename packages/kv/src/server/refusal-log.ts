@@ -21,8 +21,8 @@ export function logRefusals(node: KvNode): void {
     const refusal = machine.lastQuotaRefusal;
     const isNew = refusal !== seen;
     seen = refusal;
-    // A store stays full while nobody tries to write, until a delete or a larger quota changes its size.
-    const isStillFull = full.isOpen && machine.bytes === refusal?.bytes;
+    // A store stays full while nobody tries to write, until it shrinks. A delete alone makes it grow.
+    const isStillFull = full.isOpen && refusal !== undefined && machine.bytes >= refusal.bytes;
     if (refusal && (isNew || isStillFull)) full.note(describe(refusal), 'full');
     if (node.isImporting) importing.note('the store refuses requests until `synod kv import` has finished');
   };
