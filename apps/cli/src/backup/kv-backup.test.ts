@@ -6,6 +6,7 @@ import { freeAddresses } from '@synod/cluster';
 import { openKv, type FullKv } from '@synod/kv';
 import { startReplica } from '@synod/replica';
 import { cleanup, TestCa } from '@synod/rpc/testing';
+import { useTls } from '@synod/transport/internal/client-tls';
 import { runMain } from '../../test/run-main.js';
 
 interface Server {
@@ -237,6 +238,7 @@ test.each(['df7de959/kv', 'a0db18cf/leases', '5a8709b2/leases'])(
 );
 
 test('at a client port with access rules, only an admin gets a backup', async () => {
+  opened({ close: () => useTls({}, true) }); // the command's flags set the TLS of the whole process
   const ca = new TestCa();
   const access = { admins: ['ops'], clients: { app: { read: ['*'] } } };
   const store = opened(
